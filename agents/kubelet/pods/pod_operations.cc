@@ -233,7 +233,7 @@ void PodWorkers::on_resolved(const std::string& uid, const std::string& containe
   if (!worker || !worker->pod) return settle(uid, container, {}, "");
   if (!supplies) return settle(uid, container, supplies.error(), "CreateContainerConfigError");
   if (!supplies->mounted) return settle(uid, container, supplies->mounted, "ContainerCreating");
-  worker->supplies = *std::move(supplies);
+  worker->supplies[container] = *std::move(supplies);
   get_devices(uid, container);
 }
 
@@ -285,6 +285,8 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   m.busy = true;
   m.resolved = false;
   m.image_id.clear();
+  Supplies supplies = std::move(worker.supplies[action.container]);
+  worker.supplies.erase(action.container);
   auto observed = runtime_view_.of(uid);
   std::string target = target_of(*worker.pod, action.container);
   const ContainerStatus* shared = target.empty() ? nullptr : observed->latest(target);
@@ -297,7 +299,7 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   auto devices = worker.devices.find(action.container);
   auto config = container_config(
       {*worker.pod, action.container, worker.images[action.container], action.attempt,
-       action.streak, facts, lookup, worker.supplies.volumes, worker.supplies.links,
+       action.streak, facts, lookup, supplies.volumes, supplies.links,
        devices == worker.devices.end() ? nullptr : &devices->second, shared ? shared->id : ""},
       identity_);
   if (!config) return settle(uid, action.container, config.error(), "CreateContainerConfigError");

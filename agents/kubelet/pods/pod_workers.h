@@ -94,8 +94,8 @@ class PodWorkers {
     std::optional<Object> resized;  // the Pod as it is, while the node doesn't grant its resources
     bus::Instant known_since;       // when the Pod was first seen
     PodMemory memory;
-    std::map<std::string, Image> images;  // by container
-    Supplies supplies;
+    std::map<std::string, Image> images;         // by container
+    std::map<std::string, Supplies> supplies;    // by container, until it is created
     std::map<std::string, DeviceGrant> devices;  // by container
     std::unique_ptr<bus::Timer> timer;
     bool waits_for_turn = false;  // to start a sandbox, after others

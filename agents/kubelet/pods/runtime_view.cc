@@ -1,5 +1,7 @@
 #include "agents/kubelet/pods/runtime_view.h"
 
+#include <utility>
+
 namespace kubus::kubelet {
 namespace {
 
@@ -105,17 +107,19 @@ void RuntimeView::on_containers(uint64_t number, Result<std::vector<ContainerSta
   listing_.failed |= !found;
   if (!found && !warned_) ports_.log.warn("listing the runtime: " + found.error().message);
   warned_ = !found;
-  if (found) listed_containers_ = *std::move(found);
+  if (found) listing_.containers = *std::move(found);
   if (--listing_.missing == 0) on_listed();
 }
 
 void RuntimeView::on_listed() {
   timer_ = ports_.clock.after(list_every_, [this] { on_list_timeout(); });
   for (auto& [uid, parts] : parts_) parts.observed.reset();  // most won't change for long
+  auto sandboxes = std::exchange(listing_.sandboxes, {});
+  auto containers = std::exchange(listing_.containers, {});
   if (listing_.failed) return;
   pending_reads_ = 1;  // for this function
-  compare_sandboxes();
-  compare_containers();
+  compare(sandboxes);
+  compare(containers);
   --pending_reads_;
   finish_if_complete();
 }
@@ -137,9 +141,9 @@ void RuntimeView::finish_if_complete() {
   on_change_("");
 }
 
-void RuntimeView::compare_sandboxes() {
+void RuntimeView::compare(const std::vector<SandboxStatus>& listed) {
   std::set<std::string> found, gone;
-  for (const SandboxStatus& s : listing_.sandboxes) {
+  for (const SandboxStatus& s : listed) {
     found.insert(s.id);
     auto known = sandboxes_.find(s.id);
     if (known != sandboxes_.end() && known->second.status.ready == s.ready) continue;
@@ -152,9 +156,9 @@ void RuntimeView::compare_sandboxes() {
   for (const std::string& id : gone) drop_sandbox(id);
 }
 
-void RuntimeView::compare_containers() {
+void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
   std::set<std::string> found, gone;
-  for (const ContainerStatus& c : listed_containers_) {
+  for (const ContainerStatus& c : listed) {
     found.insert(c.id);
     auto known = containers_.find(c.id);
     if (known != containers_.end() && known->second.status.state == c.state) continue;
@@ -212,19 +216,19 @@ void RuntimeView::refresh_container(const std::string& id, const std::string& sa
 }
 
 void RuntimeView::put(SandboxStatus status) {
-  std::string uid = uid_of(status.labels);
+  std::string uid = uid_of(std::exchange(status.labels, {}));
   auto [at, added] = sandboxes_.try_emplace(status.id);
   changed_parts(uid).sandboxes.insert(status.id);
-  if (added) at->second.added = listing_.number;
+  if (added) at->second = {.uid = uid, .added = listing_.number};
   at->second.status = std::move(status);
   on_change_(uid);
 }
 
 void RuntimeView::put(ContainerStatus status) {
-  std::string uid = uid_of(status.labels);
+  std::string uid = uid_of(std::exchange(status.labels, {}));
   auto [at, added] = containers_.try_emplace(status.id);
   changed_parts(uid).containers.insert(status.id);
-  if (added) at->second.added = listing_.number;
+  if (added) at->second = {.uid = uid, .added = listing_.number};
   // A container only goes forward: a status older than the one known is ignored.
   if (!added && rank(at->second.status.state) > rank(status.state)) return;
   at->second.status = std::move(status);
@@ -234,7 +238,7 @@ void RuntimeView::put(ContainerStatus status) {
 void RuntimeView::drop_sandbox(const std::string& id) {
   auto found = sandboxes_.find(id);
   if (found == sandboxes_.end()) return;
-  std::string uid = uid_of(found->second.status.labels);
+  std::string uid = std::move(found->second.uid);
   changed_parts(uid).sandboxes.erase(id);
   sandboxes_.erase(found);
   drop_if_empty(uid);
@@ -244,7 +248,7 @@ void RuntimeView::drop_sandbox(const std::string& id) {
 void RuntimeView::drop_container(const std::string& id) {
   auto found = containers_.find(id);
   if (found == containers_.end()) return;
-  std::string uid = uid_of(found->second.status.labels);
+  std::string uid = std::move(found->second.uid);
   changed_parts(uid).containers.erase(id);
   containers_.erase(found);
   drop_if_empty(uid);

@@ -25,7 +25,7 @@ class RuntimeView {
 
   // True after the first complete list.
   bool synced() const { return synced_; }
-  // The returned state doesn't change; later calls return later ones.
+  // The returned state doesn't change; later calls return later ones. It has no labels.
   std::shared_ptr<const ObservedPod> of(const std::string& uid) const;
   std::set<std::string> uids() const;
   // The images of all containers.
@@ -43,7 +43,8 @@ class RuntimeView {
  private:
   template <class T>
   struct Entry {
-    T status;
+    T status;            // without its labels, which take more memory than all the rest
+    std::string uid;     // of its Pod
     uint64_t added = 0;  // the number of the list in progress at that time
   };
   // The ids of a Pod's sandboxes and containers.
@@ -55,6 +56,7 @@ class RuntimeView {
   struct Listing {
     uint64_t number = 0;
     std::vector<SandboxStatus> sandboxes;
+    std::vector<ContainerStatus> containers;
     int missing = 2;
     bool failed = false;
   };
@@ -64,8 +66,8 @@ class RuntimeView {
   void on_containers(uint64_t number, Result<std::vector<ContainerStatus>> found);
   void on_listed();
   void on_list_timeout();
-  void compare_sandboxes();
-  void compare_containers();
+  void compare(const std::vector<SandboxStatus>& listed);
+  void compare(const std::vector<ContainerStatus>& listed);
   void read_sandbox(const std::string& id, std::function<void()> done);
   void read_container(const ContainerStatus& known, std::function<void()> done);
   void on_container(const std::string& id, const std::string& sandbox_id,
@@ -93,7 +95,6 @@ class RuntimeView {
   std::map<std::string, Entry<ContainerStatus>> containers_;
   std::map<std::string, Parts> parts_;  // by the Pod's uid
   Listing listing_;
-  std::vector<ContainerStatus> listed_containers_;
   int pending_reads_ = 0;  // status requests that the current list waits for
   bool synced_ = false, warned_ = false;
   bus::Duration list_every_{};

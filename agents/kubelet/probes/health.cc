@@ -10,6 +10,10 @@ namespace {
 constexpr int64_t kFirstHurry = kSecond / 10;
 constexpr std::array kKinds = {ProbeKind::kStartup, ProbeKind::kLiveness, ProbeKind::kReadiness};
 
+std::unique_ptr<const Probe> on_heap(std::optional<Probe> probe) {
+  return probe ? std::make_unique<const Probe>(*std::move(probe)) : nullptr;
+}
+
 }  // namespace
 
 const char* name_of(ProbeKind kind) {
@@ -18,9 +22,9 @@ const char* name_of(ProbeKind kind) {
 }
 
 Health::Health(Probes probes, int64_t now, int64_t age, Before before) {
-  of(ProbeKind::kStartup).probe = std::move(probes.startup);
-  of(ProbeKind::kLiveness).probe = std::move(probes.liveness);
-  of(ProbeKind::kReadiness).probe = std::move(probes.readiness);
+  of(ProbeKind::kStartup).probe = on_heap(std::move(probes.startup));
+  of(ProbeKind::kLiveness).probe = on_heap(std::move(probes.liveness));
+  of(ProbeKind::kReadiness).probe = on_heap(std::move(probes.readiness));
   started_ = !of(ProbeKind::kStartup).probe || before.started;
   ready_ = was_ready_ = !of(ProbeKind::kReadiness).probe || before.ready;
   for (ProbeKind kind : kKinds) {

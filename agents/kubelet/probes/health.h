@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -55,9 +56,9 @@ class Health {
 
  private:
   struct Track {
-    std::optional<Probe> probe;
-    int64_t due = 0, regular = 0;  // the next try, and the next regular one
-    int hurried = 0;               // early tries so far
+    std::unique_ptr<const Probe> probe;  // null: the container has none
+    int64_t due = 0, regular = 0;        // the next try, and the next regular one
+    int hurried = 0;                     // early tries so far
     bool early = false;
     bool under_way = false;
     bool last = false;  // the last result
