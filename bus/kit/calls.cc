@@ -29,6 +29,15 @@ Error error_of(const wire::Failure& failure) {
   return error;
 }
 
+// Large enough for most requests to be built without a second allocation.
+size_t size_guess(const wire::RequestT& request) {
+  constexpr size_t kEnvelope = 512, kOperation = 256;
+  size_t bytes = kEnvelope;
+  for (const auto& op : request.operations)
+    bytes += kOperation + op->object.size() + op->patch.size();
+  return bytes;
+}
+
 bool unavailable(const wire::Reply& reply) {
   const wire::Failure* f = reply.failure();
   return f && f->reason() && code_of_reason(f->reason()->string_view()) == Code::kUnavailable;
@@ -73,16 +82,15 @@ void Calls::call(wire::RequestT request, Done done) {
                                op.group.empty() && lane ? lane->group : op.group,
                                op.resource.empty() && lane ? lane->resource : op.resource),
       .done = std::move(done)};
-  builder_.Clear();
-  builder_.Finish(wire::CreateRequest(builder_, &request));
-  if (builder_.GetSize() > ports_.bus.max_payload()) {
-    return fail_soon({Code::kTooLarge, "the request has " + std::to_string(builder_.GetSize()) +
+  flatbuffers::FlatBufferBuilder builder(size_guess(request));
+  builder.Finish(wire::CreateRequest(builder, &request));
+  pending.bytes = builder.Release();
+  if (pending.bytes.size() > ports_.bus.max_payload()) {
+    return fail_soon({Code::kTooLarge, "the request has " + std::to_string(pending.bytes.size()) +
                                            " bytes; a message carries at most " +
                                            std::to_string(ports_.bus.max_payload())},
                      std::move(pending.done));
   }
-  pending.bytes.assign(builder_.GetBufferPointer(),
-                       builder_.GetBufferPointer() + builder_.GetSize());
   auto at = pending_.emplace(std::move(request.id), std::move(pending)).first;
   send(at->second);
   schedule(at->first, at->second, in_about(repeat_after()));
@@ -99,7 +107,7 @@ bus::Duration Calls::repeat_after() const {
 void Calls::send(Pending& pending) {
   ++(pending.attempts++ == 0 ? stats_.sent : stats_.repeated);
   pending.sent = ports_.clock.now();
-  ports_.bus.publish(pending.subject, pending.bytes, &reply_to_);
+  ports_.bus.publish(pending.subject, {pending.bytes.data(), pending.bytes.size()}, &reply_to_);
 }
 
 // Replaces an earlier schedule of the request.
@@ -118,7 +126,10 @@ bool Calls::is_over(const Due& due) const {
 void Calls::arm() {
   timer_.reset();
   while (!due_.empty() && is_over(due_.top())) due_.pop();
-  if (due_.empty()) return;
+  if (due_.empty()) {
+    due_ = {};  // frees the memory of a burst
+    return;
+  }
   armed_ = due_.top().at;
   timer_ = ports_.clock.after(std::max(bus::Duration(0), armed_ - ports_.clock.now()),
                               [this] { on_timeout(); });

@@ -35,7 +35,7 @@ class Calls {
     size_t operations = 0;
     bus::Instant sent, deadline, due;
     bus::Subject subject;
-    Buffer bytes;
+    flatbuffers::DetachedBuffer bytes;
     int attempts = 0;
     bool told_time = false;
     Done done;
@@ -68,7 +68,6 @@ class Calls {
   const ClientOptions& options_;
   const bus::Subjects& subjects_;
   bus::Subject reply_to_;
-  flatbuffers::FlatBufferBuilder builder_{4096};
   Map pending_;
   std::priority_queue<Due> due_;
   bus::Instant armed_;
