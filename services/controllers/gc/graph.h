@@ -2,11 +2,11 @@
 // dependents cost only their uid. Pure.
 #pragma once
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "schemas/lib/object.h"
@@ -44,7 +44,7 @@ class Graph {
   const ObjectKey* terminating(std::string_view uid) const;
 
  private:
-  std::unordered_set<Uid, UidHash> present_;
+  boost::unordered_flat_set<Uid, UidHash> present_;
   std::unordered_map<Uid, ObjectKey, UidHash> terminating_;
   std::unordered_map<Uid, std::set<ObjectKey>, UidHash> by_owner_;  // by the owner's uid
 };
