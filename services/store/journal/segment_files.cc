@@ -43,6 +43,17 @@ bool write_fully(int fd, std::vector<iovec> pieces, uint64_t offset) {
   return true;
 }
 
+// In small pieces: the kernel caches a file in units as large as the first write, and each later
+// write and sync takes time for all blocks of its unit.
+bool write_zeros(int fd, uint64_t from, uint64_t to) {
+  Buffer zeros(32 << 10);
+  for (uint64_t at = from; at < to; at += zeros.size()) {
+    if (!write_fully(fd, {{zeros.data(), std::min<size_t>(zeros.size(), to - at)}}, at))
+      return false;
+  }
+  return true;
+}
+
 std::optional<uint64_t> segment_number(const std::string& name) {
   if (!name.ends_with(kSegmentSuffix)) return std::nullopt;
   std::string digits = name.substr(0, name.size() - kSegmentSuffix.size());
@@ -293,12 +304,7 @@ Result<std::string> SegmentFiles::make_file(uint64_t size) {
   }
   int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (fd < 0) return failed("making", path);
-  Buffer zeros(std::min<uint64_t>(size, 1 << 20));
-  bool ok = true;
-  for (uint64_t at = 0; ok && at < size; at += zeros.size()) {
-    ok = write_fully(fd, {piece(zeros.data(), std::min<uint64_t>(zeros.size(), size - at))}, at);
-  }
-  ok = ok && fsync(fd) == 0;
+  bool ok = write_zeros(fd, 0, size) && fsync(fd) == 0;
   Error error = failed("writing", path);
   close(fd);
   if (ok) return path;
@@ -320,13 +326,7 @@ void SegmentFiles::close_segment(Revision scrub) {
 bool SegmentFiles::zero(const Segment& segment) {
   int fd = ::open(segment.path.c_str(), O_WRONLY | O_CLOEXEC);
   if (fd < 0) return false;
-  Buffer zeros(1 << 20);
-  bool ok = true;
-  for (uint64_t at = kSegmentHeader; ok && at < segment.size; at += zeros.size()) {
-    ok = write_fully(fd, {piece(zeros.data(), std::min<uint64_t>(zeros.size(), segment.size - at))},
-                     at);
-  }
-  ok = ok && fdatasync(fd) == 0;
+  bool ok = write_zeros(fd, kSegmentHeader, segment.size) && fdatasync(fd) == 0;
   close(fd);
   return ok;
 }

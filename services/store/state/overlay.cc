@@ -7,7 +7,8 @@
 namespace kubus::store {
 namespace {
 
-constexpr size_t kChunk = 256 << 10;
+// Chunks double in size: most batches are small, and stay in memory until the tables have them.
+constexpr size_t kFirstChunk = 8 << 10, kLargestChunk = 64 << 10;
 constexpr size_t pad(size_t n) {
   return (n + 7) & ~size_t{7};
 }
@@ -17,7 +18,8 @@ constexpr size_t pad(size_t n) {
 uint8_t* Arena::allocate(size_t size) {
   size = pad(size);
   if (chunks_.empty() || chunks_.back().used + size > chunks_.back().size) {
-    size_t bytes = std::max(size, chunks_.empty() ? kChunk / 16 : kChunk);
+    size_t usual = chunks_.empty() ? kFirstChunk : std::min(2 * chunks_.back().size, kLargestChunk);
+    size_t bytes = std::max(size, usual);
     chunks_.push_back({std::make_unique_for_overwrite<uint64_t[]>(bytes / 8), 0, bytes});
   }
   Chunk& chunk = chunks_.back();
