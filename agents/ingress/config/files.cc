@@ -177,8 +177,8 @@ class Renderer {
     lookups.back() += "," + (any == targets.end() ? kNoBackend : any->second);
     std::string out, otherwise;
     for (const std::string& lookup : lookups) {
-      out += "  http-request set-var(txn.backend) req.fhdr(host,1),host_only,lower," + lookup + ")" +
-             otherwise + "\n";
+      out += "  http-request set-var(txn.backend) req.fhdr(host,1),host_only,lower," + lookup +
+             ")" + otherwise + "\n";
       otherwise = " unless { var(txn.backend) -m found }";
     }
     return out;
