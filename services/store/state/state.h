@@ -31,9 +31,10 @@ namespace kubus::store {
 struct StateOptions {
   std::string cluster_id;  // must match an existing store's; "" : any
   // The tables are written once this many changes or bytes wait, or the first has waited this long.
-  size_t apply_changes = 8192;
-  size_t apply_bytes = 16 << 20;
-  bus::Duration apply_delay = std::chrono::milliseconds(250);
+  // Each write copies every page that it touches, so few large ones cost less than many small ones.
+  size_t apply_changes = 32'768;
+  size_t apply_bytes = 32 << 20;
+  bus::Duration apply_delay = std::chrono::seconds(1);
   // saturated() turns true once more bytes wait.
   size_t overlay_bytes = 96 << 20;
   // Changes beyond both limits are compacted.
