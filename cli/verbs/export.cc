@@ -1,4 +1,5 @@
 #include "cli/history/export.h"
+#include "cli/history/redaction.h"
 #include "cli/history/text_replay.h"
 #include "cli/session.h"
 #include "schemas/lib/schema/registry.h"
@@ -12,23 +13,9 @@ void declare(Options* options) {
                 "the entire history)");
   options->text("to", "POINT", "End (default: now)");
   options->flag("with-secrets", "Include the content of Secrets");
-  options->flag("redact", "Mask ConfigMap data and the environment of containers");
+  options->flag("redact",
+                "Mask ConfigMap data, the environment of containers and hashes of passwords");
   options->list("mask", "KIND[/NAME]:PATH", "Mask a field, as in configmap/db:data.password");
-}
-
-// Fields that often contain confidential values.
-constexpr const char* kMasked[] = {"configmaps:data", "configmaps:binaryData"};
-constexpr const char* kPodOwners[] = {"deployments.apps", "replicasets.apps"};
-constexpr const char* kContainers[] = {"containers", "initContainers"};
-
-std::vector<std::string> redacted_paths() {
-  std::vector<std::string> out(std::begin(kMasked), std::end(kMasked));
-  for (std::string list : kContainers) {
-    std::string value = "spec." + list + "[*].env[*].value";
-    out.push_back("pods:" + value);
-    for (std::string owner : kPodOwners) out.push_back(owner + ":spec.template." + value);
-  }
-  return out;
 }
 
 // Replaces the kind in KIND[/NAME]:PATH by the full name of its resource.
@@ -47,7 +34,7 @@ Result<std::string> path_of(const std::string& text, const schema::Registry& kin
 
 Result<std::vector<std::string>> paths_of(const Invocation& call) {
   std::vector<std::string> out;
-  if (call.options.flag("redact")) out = redacted_paths();
+  if (call.options.flag("redact")) out = redacted_paths(call.kinds);
   for (const std::string& text : call.options.list("mask")) {
     auto path = path_of(text, call.kinds);
     if (!path) return path.error();
