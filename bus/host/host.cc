@@ -17,6 +17,7 @@
 #include "bus/host/loop_clock.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/thread_workers.h"
+#include "bus/metrics/metrics.h"
 #include "bus/nats/nats_bus.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/schema/registry.h"
@@ -67,6 +68,7 @@ class SpdLog : public Log {
     log_->flush_on(spdlog::level::info);
   }
   void write(Level level, std::string_view line) override {
+    if (level >= Level::kWarn) (level == Level::kWarn ? warnings_ : errors_).Increment();
     if (!json_) return log_->log(level_of(level), line);
     log_->log(level_of(level), boost::json::serialize(boost::json::string_view(line)));
   }
@@ -89,6 +91,12 @@ class SpdLog : public Log {
     }
     return spdlog::level::info;
   }
+  static metrics::Counter& messages(const char* level) {
+    return metrics::counter("kubus_log_messages_total", "Logged problems.", {{"level", level}});
+  }
+
+  metrics::Counter& warnings_ = messages("warn");
+  metrics::Counter& errors_ = messages("error");
   std::shared_ptr<spdlog::logger> log_;
   bool json_ = false;
 };
@@ -121,6 +129,19 @@ struct Host::Impl {
             clock, random, log, workers) {
     std::signal(SIGPIPE, SIG_IGN);
     wait_for_signal();
+    metrics::gauge("process_start_time_seconds", "When the process started, in Unix time.")
+        .Set(static_cast<double>(clock.wall_seconds()));
+    if (options.serves_metrics) serve_metrics(options.credentials);
+  }
+
+  void serve_metrics(const Credentials& credentials) {
+    Subjects subjects{ClusterName(credentials.cluster)};
+    Pattern own = Pattern::given(metrics::subject_of(subjects, credentials.actor).str());
+    scrapes = bus.subscribe(own, [this, subjects](const Message& request) {
+      if (!subjects.reply_belongs_to(request.reply, "gateway")) return;
+      if (update_metrics) update_metrics();
+      bus.publish(Subject::received(request.reply), as_bytes(metrics::text()), nullptr);
+    });
   }
 
   void post(std::function<void()> f) { boost::asio::post(loop, std::move(f)); }
@@ -151,7 +172,8 @@ struct Host::Impl {
   ThreadWorkers workers;
   NatsBus bus;
   std::unique_ptr<Timer> release_timer = clock.after(kStart, [this] { release_memory(); });
-  std::function<void()> terminate;
+  std::unique_ptr<Subscription> scrapes;
+  std::function<void()> terminate, update_metrics;
   int exit_code = 0;
 };
 
@@ -184,6 +206,10 @@ int Host::run() {
 void Host::stop(int exit_code) {
   impl_->exit_code = exit_code;
   impl_->loop.stop();
+}
+
+void Host::on_scrape(std::function<void()> f) {
+  impl_->update_metrics = std::move(f);
 }
 
 void Host::on_terminate(std::function<void()> f) {

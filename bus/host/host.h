@@ -39,6 +39,7 @@ struct HostOptions {
   LogFormat log_format = LogFormat::kText;
   std::string log_file;  // "" : stderr
   int workers = 2;
+  bool serves_metrics = false;  // to the gateway; the credentials must permit it
 };
 
 class Host {
@@ -60,6 +61,8 @@ class Host {
   void stop(int exit_code = 0);
   // Called on SIGTERM/SIGINT before the loop ends; default: stop().
   void on_terminate(std::function<void()> f);
+  // Called before the metrics are served, to update some.
+  void on_scrape(std::function<void()> f);
 
  private:
   struct Impl;

@@ -29,6 +29,7 @@ HostProgram::HostProgram(std::string name, std::string summary)
   options.text("log-level", "LEVEL", "Least severe messages to log: debug, info, warn or error",
                "info");
   options.text("log-format", "FORMAT", "Log lines as text or json", "text");
+  options.flag("serve-metrics", "Answer requests of the gateway for Prometheus metrics");
 }
 
 std::optional<int> HostProgram::parse(int argc, const char* const* argv) {
@@ -54,7 +55,8 @@ HostOptions HostProgram::host_options() const {
   return {.component = name().substr(name().starts_with(kPrefix) ? kPrefix.size() : 0),
           .credentials = credentials_,
           .log_level = *level_of(values().text("log-level")),
-          .log_format = json ? LogFormat::kJson : LogFormat::kText};
+          .log_format = json ? LogFormat::kJson : LogFormat::kText,
+          .serves_metrics = values().flag("serve-metrics")};
 }
 
 }  // namespace kubus::bus

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/metrics/metrics.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/error_codes.h"
 
@@ -36,6 +37,20 @@ size_t size_guess(const wire::RequestT& request) {
   for (const auto& op : request.operations)
     bytes += kOperation + op->object.size() + op->patch.size();
   return bytes;
+}
+
+// Counts a request by the status of its first operation.
+void measure_request(const Result<Answer>& result, bus::Duration took) {
+  auto with_code = [](int code) {
+    return &metrics::counter("rest_client_requests_total", "Requests to the store.",
+                             {{"code", std::to_string(code)}});
+  };
+  static metrics::Counter* const succeeded = with_code(200);
+  static metrics::Histogram& duration =
+      metrics::durations("rest_client_request_duration_seconds", "Time until the store's answer.");
+  Status status = result ? status_of(result->outcome()) : result.error();
+  (status ? succeeded : with_code(http_status(status.error().code)))->Increment();
+  metrics::observe(duration, took);
 }
 
 bool unavailable(const wire::Reply& reply) {
@@ -217,6 +232,7 @@ void Calls::finish(Map::iterator at, Result<Answer> result) {
   // From the last repetition on: the messages before it may have been lost.
   bus::Duration took = ports_.clock.now() - at->second.sent;
   stats_.answer_time = std::max(took, stats_.answer_time * (kRemembered - 1) / kRemembered);
+  measure_request(result, took);
   Done done = std::move(at->second.done);
   pending_.erase(at);
   done(std::move(result));

@@ -6,6 +6,7 @@
 
 #include "bus/kit/feed.h"
 #include "bus/kit/work_queue.h"
+#include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/codec/scalars.h"
@@ -102,6 +103,7 @@ struct Election::Impl {
     if (now.revision > seen.revision) seen = now;
     epoch = taken_epoch;
     leading = true;
+    leader_status.Set(1);
     renewed = asked;
     follow(now.revision);
     arm_renewal();
@@ -216,6 +218,7 @@ struct Election::Impl {
   bool lose() {
     std::weak_ptr<bool> weak = alive;
     leading = false;
+    leader_status.Set(0);
     renewal.reset();
     ports.log.warn("no longer leads " + options.lease);
     on_lost();
@@ -243,6 +246,8 @@ struct Election::Impl {
   std::function<void()> on_lost;
   ObjectKey key;
   Seen seen;
+  metrics::Gauge& leader_status = metrics::gauge(
+      "leader_election_master_status", "1 while this process leads.", {{"name", options.lease}});
   bool leading = false, asking = false;
   uint64_t epoch = 0;
   int failures = 0;

@@ -5,6 +5,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/kit/work_queue.h"
+#include "bus/metrics/metrics.h"
 
 namespace kubus::kit {
 namespace {
@@ -24,6 +25,32 @@ void keep_newest(std::vector<Revision>* revisions) {
     revisions->erase(revisions->begin(), revisions->end() - kRevisionsKept);
   }
 }
+
+// Reconcilers of the same name add to the same metrics.
+class QueueMetrics {
+ public:
+  explicit QueueMetrics(const metrics::Labels& labels)
+      : depth_(metrics::gauge("workqueue_depth", "Keys that are ready to be reconciled.", labels)),
+        retries_(metrics::counter("workqueue_retries_total", "Passes that failed.", labels)),
+        duration_(metrics::durations("workqueue_work_duration_seconds",
+                                     "Time of a pass, with its writes.", labels)) {}
+  ~QueueMetrics() { set_depth(0); }
+  QueueMetrics(const QueueMetrics&) = delete;
+
+  void set_depth(size_t keys) {
+    depth_.Increment(static_cast<double>(keys) - static_cast<double>(std::exchange(keys_, keys)));
+  }
+  void count_pass(bus::Duration took, bool failed) {
+    metrics::observe(duration_, took);
+    if (failed) retries_.Increment();
+  }
+
+ private:
+  metrics::Gauge& depth_;
+  metrics::Counter& retries_;
+  metrics::Histogram& duration_;
+  size_t keys_ = 0;
+};
 
 struct OwnWrite {
   ObjectKey key;
@@ -71,6 +98,7 @@ struct Reconciler::Impl {
       state.by_start = true;
     }
     queue.add_after(key, delay);
+    measured.set_depth(queue.ready());
   }
 
   void on_progress() {
@@ -134,6 +162,7 @@ struct Reconciler::Impl {
   std::optional<Fence> fence;
   bool paused = false, enabled = true;
   Stats stats;
+  QueueMetrics measured{metrics::Labels{{"name", options.name}}};
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 };
 
@@ -221,6 +250,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
 
   const std::optional<Error>& error() const { return error_; }
   const std::vector<OwnWrite>& writes() const { return writes_; }
+  bus::Instant began() const { return began_; }
   std::optional<bus::Duration> again() const { return again_; }
   std::optional<bus::Instant> deferred() const { return deferred_; }
 
@@ -258,6 +288,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   Impl& shell_;
   std::string key_;
   kit::Cause cause_;
+  bus::Instant began_ = shell_.ports.clock.now();
   size_t outstanding_ = 0;
   bool decided_ = false;
   std::optional<Error> error_;
@@ -270,6 +301,7 @@ void Reconciler::Impl::on_ready() {
   std::weak_ptr<bool> weak = alive;
   while (runs() && running.size() < options.at_once) {
     auto key = queue.take();
+    measured.set_depth(queue.ready());
     if (!key) return;
     KeyState& state = keys[*key];
     if (must_wait(state)) {
@@ -299,6 +331,7 @@ void Reconciler::Impl::on_finished(Run& run) {
   const std::string& key = run.key();
   auto keep = std::move(running[key]);  // keeps the run and its key until this returns
   running.erase(key);
+  measured.count_pass(ports.clock.now() - run.began(), run.error().has_value());
   KeyState& state = keys[key];
   for (const OwnWrite& w : run.writes()) state.own_writes.push_back(w);
   state.deferred = run.deferred();

@@ -1,5 +1,6 @@
 #include "bus/nats/server_config.h"
 
+#include "bus/metrics/metrics.h"
 #include "bus/nats/quoted.h"
 #include "bus/provider_subjects.h"
 
@@ -155,6 +156,11 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
   Permissions p = of_stream(user.role)
                       ? stream_permissions(subjects, EventStreamSubjects(config.cluster), user)
                       : permissions_of(subjects, user);
+  if (user.serves_metrics) {
+    p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
+    // For a user without a list, the server would permit nothing but replies.
+    p.answers = !p.publish.empty();
+  }
   std::string publish =
       p.publish.empty() ? "" : "        publish: { allow: " + quoted_list(p.publish) + " }\n";
   return "    { user: " + in_quotes(user.actor) + ", password: " + in_quotes(user.password) +

@@ -40,6 +40,7 @@ struct BusUser {
   std::vector<std::string> admissions;  // kReader
   std::vector<std::string> providers;   // kReader
   std::string consumer;                 // kStreamReader: prefix of its consumers' names
+  bool serves_metrics = false;
 };
 
 // The optional event stream: JetStream, in an account from which no subject of the cluster can be

@@ -73,6 +73,7 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
   for (const KnownNode& node : *nodes) {
     for (bus::BusUser& user : node_users(node.name, node.ingress)) {
       user.password = node.password_hash;
+      user.serves_metrics = true;
       server.users.push_back(std::move(user));
     }
   }
@@ -140,6 +141,7 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     }
   }
   for (bus::BusUser& user : users) {
+    user.serves_metrics = user.role != bus::Role::kReplay;
     if (Status s = set_password(config, layout, &user); !s) return s;
   }
   for (const KnownUser& user : *outside) {

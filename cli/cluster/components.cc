@@ -23,6 +23,7 @@ ChildSpec own(const std::string& name, const Layout& layout, const std::string& 
       .name = name,
       .argv = {find_program("kubus-" + name), "--credentials", layout.credentials(actor)}};
   spec.argv.insert(spec.argv.end(), more.begin(), more.end());
+  if (name != "gateway") spec.argv.emplace_back("--serve-metrics");
   return spec;
 }
 

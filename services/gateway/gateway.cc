@@ -83,12 +83,13 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
       hub_(ports, client_),
       lists_(ports, client_),
       metrics_(ports, client_),
+      monitoring_(ports, client_),
       openapi_(ports.kinds),
       tokens_(ports, client_, std::move(tokens)),
       dialer_(dialer) {}
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
-  ++requests_;
+  requests_.Increment();
   if (handle_public(*exchange)) return;
   const HttpRequest& r = exchange->request();
   if (!r.peer.user.empty()) return handle_authenticated(std::move(exchange));
@@ -111,7 +112,7 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
 // the audit. Limited to a few requests a second.
 void Gateway::reject_unauthenticated(Exchange& exchange, const Error& why) {
   constexpr int kMaxReported = 20;
-  ++failures_;
+  failures_.Increment();
   answer_error(exchange, why);
   auto path = parse_resource_path(exchange.request().segments, ports_.kinds);
   if (why.code != Code::kUnauthorized || !path) return;
@@ -148,9 +149,10 @@ bool Gateway::handle_public(Exchange& exchange) {
 }
 
 void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const ResourcePath& path) {
-  if (is_stream(path)) return handle_stream(std::move(exchange), path);
   const HttpRequest& r = exchange->request();
   std::string verb = verb_of(r, path);
+  exchange = monitoring_.measure(std::move(exchange), path, verb);
+  if (is_stream(path)) return handle_stream(std::move(exchange), path);
   const std::vector<std::string>& verbs = path.kind->verbs;
   bool unwatched = verb == "watch" && std::find(verbs.begin(), verbs.end(), verb) == verbs.end();
   if (verb.empty() || unwatched) {
@@ -169,7 +171,7 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
     if (is_websocket(r)) exchange = watch_over_websocket(std::move(exchange));
     return start_watch(ports_, client_, hub_, std::move(exchange), path, *format);
   }
-  auto on_failure = [this] { ++failures_; };
+  auto on_failure = [this] { failures_.Increment(); };
   if (Metrics::serves(path) && (verb == "get" || verb == "list"))
     return metrics_.answer(std::move(exchange), path, *format, on_failure);
   if (verb == "list") return lists_.answer(std::move(exchange), path, *format, on_failure);
@@ -177,7 +179,7 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
     return delete_collection(ports_, client_, std::move(exchange), path, *format, on_failure);
   auto request = translate(r, path, verb, ports_.kinds);
   if (!request) {
-    ++failures_;
+    failures_.Increment();
     return answer_error(*exchange, request.error(), path);
   }
   // Errors name the object; the path of a create doesn't.
@@ -196,7 +198,7 @@ void Gateway::on_answer(Exchange& exchange, const ResourcePath& path, const std:
                         const Format& format, Result<kit::Answer> answer) {
   Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
   if (!status) {
-    ++failures_;
+    failures_.Increment();
     return answer_error(exchange, status.error(), path);
   }
   const wire::Outcome& outcome = answer->outcome();
@@ -227,7 +229,7 @@ void Gateway::handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePa
         Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
         if (status) status = upgrade;
         if (!status) {
-          ++failures_;
+          failures_.Increment();
           return answer_error(*exchange, status.error(), path);
         }
         if (forward) return forward_ports(exchange, path);
@@ -258,20 +260,8 @@ void Gateway::answer_metrics(std::shared_ptr<Exchange> exchange) {
     Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
     if (status) status = check_path_review(exchange->request(), *answer);
     if (!status) return answer_error(*exchange, status.error());
-    exchange->respond(200, "text/plain; version=0.0.4", metrics(), {});
+    monitoring_.answer(exchange);
   });
-}
-
-std::string Gateway::metrics() const {
-  return "# HELP kubus_gateway_requests_total HTTP requests received.\n"
-         "# TYPE kubus_gateway_requests_total counter\n"
-         "kubus_gateway_requests_total " +
-         std::to_string(requests_) +
-         "\n"
-         "# HELP kubus_gateway_failures_total Requests answered with an error.\n"
-         "# TYPE kubus_gateway_failures_total counter\n"
-         "kubus_gateway_failures_total " +
-         std::to_string(failures_) + "\n";
 }
 
 }  // namespace kubus::gateway

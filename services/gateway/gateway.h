@@ -14,6 +14,7 @@
 #include "services/gateway/http/http.h"
 #include "services/gateway/lists.h"
 #include "services/gateway/metrics.h"
+#include "services/gateway/monitoring.h"
 #include "services/gateway/watch/hub.h"
 
 namespace kubus::gateway {
@@ -40,17 +41,20 @@ class Gateway {
   void handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
   void forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path);
   void answer_metrics(std::shared_ptr<Exchange> exchange);
-  std::string metrics() const;
 
   bus::Ports ports_;
   kit::Client client_;
   Hub hub_;
   Lists lists_;
   Metrics metrics_;
+  Monitoring monitoring_;
   OpenApi openapi_;
   Tokens tokens_;
   stream::StreamDialer& dialer_;
-  uint64_t requests_ = 0, failures_ = 0;
+  metrics::Counter& requests_ =
+      metrics::counter("kubus_gateway_requests_total", "HTTP requests received.");
+  metrics::Counter& failures_ =
+      metrics::counter("kubus_gateway_failures_total", "Requests answered with an error.");
   bus::Instant second_started_;  // in which rejected_ requests were reported to the store
   int rejected_ = 0;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/kit/requests.h"
+#include "bus/metrics/metrics.h"
 #include "services/scheduler/ignored_fields.h"
 
 namespace kubus::scheduler {
@@ -21,6 +22,29 @@ bus::LaneId pods_lane() {
 
 Revision revision_of(const kit::Informer::Change& change) {
   return change.event ? change.event->revision() : Revision();
+}
+
+metrics::Counter& attempts(const char* result) {
+  return metrics::counter("scheduler_schedule_attempts_total", "Attempts to place a Pod.",
+                          {{"result", result}});
+}
+
+void measure_decision(const Decision& decision) {
+  static metrics::Counter &scheduled = attempts("scheduled"),
+                          &unschedulable = attempts("unschedulable");
+  (decision.node.empty() ? unschedulable : scheduled).Increment();
+}
+
+metrics::Gauge& pending_pods(const char* queue) {
+  return metrics::gauge("scheduler_pending_pods", "Pods that wait for a node.", {{"queue", queue}});
+}
+
+void measure_queue(const Queue::Sizes& sizes) {
+  static metrics::Gauge &active = pending_pods("active"), &backoff = pending_pods("backoff"),
+                        &unschedulable = pending_pods("unschedulable");
+  active.Set(static_cast<double>(sizes.active));
+  backoff.Set(static_cast<double>(sizes.backing_off));
+  unschedulable.Set(static_cast<double>(sizes.waiting));
 }
 
 }  // namespace
@@ -214,6 +238,7 @@ bool Scheduler::may_decide() const {
 void Scheduler::act(std::vector<Decision> decisions) {
   std::vector<Decision> placed;
   for (Decision& d : decisions) {
+    measure_decision(d);
     if (!d.node.empty()) {
       reporter_.forget(d.key);
       if (const Assignment* reserved = engine_.reservation(d.key)) {
@@ -234,6 +259,7 @@ void Scheduler::act(std::vector<Decision> decisions) {
 // Schedules the next turn for when there is something to decide or to report. Pods that arrive
 // until then are decided together.
 void Scheduler::arm() {
+  measure_queue(engine_.sizes());
   if (!may_decide()) return;
   bus::Instant now = ports_.clock.now();
   auto due = reporter_.has_news() ? now : engine_.due(now);

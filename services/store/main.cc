@@ -2,6 +2,7 @@
 
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
+#include "services/store/monitoring.h"
 #include "services/store/offline.h"
 #include "services/store/options.h"
 
@@ -40,9 +41,11 @@ int main(int argc, char** argv) {
   auto engine = store::open_lmdb(
       {.directory = options->state_directory + "/tables", .map_size = options->map_bytes});
   if (!engine) return program.fail(engine.error());
-  auto opened = store::Store::open(host.ports(), std::move(options->store), *std::move(engine),
-                                   *std::move(journal));
+  auto opened =
+      store::Store::open(host.ports(), options->store, *std::move(engine), *std::move(journal));
   if (!opened) return program.fail(opened.error());
+  host.on_scrape(
+      [&] { store::update_metrics(**opened, host.ports().kinds, options->store.cluster_ca); });
   host.on_terminate([&] { (*opened)->close([&](Status s) { host.stop(s ? 0 : 1); }); });
   return host.run();
 }

@@ -1,6 +1,23 @@
 #include "agents/kubelet/cri/calls.h"
 
+#include <algorithm>
+
+#include "bus/metrics/metrics.h"
+
 namespace kubus::kubelet {
+namespace {
+
+void count_operation(std::string what, bool failed) {
+  std::replace(what.begin(), what.end(), ' ', '_');
+  metrics::Labels labels{{"operation_type", what}};
+  metrics::counter("kubelet_runtime_operations_total", "Calls of the runtime and of plugins.",
+                   labels)
+      .Increment();
+  metrics::counter("kubelet_runtime_operations_errors_total", "Calls that failed.", labels)
+      .Increment(failed ? 1 : 0);
+}
+
+}  // namespace
 
 Error error_of(const grpc::Status& status, const char* what) {
   Code code = Code::kInternal;
@@ -52,6 +69,7 @@ void GrpcCalls::wait_for_answers(const std::weak_ptr<bool>& alive) {
     auto pending = static_cast<Pending*>(tag)->shared_from_this();
     post_([this, alive, pending] {
       if (alive.expired() || outstanding_.erase(pending) == 0) return;
+      count_operation(pending->what, !pending->status.ok());
       pending->complete();
     });
   }

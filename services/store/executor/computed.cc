@@ -5,6 +5,8 @@
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/pki/pki.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/page_text.h"
 #include "services/store/executor/selection.h"
@@ -36,6 +38,25 @@ std::string problem_of(const Scope& s, const Component& c) {
   return "the leader's last sign of life is " + std::to_string(age) + " seconds old";
 }
 
+// Adds what will stop the cluster unless somebody acts: a condition for each, and the texts of
+// those that hold to the message that tables show.
+void add_forewarnings(const Scope& s, json::array* conditions) {
+  constexpr uint64_t kLowBytes = 1 << 30;
+  constexpr int64_t kSoonSeconds = int64_t{90} * 24 * 3600;
+  auto add = [&](const char* type, bool holds, const std::string& message) {
+    conditions->push_back(
+        json::object{{"type", type}, {"status", holds ? "True" : "False"}, {"message", message}});
+    if (holds) conditions->front().as_object()["message"].as_string() += "; " + message;
+  };
+  uint64_t room = s.env.state.stats().free_bytes;
+  add("DiskPressure", room < kLowBytes,
+      "the store has room for " + std::to_string(room >> 20) + " MiB");
+  int64_t end = pki::end_of(std::string(s.env.cluster_ca));
+  if (end == 0) return;
+  add("CertificateExpiring", end < s.env.ports.clock.wall_seconds() + kSoonSeconds,
+      "the cluster's CA expires at " + codec::format_time(end));
+}
+
 Result<Stored> status_of(const Scope& s, const Component& c) {
   std::string problem = problem_of(s, c);
   json::object healthy{{"type", "Healthy"}, {"status", problem.empty() ? "True" : "False"}};
@@ -44,8 +65,9 @@ Result<Stored> status_of(const Scope& s, const Component& c) {
   } else {
     healthy["error"] = problem;
   }
-  json::object status{{"metadata", {{"name", c.name}}},
-                      {"conditions", json::array{std::move(healthy)}}};
+  json::array conditions{std::move(healthy)};
+  if (c.lease.empty()) add_forewarnings(s, &conditions);
+  json::object status{{"metadata", {{"name", c.name}}}, {"conditions", std::move(conditions)}};
   auto bytes = codec::from_value(*s.kind, json::value(std::move(status)), nullptr);
   if (!bytes) return bytes.error();
   return Stored{s.view().revision(), {}, Payload(*std::move(bytes))};

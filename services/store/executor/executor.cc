@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
 
+#include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -463,7 +464,11 @@ void Executor::commit() {
   env_.allocator.keep();
   Transaction tx = *std::move(tx_);
   tx_.reset();
-  env_.state.commit(std::move(tx), [this, answers](Result<Committed> committed) {
+  static metrics::Histogram& duration =
+      metrics::durations("kubus_store_commit_duration_seconds", "Time until a batch is durable.");
+  bus::Instant began = env_.ports.clock.now();
+  env_.state.commit(std::move(tx), [this, answers, began](Result<Committed> committed) {
+    metrics::observe(duration, env_.ports.clock.now() - began);
     on_committed(std::move(committed), answers.get());
   });
   env_.lookups.on_closed();

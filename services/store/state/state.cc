@@ -231,6 +231,7 @@ StateStats State::stats() const {
   stats.overlay_changes = context.latest.revision.value() - context.tables.applied().revision;
   stats.engine_used = context.usage.used;
   stats.engine_size = context.usage.size;
+  stats.free_bytes = std::min(context.usage.disk_free, stats.engine_size - stats.engine_used);
   stats.past_bytes = parts_->compactor.history_bytes();
   return stats;
 }

@@ -85,6 +85,7 @@ struct StateStats {
   uint64_t batches = 0, changes = 0, applies = 0, applied_changes = 0, compacted = 0, syncs = 0;
   size_t overlay_bytes = 0, overlay_changes = 0;
   uint64_t engine_used = 0, engine_size = 0;  // bytes of the map
+  uint64_t free_bytes = 0;                    // of the disk or the map, whichever has less
   uint64_t past_bytes = 0;                    // what StateOptions::keep_bytes bounds
   uint64_t pruned = 0;                        // versions whose values were too old for their kind
 };

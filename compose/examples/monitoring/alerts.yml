@@ -1,0 +1,51 @@
+# docs/monitoring.md says what to do about each.
+groups:
+  - name: kubus
+    rules:
+      - alert: KubusComponentDown
+        expr: up{job=~"kubus-.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.component }} ({{ $labels.instance }}) doesn't answer"}
+      - alert: KubusComponentRestarting
+        expr: changes(process_start_time_seconds{job=~"kubus-.*"}[30m]) > 3
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.component }} ({{ $labels.instance }}) keeps restarting"}
+      - alert: KubusNoLeader
+        expr: max by (name) (leader_election_master_status{job=~"kubus-.*"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "nobody leads {{ $labels.name }}"}
+      - alert: KubusStoreRefusesWrites
+        expr: kubus_store_writable == 0
+        labels: {severity: critical}
+        annotations: {summary: "the store refuses writes"}
+      - alert: KubusStoreFillingUp
+        expr: kubus_store_free_bytes < 2^30 or predict_linear(kubus_store_free_bytes[6h], 86400) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "the store will soon be full"}
+      - alert: KubusStoreSlowDisk
+        expr: histogram_quantile(0.99, rate(kubus_store_commit_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "the store waits for its disk"}
+      - alert: KubusStoreOverloaded
+        expr: sum(rate(kubus_store_requests_total{type=~"busy|late"}[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "the store refuses requests for lack of time"}
+      - alert: KubusAPIErrors
+        expr: sum(rate(apiserver_request_total{job=~"kubus-.*",code=~"5.."}[5m])) / sum(rate(apiserver_request_total{job=~"kubus-.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "API requests fail"}
+      - alert: KubusPodsUnschedulable
+        expr: scheduler_pending_pods{job=~"kubus-.*",queue="unschedulable"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} Pods fit on no node"}
+      - alert: KubusCAExpiring
+        expr: kubus_ca_expiration_timestamp_seconds - time() < 90 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "the cluster's CA expires within 90 days"}

@@ -1,0 +1,116 @@
+#include "services/gateway/monitoring.h"
+
+#include "services/gateway/api/answers.h"
+
+namespace kubus::gateway {
+namespace {
+
+constexpr const char* kPrometheusText = "text/plain; version=0.0.4";
+
+// As Kubernetes labels them.
+std::string verb_label(const HttpRequest& request, const ResourcePath& path,
+                       const std::string& verb) {
+  if (verb.empty()) return "other";
+  if (is_stream(path)) return "CONNECT";
+  if (verb == "list") return "LIST";
+  return verb == "watch" ? "WATCH" : request.method;
+}
+
+}  // namespace
+
+class Monitoring::Measured final : public Exchange {
+ public:
+  Measured(std::shared_ptr<Exchange> inner, Series& series, bus::Clock& clock)
+      : inner_(std::move(inner)), series_(series), clock_(clock), began_(clock.now()) {}
+
+  void respond(int status, std::string_view type, std::string body, Headers headers) override {
+    count(status);
+    inner_->respond(status, type, std::move(body), std::move(headers));
+  }
+  void start_stream(int status, std::string_view type, Headers headers) override {
+    count(status);
+    inner_->start_stream(status, type, std::move(headers));
+  }
+  std::shared_ptr<WebSocket> upgrade(std::string_view protocol) override {
+    count(101);
+    return inner_->upgrade(protocol);
+  }
+
+  const HttpRequest& request() const override { return inner_->request(); }
+  void set_peer(Peer peer) override { inner_->set_peer(std::move(peer)); }
+  void limit_pauses() override { inner_->limit_pauses(); }
+  void write(Payload chunk) override { inner_->write(std::move(chunk)); }
+  size_t queued_bytes() const override { return inner_->queued_bytes(); }
+  void on_room(std::function<void()> f) override { inner_->on_room(std::move(f)); }
+  void finish() override { inner_->finish(); }
+  void on_gone(std::function<void()> f) override { inner_->on_gone(std::move(f)); }
+
+ private:
+  void count(int status) {
+    metrics::Counter*& requests = series_.by_code[status];
+    if (requests == nullptr) {
+      metrics::Labels labels = series_.labels;
+      labels["code"] = std::to_string(status);
+      requests = &metrics::counter("apiserver_request_total", "Requests for resources.", labels);
+    }
+    requests->Increment();
+    metrics::observe(*series_.duration, clock_.now() - began_);
+  }
+
+  std::shared_ptr<Exchange> inner_;
+  Series& series_;
+  bus::Clock& clock_;
+  bus::Instant began_;
+};
+
+std::shared_ptr<Exchange> Monitoring::measure(std::shared_ptr<Exchange> exchange,
+                                              const ResourcePath& path, const std::string& verb) {
+  std::string label = verb_label(exchange->request(), path, verb);
+  Series& series = series_[{path.kind, path.subresource, label}];
+  if (series.duration == nullptr) {
+    series.labels = {{"verb", label},
+                     {"group", path.kind->group},
+                     {"version", path.kind->version},
+                     {"resource", path.kind->resource},
+                     {"subresource", path.subresource}};
+    series.duration = &metrics::durations("apiserver_request_duration_seconds",
+                                          "Time until the answer begins.", series.labels);
+  }
+  return std::make_shared<Measured>(std::move(exchange), series, ports_.clock);
+}
+
+void Monitoring::answer(std::shared_ptr<Exchange> exchange) {
+  constexpr size_t kMaxActor = 300;  // the server closes connections with very long subjects
+  std::string actor = exchange->request().query_value("component");
+  if (std::string node = exchange->request().query_value("node"); !node.empty())
+    actor += ":" + node;
+  if (actor.empty() || actor == "gateway")
+    return exchange->respond(200, kPrometheusText, metrics::text());
+  if (actor.size() > kMaxActor)
+    return answer_error(*exchange, Error(Code::kBadRequest, "component or node is too long"));
+  scrape(actor, std::move(exchange));
+}
+
+void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange) {
+  constexpr std::chrono::seconds kPatience{5};
+  auto scrape = scrapes_.emplace(scrapes_.end());
+  // The server replies without a text if nobody has subscribed.
+  auto finish = [this, scrape, actor, exchange](std::string_view text) {
+    if (text.empty()) {
+      answer_error(*exchange,
+                   Error(Code::kUnavailable, "the component \"" + actor + "\" doesn't answer"));
+    } else {
+      exchange->respond(200, kPrometheusText, std::string(text));
+    }
+    scrapes_.erase(scrape);
+  };
+  const bus::Subjects& subjects = client_.subjects();
+  bus::Subject reply = subjects.reply(client_.options().actor, "metrics-" + ports_.random.uuid());
+  scrape->reply =
+      ports_.bus.subscribe(bus::Pattern::given(reply.str()),
+                           [finish](const bus::Message& m) { finish(as_text(m.payload.view())); });
+  scrape->timeout = ports_.clock.after(kPatience, [finish] { finish(""); });
+  ports_.bus.publish(metrics::subject_of(subjects, actor), {}, &reply);
+}
+
+}  // namespace kubus::gateway
