@@ -181,6 +181,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(store_of(c, layout));
   out.push_back(
       {.name = "users", .argv = {find_program("kubus"), "keep-users", "--state", layout.dir}});
+  if (exists(layout.backup_schedule())) {
+    out.push_back({.name = "backups",
+                   .argv = {find_program("kubus"), "keep-backups", "--state", layout.dir},
+                   .uses_proxies = true});
+  }
   if (c.stream) {
     out.push_back(own("stream", layout, "stream",
                       {"--stream-credentials", layout.credentials("stream-writer"), "--max-bytes",

@@ -23,6 +23,8 @@ struct Layout {
   // Of the server of Queues.
   std::string queues() const { return dir + "/queues"; }
   std::string queues_config() const { return queues() + "/nats-server.conf"; }
+  std::string backup_schedule() const { return dir + "/backups.json"; }
+  std::string last_backup() const { return dir + "/run/last-backup.json"; }
   std::string store() const { return dir + "/store"; }
   std::string kubelet() const { return dir + "/kubelet"; }
   std::string proxy() const { return dir + "/proxy"; }

@@ -16,6 +16,10 @@ kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 expect created kubus create -f - < <(config before 1)
 expect created kubus create -f - < <(config victim 1)
 
+say "a warning comes first"
+expect "ok; the store has room for" kubus get componentstatuses etcd-0
+refuse "or the store will refuse writes" kubus doctor
+
 say "little room: deletes only"
 fill_but 100
 # The store checks its disk when it writes.

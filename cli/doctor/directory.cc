@@ -1,0 +1,120 @@
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "cli/backups/schedule.h"
+#include "cli/cluster/certificates.h"
+#include "cli/cluster/files.h"
+#include "cli/doctor/checks.h"
+#include "cli/supervisor/supervisor.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/pki/pki.h"
+
+namespace kubus::cli {
+namespace {
+
+void check_process(const boost::json::value& process, const Layout& layout, Check* check) {
+  constexpr int64_t kManyRestarts = 5;
+  std::string name(process.at("name").as_string());
+  int64_t restarts = process.at("restarts").as_int64();
+  bool down = process.at("pid").as_int64() == 0;
+  if (!down && restarts < kManyRestarts) return;
+  std::string state = down ? " is down" : " was restarted " + std::to_string(restarts) + " times";
+  check->problems.push_back(
+      {name + state + ", last after " + std::string(process.at("lastEnd").as_string()),
+       "read " + layout.logs() + "/" + name + ".log; after the repair, `kubus up --restart`"});
+}
+
+Check check_processes(const Layout& layout, const ClusterConfig& config) {
+  Check out{"processes"};
+  pid_t supervisor = lock_owner(layout.lock());
+  if (supervisor == 0) {
+    out.problems = check_machine(config, layout);
+    out.problems.push_back({"the cluster is not running", "`kubus up`"});
+    return out;
+  }
+  if (runs_replaced_program(supervisor))
+    out.problems.push_back(
+        {"Kubus was replaced after the cluster's start", "`kubus up --restart`"});
+  auto text = read_file(layout.status());
+  try {
+    boost::json::array all = boost::json::parse(text ? *text : "").at("components").as_array();
+    for (const boost::json::value& process : all) check_process(process, layout, &out);
+    out.summary = std::to_string(all.size()) + " running";
+  } catch (const std::exception&) {
+    out.problems.push_back({layout.status() + " is missing or malformed",
+                            "read " + layout.logs() + "/supervisor.log"});
+  }
+  return out;
+}
+
+// The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
+Check check_disk(const Layout& layout, const ClusterConfig& config) {
+  constexpr uint64_t kStoreBytes = 1 << 30, kNodePercent = 15;
+  Check out{"disk"};
+  auto check = [&](const std::string& path, uint64_t percent, const char* remedy) {
+    std::error_code code;
+    auto space = std::filesystem::space(path, code);
+    if (code) return;  // created at the first start
+    out.summary = std::to_string(space.available >> 20) + " of " +
+                  std::to_string(space.capacity >> 20) + " MiB free";
+    if (space.available < std::max(kStoreBytes, space.capacity / 100 * percent))
+      out.problems.push_back({path + " has only " + out.summary, remedy});
+  };
+  if (!config.node.empty())
+    check(layout.kubelet(), kNodePercent, "free some, or the node will evict Pods");
+  if (!config.joined())
+    check(layout.store(), 0,
+          "free some, or the store will refuse writes; --keep-mib limits its history");
+  return out;
+}
+
+// All are renewed months earlier, if they can be.
+Check check_certificates(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  constexpr int64_t kSoon = int64_t{90} * 24 * 3600;
+  std::string remedy = config.joined()
+                           ? "connect this machine to its cluster; after expiry, join again"
+                           : note_on_certificates(layout, now);
+  if (remedy.empty()) remedy = "`kubus up --restart` renews it, unless another CA has signed it";
+  Check out{"certificates"};
+  int64_t first = INT64_MAX;
+  for (const char* name : {"ca.crt", "gateway.crt", "admin.crt", "node.crt"}) {
+    auto certificate = read_file(layout.pki(name));
+    if (!certificate) continue;
+    int64_t end = pki::end_of(*certificate);
+    first = std::min(first, end);
+    out.summary = "valid until " + codec::format_time(first);
+    if (end >= now + kSoon) continue;
+    std::string when = (end < now ? " expired at " : " expires at ") + codec::format_time(end);
+    out.problems.push_back({layout.pki(name) + (end == 0 ? " is malformed" : when), remedy});
+  }
+  return out;
+}
+
+Check check_backups(const Layout& layout, int64_t now) {
+  constexpr int64_t kTimeToSave = 3600;
+  const std::string command = "`kubus backup --to DESTINATION --every 6h`";
+  auto schedule = read_backup_schedule(layout);
+  if (!schedule && schedule.error().code == Code::kNotFound)
+    return {"backups", {}, "none are scheduled; " + command + " does that"};
+  if (!schedule) return {"backups", {{schedule.error().message, command}}};
+  LastBackup last = read_last_backup(layout);
+  std::string state = last.saved_at == 0 ? "none is on record"
+                                         : "last saved at " + codec::format_time(last.saved_at);
+  if (last.error.empty() && now - last.saved_at <= schedule->every.count() + kTimeToSave)
+    return {"backups", {}, state};
+  return {
+      "backups",
+      {{state + "; the next one " + (last.error.empty() ? "is overdue" : "failed: " + last.error),
+        "check " + schedule->destination + ", and read " + layout.logs() + "/backups.log"}}};
+}
+
+}  // namespace
+
+std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  std::vector<Check> out{check_processes(layout, config), check_disk(layout, config),
+                         check_certificates(layout, config, now)};
+  if (!config.joined()) out.push_back(check_backups(layout, now));
+  return out;
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,35 @@
+#include <cstdio>
+
+#include "cli/doctor/report.h"
+#include "cli/verb.h"
+
+namespace kubus::cli::verb_doctor {
+namespace {
+
+Status run(const Invocation& call) {
+  if (!call.words.empty()) return Error(Code::kBadRequest, "`kubus doctor` takes no arguments");
+  Layout layout = layout_of(call.options.text("state"));
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  DoctorReport report = examine(layout, *config);
+  std::fputs(report.text.c_str(), stdout);
+  call.exit_code = report.problems == 0 ? 0 : 1;
+  return {};
+}
+
+}  // namespace
+
+extern const Verb kVerb{
+    .name = "doctor",
+    .group = VerbGroup::kCluster,
+    .summary = "Check the cluster, and name a remedy for each problem",
+    .usage = {"doctor"},
+    .details =
+        "Checks this machine's processes, disk and certificates and, on the first machine, "
+        "backups, control plane, nodes, Pods and claims. Changes nothing. The exit code is 1 "
+        "if there is a problem.",
+    .examples = {{"kubus doctor"}},
+    .run = run,
+};
+
+}  // namespace kubus::cli::verb_doctor
