@@ -1,10 +1,14 @@
 #include "cli/fixed_settings.h"
 
 #include <algorithm>
+#include "cli/cluster/ranges.h"
 
 namespace kubus::cli {
 
 Status check_fixed_settings(const OptionValues& options, const ClusterConfig& config) {
+  if (is_dual_stack(config.pod_cidr) && options.text("proxy-mode") != "nftables")
+    return Error(Code::kBadRequest, "--proxy-mode " + options.text("proxy-mode") +
+                                        " doesn't support dual stack; use nftables");
   std::string changed;
   auto check = [&](const char* option, const auto& kept, const auto& requested) {
     if (!options.given(option) || kept == requested) return;

@@ -20,6 +20,7 @@ std::string key_of(const Object& pod) {
 
 Identity identity_of(const KubeletOptions& o) {
   Identity out{o.client.cluster.value(), o.node.name, o.node.address, o.state_dir, o.dns};
+  out.ipv6_address = o.node.ipv6_address;
   out.node_dns = read_node_dns();
   out.memory_bytes = o.node.machine.memory_bytes;
   out.allocatable_cpu_milli = allocatable_cpu_milli(o.node.machine);
@@ -192,7 +193,8 @@ void Kubelet::reconcile(kit::Pass& pass) {
 }
 
 void Kubelet::report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view) {
-  NodeFacts facts{options_.node.name, options_.node.address, node_.runtime_name()};
+  NodeFacts facts{options_.node.name, options_.node.address, node_.runtime_name(),
+                  options_.node.ipv6_address};
   auto status =
       status_of(pod, view.desired, view.observed, *view.memory, facts, ports_.clock.wall_ns());
   auto patch = status_patch(pod, status);

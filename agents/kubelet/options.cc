@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/ip.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -86,6 +87,7 @@ void declare_options(kubus::Options* options) {
                 "CRI socket of the container runtime, unix:///path");
   options->text("state", "DIR", "Directory for the volumes and logs of Pods");
   options->text("address", "ADDRESS", "Address of the node", "127.0.0.1");
+  options->text("ipv6-address", "ADDRESS", "Second address of the node, for dual stack", "");
   options
       ->number("stream-port", "PORT",
                "Port on which the node serves logs, commands and forwarded ports; 0: any free one",
@@ -116,6 +118,9 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.dns.domain = given.text("cluster-domain");
   out.kubelet.node.name = given.text("node");
   out.kubelet.node.address = given.text("address");
+  out.kubelet.node.ipv6_address = ip::canonical(given.text("ipv6-address"), ip::Family::kV6);
+  if (out.kubelet.node.ipv6_address.empty() && !given.text("ipv6-address").empty())
+    return Error(Code::kBadRequest, "--ipv6-address takes an IPv6 address");
   out.kubelet.node.version = kVersion;
   out.kubelet.node.cni_conf_dir = given.text("cni-conf-dir");
   if (out.hollow > 0) return out;

@@ -2,6 +2,7 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/node/pod_range.h"
 
 namespace kubus::network {
 namespace {
@@ -10,16 +11,23 @@ namespace {
 constexpr bus::Duration kCollect = std::chrono::milliseconds(100);
 constexpr bus::Duration kRetryAfter = std::chrono::seconds(10);
 
-// nullopt: the Node lacks an address or a Pod range.
-std::optional<Machine> machine_of(const Object& node) {
-  const auto* n = node.as<core::v1::Node>();
-  auto pods = n->spec() ? ipv4::parse_range(text_of(n->spec()->pod_cidr())) : std::nullopt;
-  if (!pods || !n->status() || !n->status()->addresses()) return std::nullopt;
-  for (const auto* a : *n->status()->addresses()) {
-    if (text_of(a->type()) != "InternalIP") continue;
-    if (auto address = ipv4::parse_address(text_of(a->address()))) return Machine{*address, *pods};
+std::optional<ip::Address> internal_address(const Object& node, ip::Family family) {
+  const auto* status = node.as<core::v1::Node>()->status();
+  if (!status || !status->addresses()) return std::nullopt;
+  for (const auto* a : *status->addresses()) {
+    auto address = ip::parse_address(text_of(a->address()));
+    if (text_of(a->type()) == "InternalIP" && address && address->family == family) return address;
   }
   return std::nullopt;
+}
+
+// nullopt: the Node lacks an IPv4 address or Pod range.
+std::optional<Machine> machine_of(const Object& node) {
+  auto address = internal_address(node, ip::Family::kV4);
+  auto pods = agents::pod_range_of(node, ip::Family::kV4);
+  if (!address || !pods) return std::nullopt;
+  return Machine{*address, *pods, agents::pod_range_of(node, ip::Family::kV6),
+                 internal_address(node, ip::Family::kV6)};
 }
 
 }  // namespace
@@ -74,9 +82,11 @@ void Network::update() {
   timer_.reset();
   retry_timer_.reset();
   State wanted = plan(options_.cluster, machines_,
-                      [this](uint32_t address) { return kernel_.path_to(address); });
+                      [this](const ip::Address& address) { return kernel_.path_to(address); });
   Status done = carry_out(wanted, kernel_);
-  report(done, wanted.routes.size());
+  size_t nodes = 0;
+  for (const auto& [range, route] : wanted.routes) nodes += range.family() == ip::Family::kV4;
+  report(done, nodes);
   if (!done) retry_timer_ = ports_.clock.after(kRetryAfter, [this] { update(); });
 }
 

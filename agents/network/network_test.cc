@@ -26,7 +26,7 @@ struct NetworkTest : ::testing::Test {
     network =
         std::make_unique<Network>(ports, kernel,
                                   NetworkOptions{.client = c.client_options("network:a"),
-                                                 .cluster = {"a", "vx", range("10.244.0.0/16")},
+                                                 .cluster = {"a", "vx", {range("10.244.0.0/16")}},
                                                  .kept = kept,
                                                  .keep = [this](const Machines& now) {
                                                    kept = now;

@@ -51,7 +51,7 @@ class Conformance : public ::testing::TestWithParam<Mode> {
   static void SetUpTestSuite() {
     if (::unshare(CLONE_NEWNET) != 0) return;
     testing::run("ip link set lo up");
-    (void)prepare_host();
+    (void)prepare_host(false);
     network_ = std::make_unique<Network>();
   }
   static void TearDownTestSuite() { network_.reset(); }

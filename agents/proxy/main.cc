@@ -10,6 +10,7 @@
 #include "agents/proxy/policy/policies.h"
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace {
 
@@ -35,7 +36,8 @@ Status finish(proxy::Mode mode, const std::string& name) {
   return opened;
 }
 
-int serve(const bus::HostProgram& program, proxy::Mode mode) {
+int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRanges& pods,
+          const ip::ClusterRanges& services) {
   const OptionValues& given = program.values();
   const bus::Credentials& credentials = program.credentials();
   std::string state = given.text("state");
@@ -45,21 +47,23 @@ int serve(const bus::HostProgram& program, proxy::Mode mode) {
   auto warn = [&](const Status& s) {
     if (!s) ports.log.warn(s.error().message);
   };
-  warn(proxy::prepare_host());
+  proxy::RuleOptions v4{name, ip::cidr_of(pods.v4), ip::cidr_of(services.v4)};
+  std::optional<proxy::RuleOptions> v6;
+  if (pods.v6 && services.v6) v6 = {name, ip::cidr_of(*pods.v6), ip::cidr_of(*services.v6)};
+  warn(proxy::prepare_host(v6.has_value()));
   warn(proxy::restore(state, mode, name, proxy::table_name(credentials.cluster, "")));
   warn(proxy::open_localnet(name));
-  proxy::Adapter adapter = proxy::make_adapter(mode, ports, host.loop(),
-                                               {.name = name,
-                                                .pod_cidr = given.text("pod-cidr"),
-                                                .service_cidr = given.text("service-cidr")});
+  proxy::Adapter adapter = proxy::make_adapter(mode, ports, host.loop(), v4, v6);
   std::unique_ptr<proxy::Proxy> proxy;
-  proxy::HealthServer health(host.loop(), [&] { return proxy && proxy->healthy(); });
+  proxy::HealthServer health(
+      host.loop(), [&] { return proxy && proxy->healthy(); }, v6.has_value());
   proxy = std::make_unique<proxy::Proxy>(
       ports, *adapter.rules, *adapter.dataplane,
       proxy::ProxyOptions{
           .client = {.cluster = ClusterName(credentials.cluster),
                      .actor = Actor(credentials.actor)},
           .node = given.text("node"),
+          .dual_stack = v6.has_value(),
           .keep =
               [=](std::string rules) {
                 run_aside(ports, "keep", [=, rules = std::move(rules)] {
@@ -81,6 +85,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode) {
       {.node = given.text("node"),
        .services_table = name,
        .bridge = given.text("id"),  // the name of the bridge identifies the cluster
+       .ipv6_pods = v6 ? v6->pod_cidr : "",
        .state = state});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(
@@ -115,9 +120,10 @@ int main(int argc, char** argv) {
   program.options.text("id", "ID",
                        "Tells this cluster from others of the same name on this machine", "");
   program.options.text("state", "DIR", "Directory for the rules, which are kept across restarts");
-  program.options.text("pod-cidr", "CIDR", "Address range of Pods", "10.244.0.0/16");
+  program.options.text("pod-cidr", "CIDR", "Address ranges of Pods, IPV4 or IPV4,IPV6",
+                       "10.244.0.0/16");
   program.options.text("service-cidr", "CIDR",
-                       "Address range of Services; connections there that no Service serves are "
+                       "The same for Services; connections there that no Service serves are "
                        "rejected",
                        "10.96.0.0/16");
   program.options.text("mode", "MODE",
@@ -130,5 +136,14 @@ int main(int argc, char** argv) {
       return program.fail(Error(Code::kBadRequest, std::string("--") + name + " is required"), 2);
   }
   auto mode = proxy::mode_named(program.values().text("mode"));
-  return mode ? serve(program, *mode) : program.fail(mode.error(), 2);
+  if (!mode) return program.fail(mode.error(), 2);
+  auto pods = ip::parse_cluster_ranges(program.values().text("pod-cidr")),
+       services = ip::parse_cluster_ranges(program.values().text("service-cidr"));
+  if (!pods || !services || pods->v6.has_value() != services->v6.has_value())
+    return program.fail(
+        Error(Code::kBadRequest, "--pod-cidr and --service-cidr must both be IPV4 or IPV4,IPV6"),
+        2);
+  if (pods->v6 && *mode != proxy::Mode::kNftables)
+    return program.fail(Error(Code::kBadRequest, "dual stack needs --mode nftables"), 2);
+  return serve(program, *mode, *pods, *services);
 }

@@ -1,15 +1,14 @@
 #include "agents/proxy/mode.h"
 
-#include <netinet/in.h>
-
 #include "agents/proxy/host.h"
 #include "agents/proxy/iptables/chains.h"
 #include "agents/proxy/iptables/iptables.h"
 #include "agents/proxy/ipvs/ipvs.h"
 #include "agents/proxy/ipvs/servers.h"
+#include "agents/proxy/nft/family.h"
 #include "agents/proxy/nft/nftables.h"
 #include "agents/proxy/nft/table.h"
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/ip.h"
 
 namespace kubus::proxy {
 namespace {
@@ -17,9 +16,10 @@ namespace {
 // Where IPVS serves NodePorts.
 std::vector<std::string> node_addresses() {
   std::vector<std::string> out;
-  for (uint32_t address : own_addresses()) {
-    std::string text = ipv4::text_of(ntohl(address));
-    if (!text.starts_with("127.")) out.push_back(std::move(text));
+  for (const ip::Address& address : own_addresses()) {
+    std::string text = ip::text_of(address);
+    if (address.family == ip::Family::kV4 && !text.starts_with("127."))
+      out.push_back(std::move(text));
   }
   return out;
 }
@@ -48,7 +48,7 @@ Result<Mode> mode_named(std::string_view name) {
 }
 
 Adapter make_adapter(Mode mode, const bus::Ports& ports, boost::asio::io_context& loop,
-                     const RuleOptions& options) {
+                     const RuleOptions& options, const std::optional<RuleOptions>& ipv6) {
   if (mode == Mode::kIptables)
     return {std::make_unique<Chains>(options), std::make_unique<Iptables>(ports, options.name)};
   if (mode == Mode::kIpvs) {
@@ -57,6 +57,7 @@ Adapter make_adapter(Mode mode, const bus::Ports& ports, boost::asio::io_context
   }
   auto nftables = std::make_unique<Nftables>(ports.workers);
   if (Status s = nftables->watch(loop, options.name); !s) ports.log.warn(s.error().message);
+  if (ipv6) return {std::make_unique<DualStackTables>(options, *ipv6), std::move(nftables)};
   return {std::make_unique<Table>(options), std::move(nftables)};
 }
 
@@ -68,7 +69,7 @@ Status write_rules(Mode mode, const std::string& name, const std::string& comman
 Status remove_rules(Mode mode, const std::string& name) {
   if (mode == Mode::kIpvs) return Ipvs::remove(name);
   if (mode == Mode::kIptables) return Iptables::remove(name);
-  return Nftables::present(name) ? Nftables::run("delete table ip " + name + "\n") : Status();
+  return Nftables::present(name) ? Nftables::run(removal(name)) : Status();
 }
 
 bool has_rules(Mode mode, const std::string& name) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <optional>
 #include "agents/proxy/dataplane.h"
 #include "bus/ports/ports.h"
 
@@ -25,8 +26,9 @@ struct Adapter {
   std::unique_ptr<Ruleset> rules;
   std::unique_ptr<Dataplane> dataplane;
 };
+// `ipv6`: for dual stack, which only nftables supports.
 Adapter make_adapter(Mode mode, const bus::Ports& ports, boost::asio::io_context& loop,
-                     const RuleOptions& options);
+                     const RuleOptions& options, const std::optional<RuleOptions>& ipv6 = {});
 
 // These block, on the calling thread.
 Status write_rules(Mode mode, const std::string& name, const std::string& commands);

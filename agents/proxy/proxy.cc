@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "agents/proxy/conntrack/stale.h"
-
 namespace kubus::proxy {
 
 Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOptions options)
@@ -16,7 +14,7 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
             {.kind = &schema::builtin_kind("", "nodes"),
              .field_selector = "metadata.name=" + options_.node,
              .node = options_.node}),
-      here_{options_.node, ""},
+      here_{options_.node, "", options_.dual_stack},
       writer_(ports, dataplane,
               {.what = "the rules of Services",
                .commands = [this](bool whole) { return next_commands(whole); },
@@ -72,8 +70,7 @@ void Proxy::update_health(const std::string& service, const HealthCheck& now) {
 void Proxy::update_flows(const std::string& service, std::vector<Frontend> now) {
   std::erase_if(now, [](const Frontend& f) { return f.protocol != "udp"; });
   std::vector<Frontend>& before = udp_[service];
-  for (Frontend& f : with_stale_flows(before, now))
-    stale_[std::pair(f.address, f.port)] = std::move(f);
+  for (Frontend& f : with_stale_flows(before, now)) stale_[place_of(f)] = std::move(f);
   before = std::move(now);
   if (before.empty()) udp_.erase(service);
 }

@@ -6,9 +6,9 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
+#include "agents/proxy/conntrack/stale.h"
 #include "agents/proxy/dataplane.h"
 #include "agents/proxy/rule_writer.h"
 #include "bus/kit/client.h"
@@ -21,6 +21,7 @@ namespace kubus::proxy {
 struct ProxyOptions {
   kit::ClientOptions client;
   std::string node;
+  bool dual_stack = false;  // the Ruleset takes IPv6 frontends, too
   // Called with all rules some seconds after they changed, to keep them for a start without a bus.
   // May be empty.
   std::function<void(std::string rules)> keep;
@@ -59,9 +60,9 @@ class Proxy {
   kit::Informer node_;  // this node's object
   Place here_;
   std::set<std::string> dirty_;
-  std::map<std::string, HealthCheck> health_;              // by Service
-  std::map<std::string, std::vector<Frontend>> udp_;       // by Service
-  std::map<std::pair<std::string, int>, Frontend> stale_;  // by address and port
+  std::map<std::string, HealthCheck> health_;         // by Service
+  std::map<std::string, std::vector<Frontend>> udp_;  // by Service
+  std::map<SocketAddress, Frontend> stale_;
   RuleWriter writer_;
 };
 

@@ -395,13 +395,13 @@ TEST(Table, ChangesEqualAWholeWrite) {
 
 TEST(Ranges, AreDisjointAndValid) {
   using Ranges = std::vector<std::string>;
-  EXPECT_EQ(disjoint_ranges({"10.1.0.0/16", " 10.0.0.1/8 ", "192.0.2.1/32"}),
+  EXPECT_EQ(disjoint_ranges({"10.1.0.0/16", " 10.0.0.1/8 ", "192.0.2.1/32"}, ip::Family::kV4),
             (Ranges{"10.0.0.0/8", "192.0.2.1/32"}));
-  EXPECT_EQ(disjoint_ranges({"10.0.0.0/8", "0.0.0.0/0"}), Ranges());
-  EXPECT_EQ(disjoint_ranges({"2001:db8::/32"}), Ranges{"0.0.0.0/32"}) << "nobody";
-  EXPECT_EQ(disjoint_ranges({"10.0.0.0/33", "10.0.0.0/8x", "10.0.0.0", "/8"}),
+  EXPECT_EQ(disjoint_ranges({"10.0.0.0/8", "0.0.0.0/0"}, ip::Family::kV4), Ranges());
+  EXPECT_EQ(disjoint_ranges({"2001:db8::/32"}, ip::Family::kV4), Ranges{"0.0.0.0/32"}) << "nobody";
+  EXPECT_EQ(disjoint_ranges({"10.0.0.0/33", "10.0.0.0/8x", "10.0.0.0", "/8"}, ip::Family::kV4),
             Ranges{"0.0.0.0/32"});
-  EXPECT_FALSE(is_ipv4(std::string_view("10.0.0.1\0 }", 11)));
+  EXPECT_EQ(disjoint_ranges({"0.0.0.0/0"}, ip::Family::kV6), Ranges{"::/128"});
 }
 
 TEST(Table, ItsNameHoldsNothingThatNftablesCouldMisread) {
@@ -414,6 +414,34 @@ TEST(Table, CommandsCanBeRenamed) {
   EXPECT_EQ(renamed("add table ip kubus-a\nadd map ip kubus-a m\nadd table ip kubus-ab\n",
                     "kubus-a", "kubus-a-1"),
             "add table ip kubus-a-1\nadd map ip kubus-a-1 m\nadd table ip kubus-ab\n");
+}
+
+TEST_F(ProxyTest, AFrontendHasAddressesOfOneFamily) {
+  service("web", R"({"clusterIP":"10.96.0.9","clusterIPs":["10.96.0.9","FD96::9"],
+      "externalIPs":["fd77::1"],"ports":[{"name":"http","port":80,"nodePort":30080}]})");
+  slice("web", {"10.0.0.1", "fd44:0::1"});
+  Object web = c.store.find(kit::testing::key("services", "d", "web"));
+  std::vector<Object> slices{
+      c.store.find({&kit::testing::kind("endpointslices", "discovery.k8s.io"), "d", "web-1"})};
+  auto frontends = [&](bool dual_stack) {
+    std::string out;
+    for (const Frontend& f : rules_of(web, slices, {"n1", "", dual_stack}).frontends) {
+      for (const Endpoint& e : f.endpoints) out += f.address + ">" + e.address + " ";
+    }
+    return out;
+  };
+  EXPECT_EQ(frontends(false), "10.96.0.9>10.0.0.1 >10.0.0.1 ");
+  EXPECT_EQ(frontends(true), frontends(false) + "fd77::1>fd44::1 fd96::9>fd44::1 >fd44::1 ");
+}
+
+TEST(StaleFlows, OfANodePortAreThoseOfItsFamily) {
+  auto at = [](const char* address) { return SocketAddress{*ip::parse_address(address), 53}; };
+  StaleFlows stale(
+      {{.protocol = "udp", .port = 53, .endpoints = {{"fd44::1", 53}}, .family = ip::Family::kV6}},
+      {at("fd77::1").address, at("10.0.0.1").address});
+  EXPECT_TRUE(stale.contains({at("fd77::1"), at("fd44::2")}));
+  EXPECT_FALSE(stale.contains({at("fd77::1"), at("fd44::1")}));
+  EXPECT_FALSE(stale.contains({at("10.0.0.1"), at("10.244.0.2")}));
 }
 
 }  // namespace

@@ -71,13 +71,24 @@ class Writer {
 
   ServiceRules run() {
     if (!spec_ || !spec_->ports() || text_of(spec_->type()) == "ExternalName") return {};
-    if (!is_ipv4(text_of(spec_->cluster_ip()))) return {};
-    for (const auto* port : *spec_->ports()) write(*port);
-    out_.health = {spec_->health_check_node_port().value_or(0), ready_here_.size()};
+    write_family(text_of(spec_->cluster_ip()));
+    if (const auto* all = spec_->cluster_ips(); all && all->size() > 1)
+      write_family(text_of(all->Get(1)));
     return std::move(out_);
   }
 
  private:
+  void write_family(std::string_view cluster_ip) {
+    family_ = ip::family_of(cluster_ip);
+    cluster_ip_ = ip::canonical(cluster_ip, family_);
+    if (cluster_ip_.empty() || (family_ == ip::Family::kV6 && !here_.dual_stack)) return;
+    ready_here_.clear();
+    for (const auto* port : *spec_->ports()) write(*port);
+    // A Pod with two addresses counts once.
+    out_.health = {spec_->health_check_node_port().value_or(0),
+                   std::max(out_.health.local_endpoints, ready_here_.size())};
+  }
+
   void write(const core::v1::ServicePort& port) {
     std::string protocol = port.protocol() ? port.protocol()->str() : "TCP";
     if (protocol != "TCP" && protocol != "UDP" && protocol != "SCTP") return;
@@ -85,9 +96,10 @@ class Writer {
     Frontend common{.protocol = to_lower(protocol),
                     .port = port.port().value_or(0),
                     .served_elsewhere = !found.all.empty(),
-                    .affinity = text_of(spec_->session_affinity()) == "ClientIP"};
+                    .affinity = text_of(spec_->session_affinity()) == "ClientIP",
+                    .family = family_};
     Frontend inside = common;
-    inside.address = text_of(spec_->cluster_ip());
+    inside.address = cluster_ip_;
     bool local = text_of(spec_->internal_traffic_policy()) == "Local";
     inside.endpoints = sorted(local ? found.local : found.all);
     for (const auto& [address, restricted] : outside_addresses()) {
@@ -104,7 +116,7 @@ class Writer {
   // Returns the ready endpoints; if there are none, terminating ones that still serve.
   Candidates candidates(std::string_view port_name, std::string_view protocol) {
     Group ready, ending;
-    agents::PortEndpoints found = agents::endpoints_of_port(slices_, port_name, protocol);
+    agents::PortEndpoints found = agents::endpoints_of_port(slices_, port_name, protocol, family_);
     for (const auto& e : found.ready) ready.add(*e.endpoint, {e.address, e.port}, here_);
     for (const auto& e : found.ending) ending.add(*e.endpoint, {e.address, e.port}, here_);
     for (const Endpoint& e : ready.local()) ready_here_.insert(e.address);
@@ -127,7 +139,8 @@ class Writer {
   std::map<std::string, bool> outside_addresses() const {
     std::map<std::string, bool> out;
     auto add = [&](std::string_view s, bool restricted) {
-      if (is_ipv4(s)) out.emplace(s, restricted);
+      std::string address = ip::canonical(s, family_);
+      if (!address.empty()) out.emplace(std::move(address), restricted);
     };
     if (spec_->external_ips()) {
       for (const auto* s : *spec_->external_ips()) add(text_of(s), false);
@@ -145,13 +158,16 @@ class Writer {
     if (const auto* list = spec_->load_balancer_source_ranges()) {
       for (const auto* range : *list) given.emplace_back(text_of(range));
     }
-    return given.empty() ? given : disjoint_ranges(given);
+    return given.empty() ? given : disjoint_ranges(given, family_);
   }
 
   const core::v1::ServiceSpec* spec_;
   const core::v1::ServiceStatus* status_;
   const std::vector<Object>& slices_;
   const Place& here_;
+  // Of the family that is being written:
+  ip::Family family_ = ip::Family::kV4;
+  std::string cluster_ip_;
   std::set<std::string> ready_here_;  // addresses
   ServiceRules out_;
 };

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::proxy {
@@ -31,6 +32,7 @@ struct Frontend {
   bool hides_pods = false;           // endpoints see the node's address instead of a Pod's
   bool affinity = false;             // a client's connections go to one endpoint
   std::vector<std::string> sources;  // disjoint ranges of the clients that may use it; empty: all
+  ip::Family family = ip::Family::kV4;  // of all these addresses
   friend bool operator==(const Frontend&, const Frontend&) = default;
 };
 
@@ -49,6 +51,7 @@ struct ServiceRules {
 // Where the proxy runs. Policies and hints of endpoints refer to it.
 struct Place {
   std::string node, zone;
+  bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
 };
 
 // `slices`: all slices of the Service.

@@ -2,7 +2,7 @@
 
 #include "cli/cluster/files.h"
 #include "cli/cluster/kubeconfig.h"
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/pki/pki.h"
 
@@ -79,9 +79,9 @@ Result<pki::KeyPair> pair(const Layout& layout, const pki::KeyPair& ca, const st
 
 // The first address of a range, which is the ClusterIP of the Service default/kubernetes.
 Result<std::string> first_address(const std::string& cidr) {
-  auto range = ipv4::parse_range(cidr);
+  auto range = ip::parse_cluster_ranges(cidr);
   if (!range) return Error(Code::kBadRequest, "\"" + cidr + "\" isn't an address range");
-  return ipv4::text_of(range->first + 1);
+  return ip::text_of(range->v4.first + 1);
 }
 
 Status prepare_signing_key(const Layout& layout) {

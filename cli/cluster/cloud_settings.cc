@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "cli/cluster/files.h"
+#include "cli/cluster/ranges.h"
 #include "schemas/lib/base/range_list.h"
 
 namespace kubus::cli {
@@ -21,19 +22,18 @@ Error wrong_value(const char* option, const std::string& why) {
 }
 
 Status check_range(const std::string& text, const ClusterConfig& config) {
-  auto ranges = ipv4::parse_range_list(text);
+  auto ranges = ip::parse_range_list(text);
   if (!ranges)
     return wrong_value(
         kRangeOption,
         "takes FIRST-LAST or a CIDR, such as 10.0.0.200-10.0.0.220, not \"" + text + "\"");
   for (const std::string& other : {config.pod_cidr, config.service_cidr}) {
-    auto used = ipv4::parse_range(other);
-    for (const ipv4::Range& r : *ranges) {
-      if (used && r.overlaps(*used))
-        return wrong_value(kRangeOption, text + " overlaps " + other +
-                                             ", which this cluster uses for Pods or Services");
-    }
+    if (overlap(text, other))
+      return wrong_value(kRangeOption, text + " overlaps " + other +
+                                           ", which this cluster uses for Pods or Services");
   }
+  if (ranges->back().family() == ip::Family::kV6 && !is_dual_stack(config.service_cidr))
+    return wrong_value(kRangeOption, "has IPv6 addresses, which need a dual-stack cluster");
   return {};
 }
 

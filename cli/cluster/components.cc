@@ -4,12 +4,15 @@
 
 #include <cstdlib>
 
+#include <algorithm>
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/history_limits.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/queue_server.h"
+#include "cli/cluster/ranges.h"
 #include "services/common/containerd/containerd.h"
+#include "services/common/interface/interfaces.h"
 
 namespace kubus::cli {
 namespace {
@@ -94,6 +97,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
     kubelet.push_back("--" + arg.substr(0, equals));
     if (equals != std::string::npos) kubelet.push_back(arg.substr(equals + 1));
   }
+  if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
+    kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
   out->push_back(own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet)));
   out->push_back(own("proxy", layout, "proxy:" + c.node,
                      {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",

@@ -10,6 +10,7 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/ranges.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace kubus::cli {
 namespace {
@@ -179,15 +180,15 @@ Status choose_range(const Range& range, ClusterConfig* config, Claims* claims) {
 }
 
 Status check_ranges(const RequestedPlaces& requested, const ClusterConfig& config) {
-  for (const Range& range : ranges_of(requested)) {
-    if (range.requested && !parse_range(*range.requested)) {
-      return Error(Code::kBadRequest, std::string(range.option) +
-                                          " takes an IPv4 range such as 10.244.0.0/16, not \"" +
-                                          *range.requested + "\"");
-    }
-  }
   std::string pods = requested.pod_cidr.value_or(config.pod_cidr),
               services = requested.service_cidr.value_or(config.service_cidr);
+  if (std::string wrong = ip::check_pod_ranges(pods); !wrong.empty())
+    return Error(Code::kBadRequest, "--pod-cidr " + wrong);
+  if (std::string wrong = ip::check_service_ranges(services); !wrong.empty())
+    return Error(Code::kBadRequest, "--service-cidr " + wrong);
+  if (is_dual_stack(pods) != is_dual_stack(services))
+    return Error(Code::kBadRequest,
+                 "dual stack needs an IPv6 range in both --pod-cidr and --service-cidr");
   if (config.node.empty() || !overlap(pods, services)) return {};
   return Error(Code::kBadRequest,
                "--pod-cidr " + pods + " and --service-cidr " + services + " overlap");

@@ -8,6 +8,7 @@
 
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/ranges.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace kubus::cli {
 namespace {
@@ -42,7 +43,7 @@ TEST(Ranges, OverlapIfTheyShareAnAddress) {
   EXPECT_FALSE(overlap("10.244.0.0/16", "10.245.0.0/16"));
   EXPECT_FALSE(overlap("10.244.0.0/16", "nothing"));
   for (const char* bad : {"10.0.0.0", "10.0.0.0/33", "10.0.0/16", "10.0.0.0/16x", ""})
-    EXPECT_FALSE(parse_range(bad)) << bad;
+    EXPECT_NE(ip::check_pod_ranges(bad), "") << bad;
 }
 
 TEST(Places, TwoClustersGetPortsAndRangesOfTheirOwn) {
@@ -136,6 +137,18 @@ TEST(Places, BadRangesNameTheirOption) {
   ASSERT_FALSE(s.ok());
   EXPECT_NE(s.error().message.find("--pod-cidr takes"), std::string::npos);
   s = choose_places({.pod_cidr = "10.96.0.0/12"}, &c, &claims);
+  ASSERT_FALSE(s.ok());
+  EXPECT_NE(s.error().message.find("overlap"), std::string::npos);
+}
+
+TEST(Places, DualStackNeedsTwoSeparateIpv6Ranges) {
+  ClusterConfig c = config_with_node();
+  Claims claims;
+  Status s = choose_places({.pod_cidr = "10.1.0.0/16,fd00::/56"}, &c, &claims);
+  ASSERT_FALSE(s.ok());
+  EXPECT_NE(s.error().message.find("both --pod-cidr and --service-cidr"), std::string::npos);
+  s = choose_places({.pod_cidr = "10.1.0.0/16,fd00::/56", .service_cidr = "10.2.0.0/16,fd00::/112"},
+                    &c, &claims);
   ASSERT_FALSE(s.ok());
   EXPECT_NE(s.error().message.find("overlap"), std::string::npos);
 }

@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "cli/cluster/files.h"
+#include "cli/cluster/ranges.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::cli {
@@ -54,6 +55,19 @@ void check_node(std::vector<Finding>* out) {
   }
 }
 
+void check_dual_stack(const ClusterConfig& config, std::vector<Finding>* out) {
+  if (config.proxy_mode != "nftables") {
+    out->push_back({"--proxy-mode " + config.proxy_mode + " doesn't support dual stack",
+                    "run `kubus up` with --proxy-mode nftables"});
+  }
+  int disabled = 1;
+  std::ifstream("/proc/sys/net/ipv6/conf/default/disable_ipv6") >> disabled;
+  if (disabled != 0) {
+    out->push_back({"the cluster has dual stack, but IPv6 is disabled",
+                    "sysctl net.ipv6.conf.all.disable_ipv6=0, then run `kubus up`"});
+  }
+}
+
 }  // namespace
 
 std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& layout) {
@@ -70,6 +84,7 @@ std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& la
     out.push_back({"--proxy-mode ipvs needs the kernel module ip_vs, which isn't loaded",
                    "modprobe ip_vs, or use --proxy-mode nftables"});
   }
+  if (!config.node.empty() && is_dual_stack(config.pod_cidr)) check_dual_stack(config, &out);
   if (config.ingress) need_program("haproxy", "haproxy", &out);
   struct statvfs disk {};
   std::string parent = layout.dir;

@@ -3,11 +3,14 @@
 #include <openssl/rand.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include "cli/cluster/bus_config.h"
 #include "cli/cluster/certificates.h"
 #include "cli/cluster/files.h"
+#include "cli/cluster/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/containerd/containerd.h"
+#include "services/common/interface/interfaces.h"
 #include "services/common/secrets/keyring.h"
 
 namespace kubus::cli {
@@ -37,6 +40,12 @@ Status prepare_secrets_keys(const Layout& layout, int64_t now) {
   return write_file(layout.pki("secrets.keys"), ring.render(), kSecretMode);
 }
 
+int pod_mtu(const ClusterConfig& config) {
+  constexpr int kMinIpv6Mtu = 1280;
+  int mtu = agents::mtu_at(config.address).value_or(agents::kEthernetMtu);
+  return is_dual_stack(config.pod_cidr) ? std::max(mtu, kMinIpv6Mtu) : mtu;
+}
+
 }  // namespace
 
 Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
@@ -47,8 +56,9 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     if (Status s = prepare_secrets_keys(layout, now); !s) return s;
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
-    if (Status s = agents::prepare_containerd(layout.containerd(), config.network != "none"); !s)
-      return s;
+    Status s =
+        agents::prepare_containerd(layout.containerd(), config.network != "none", pod_mtu(config));
+    if (!s) return s;
   }
   // Last: a directory with this file is complete.
   return write_config(layout, config);

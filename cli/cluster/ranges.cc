@@ -1,43 +1,34 @@
 #include "cli/cluster/ranges.h"
 
-#include <ifaddrs.h>
-#include <netinet/in.h>
+#include <algorithm>
+
+#include "schemas/lib/base/range_list.h"
+#include "services/common/interface/interfaces.h"
 
 namespace kubus::cli {
 namespace {
 
-constexpr int kMinBits = 8, kMaxBits = 30;
-
-uint32_t host_order(const sockaddr* address) {
-  return ntohl(reinterpret_cast<const sockaddr_in*>(address)->sin_addr.s_addr);
+bool overlaps(const std::string& list, const ip::Range& range) {
+  auto ranges = ip::parse_range_list(list);
+  return ranges &&
+         std::ranges::any_of(*ranges, [&](const ip::Range& r) { return r.overlaps(range); });
 }
 
 }  // namespace
 
-std::optional<ipv4::Range> parse_range(const std::string& cidr) {
-  auto out = ipv4::parse_range(cidr);
-  bool fits = out && ipv4::bits_of(*out) >= kMinBits && ipv4::bits_of(*out) <= kMaxBits;
-  return fits ? out : std::nullopt;
+bool is_dual_stack(const std::string& cidr) {
+  auto ranges = ip::parse_cluster_ranges(cidr);
+  return ranges && ranges->v6;
 }
 
 bool overlap(const std::string& a, const std::string& b) {
-  auto first = parse_range(a), second = parse_range(b);
-  return first && second && first->overlaps(*second);
+  auto ranges = ip::parse_range_list(a);
+  return ranges && std::ranges::any_of(*ranges, [&](const ip::Range& r) { return overlaps(b, r); });
 }
 
 bool is_local_network(const std::string& cidr) {
-  auto range = parse_range(cidr);
-  ifaddrs* all = nullptr;
-  if (!range || ::getifaddrs(&all) != 0) return false;
-  bool found = false;
-  for (const ifaddrs* i = all; i != nullptr && !found; i = i->ifa_next) {
-    if (i->ifa_addr == nullptr || i->ifa_netmask == nullptr || i->ifa_addr->sa_family != AF_INET)
-      continue;
-    uint32_t address = host_order(i->ifa_addr), mask = host_order(i->ifa_netmask);
-    found = range->overlaps({address & mask, address | ~mask});
-  }
-  ::freeifaddrs(all);
-  return found;
+  return std::ranges::any_of(agents::interface_addresses(),
+                             [&](const auto& own) { return overlaps(cidr, own.network); });
 }
 
 }  // namespace kubus::cli

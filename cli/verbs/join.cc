@@ -73,6 +73,8 @@ Status run(const Invocation& call) {
   if (!shared->empty()) std::printf("  note       %s\n", shared->c_str());
   if (Status s = choose_stream_port(&*config, &claims); !s) return s;
   if (Status s = prepare(*config, layout, ::time(nullptr)); !s) return s;
+  // Again, now that the cluster's address families are known.
+  if (Status s = check_ready(*config, layout); !s) return s;
   return start_prepared(*config, layout, static_cast<int>(call.options.number("wait")));
 }
 

@@ -48,11 +48,13 @@ void declare_network(Options* options) {
                "Port on which other machines connect to the bus, with TLS (default: chosen by "
                "`kubus token create`)")
       .range(1, UINT16_MAX);
-  options->text("pod-cidr", "CIDR",
-                "Addresses for Pods; by default another range if this one is in use",
-                "10.244.0.0/16");
+  options->text(
+      "pod-cidr", "CIDR",
+      "Addresses for Pods, IPV4 or IPV4,IPV6; by default another range if this one is in use",
+      "10.244.0.0/16");
   options->text("service-cidr", "CIDR",
-                "Addresses for Services; by default another range if this one is in use",
+                "Addresses for Services, of the same families; by default another range if this "
+                "one is in use",
                 "10.96.0.0/16");
 }
 

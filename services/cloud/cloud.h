@@ -21,10 +21,10 @@ namespace kubus::cloud {
 
 struct Options {
   kit::ClientOptions client;
-  std::string identity;             // of this process in the election
-  std::vector<ipv4::Range> ranges;  // of load balancers that this cluster has itself
-  std::string provider;             // name of an outside provider; "" : none
-  std::string node;                 // the control plane's; "" : none
+  std::string identity;           // of this process in the election
+  std::vector<ip::Range> ranges;  // of load balancers that this cluster has itself
+  std::string provider;           // name of an outside provider; "" : none
+  std::string node;               // the control plane's; "" : none
   QueueOptions queues = {};
   bus::Duration lease_ttl = std::chrono::seconds(15);
 };

@@ -51,7 +51,7 @@ int main(int argc, char** argv) {
   if (auto end = program.parse(argc, argv)) return *end;
   const OptionValues& given = program.values();
   std::string text = given.text("load-balancer-range");
-  auto ranges = text.empty() ? std::vector<ipv4::Range>() : ipv4::parse_range_list(text);
+  auto ranges = text.empty() ? std::vector<ip::Range>() : ip::parse_range_list(text);
   if (!ranges)
     return program.fail(Error(Code::kBadRequest,
                               "--load-balancer-range takes FIRST-LAST or a "

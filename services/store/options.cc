@@ -36,9 +36,9 @@ void declare_history(Options* options) {
 void declare_options(Options* options) {
   const StoreOptions usual;
   options->text("state", "DIR", "Directory of the store's files").require();
-  options->text("pod-cidr", "CIDR", "Address range of Pods; each node gets a /24",
+  options->text("pod-cidr", "CIDR", "Address ranges of Pods, IPV4 or IPV4,IPV6",
                 usual.ranges.pod_cidr);
-  options->text("service-cidr", "CIDR", "Address range of Services", usual.ranges.service_cidr);
+  options->text("service-cidr", "CIDR", "The same for Services", usual.ranges.service_cidr);
   options->text("node-ports", "FIRST-LAST", "Ports for Services of type NodePort",
                 usual.ranges.node_ports);
   options->text("ca-file", "FILE",

@@ -24,6 +24,7 @@ struct NodeOptions {
   std::string cni_conf_dir;  // where a network plugin is expected to write its configuration
   // The interval of Lease renewals; heartbeats are sent every ten seconds regardless.
   bus::Duration renew_every = std::chrono::seconds(10);
+  std::string ipv6_address = {};  // of the node; "" : none
 };
 
 class NodeAgent {

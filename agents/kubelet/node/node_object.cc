@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/bytestream/keys.h"
@@ -121,12 +122,17 @@ json::object status_of(const NodeReport& r, int64_t now_seconds) {
                     {"kubeProxyVersion", ""},
                     {"operatingSystem", "linux"},
                     {"architecture", m.architecture}};
+  json::array addresses;
+  for (const std::string& address : {r.address, r.ipv6_address}) {
+    if (!address.empty())
+      addresses.push_back(json::object{{"type", "InternalIP"}, {"address", address}});
+  }
+  addresses.push_back(json::object{{"type", "Hostname"}, {"address", r.name}});
   return {{"capacity", std::move(capacity)},
           {"allocatable", std::move(allocatable)},
           {"images", images_of(r.images)},
           {"conditions", conditions_of(r, codec::format_time(now_seconds))},
-          {"addresses", json::array{json::object{{"type", "InternalIP"}, {"address", r.address}},
-                                    json::object{{"type", "Hostname"}, {"address", r.name}}}},
+          {"addresses", std::move(addresses)},
           {"daemonEndpoints", {{"kubeletEndpoint", {{"Port", port_of(r.stream_endpoint)}}}}},
           {"nodeInfo", std::move(info)}};
 }
@@ -275,7 +281,9 @@ bool is_ready(const Object& node) {
 
 std::string pod_cidr_of(const Object& node) {
   const auto* spec = node.as<core::v1::Node>()->spec();
-  return spec && spec->pod_cidr() ? spec->pod_cidr()->str() : "";
+  if (!spec) return "";
+  std::vector<std::string> all = strings_of(spec->pod_cidrs());
+  return all.size() > 1 ? all[0] + "," + all[1] : string_of(spec->pod_cidr());
 }
 
 }  // namespace kubus::kubelet

@@ -22,7 +22,8 @@ struct NodeReport {
   DeviceCounts devices;       // of device plugins
   std::vector<Image> images;  // all; the status lists the largest
   bool ready = false;
-  std::string why_not;  // the reason if not ready
+  std::string why_not;            // the reason if not ready
+  std::string ipv6_address = {};  // of the node; "" : none
 };
 
 // The object to register with: labels and status. The store assigns the Pod network.
@@ -39,6 +40,7 @@ std::string node_annotations_patch(const Object& node, const NodeReport& report)
 
 // Whether the Node's Ready condition is True.
 bool is_ready(const Object& node);
+// The ranges of the Node's Pods as CRI takes them: separated by commas.
 std::string pod_cidr_of(const Object& node);
 
 }  // namespace kubus::kubelet

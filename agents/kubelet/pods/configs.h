@@ -22,6 +22,7 @@ struct Identity {
   int64_t memory_bytes = 0;  // of the node
   int64_t allocatable_cpu_milli = 0, allocatable_memory_bytes = 0;
   HugePages huge_pages = {};
+  std::string ipv6_address = {};  // of the node; "" : none
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

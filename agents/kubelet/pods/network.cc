@@ -126,8 +126,8 @@ Result<std::string> hostname_of(const Object& pod, const ClusterDns& cluster) {
                                    " characters; shorten hostname or subdomain");
 }
 
-std::string hosts_text(const Object& pod, const std::string& pod_ip, const ClusterDns& cluster,
-                       const std::string& node_hosts) {
+std::string hosts_text(const Object& pod, const std::vector<std::string>& pod_ips,
+                       const ClusterDns& cluster, const std::string& node_hosts) {
   const PodSpec& spec = spec_of(pod);
   // Tools recognize the file by this line.
   std::string out = "# Kubernetes-managed hosts file.\n";
@@ -139,7 +139,10 @@ std::string hosts_text(const Object& pod, const std::string& pod_ip, const Clust
         "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\nfe00::0\tip6-localnet\n"
         "fe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
     std::string full = full_name(pod, cluster);
-    out += pod_ip + "\t" + (full.empty() ? "" : full + "\t") + short_name(pod) + "\n";
+    std::string names = "\t" + (full.empty() ? "" : full + "\t") + short_name(pod) + "\n";
+    for (const std::string& address : pod_ips) {
+      if (!address.empty()) out += address + names;
+    }
   }
   if (!spec.host_aliases() || spec.host_aliases()->size() == 0) return out;
   out += "\n# Entries added by HostAliases.\n";

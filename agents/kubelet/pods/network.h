@@ -30,7 +30,7 @@ std::optional<DnsConfig> dns_of(const Object& pod, const ClusterDns& cluster,
 Result<std::string> hostname_of(const Object& pod, const ClusterDns& cluster);
 
 // Returns the content of /etc/hosts. `node_hosts`: the node's file, for Pods on its network.
-std::string hosts_text(const Object& pod, const std::string& pod_ip, const ClusterDns& cluster,
-                       const std::string& node_hosts);
+std::string hosts_text(const Object& pod, const std::vector<std::string>& pod_ips,
+                       const ClusterDns& cluster, const std::string& node_hosts);
 
 }  // namespace kubus::kubelet

@@ -83,16 +83,16 @@ TEST(Hostname, IsThePodsNameUnlessSet) {
 }
 
 TEST(Hosts, ListThePodAndItsAliases) {
-  EXPECT_EQ(
-      hosts_text(pod_with(""), "10.1.0.7", kOne, "node").find("# Kubernetes-managed hosts file.\n"),
-      0u);
+  EXPECT_EQ(hosts_text(pod_with(""), {"10.1.0.7"}, kOne, "node")
+                .find("# Kubernetes-managed hosts file.\n"),
+            0u);
   std::string text = hosts_text(
       pod_with(R"("subdomain":"y","hostAliases":[{"ip":"192.0.2.9","hostnames":["a","b"]}],)"),
-      "10.1.0.7", kOne, "node");
+      {"10.1.0.7"}, kOne, "node");
   EXPECT_THAT(text, HasSubstr("10.1.0.7\tweb.y.shop.svc.cluster.local\tweb\n"));
   EXPECT_THAT(text, HasSubstr("192.0.2.9\ta\tb\n"));
   EXPECT_THAT(text, Not(HasSubstr("node\n")));
-  EXPECT_EQ(hosts_text(pod_with(R"("hostNetwork":true,)"), "192.0.2.1", kOne, "192.0.2.1 node"),
+  EXPECT_EQ(hosts_text(pod_with(R"("hostNetwork":true,)"), {"192.0.2.1"}, kOne, "192.0.2.1 node"),
             "# Kubernetes-managed hosts file (host network).\n192.0.2.1 node\n");
 }
 

@@ -254,8 +254,9 @@ Status PodWorkers::protect_mounts(const std::string& uid, ContainerConfig* confi
 // because running containers may be reading it.
 Status PodWorkers::write_hosts(const std::string& uid) const {
   std::string path = identity_.hosts_path(uid);
-  std::string text = hosts_text(*workers_.at(uid).pod, facts_of(uid).pod_ip, identity_.dns,
-                                read_file("/etc/hosts"));
+  PodFacts facts = facts_of(uid);
+  std::string text = hosts_text(*workers_.at(uid).pod, {facts.pod_ip, facts.second_pod_ip},
+                                identity_.dns, read_file("/etc/hosts"));
   if (read_file(path) == text) return {};
   std::ofstream out(path, std::ios::trunc);
   out << text;

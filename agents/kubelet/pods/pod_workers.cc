@@ -309,9 +309,15 @@ ContainerMemory& PodWorkers::memory_of(const std::string& uid, const std::string
 PodFacts PodWorkers::facts_of(const std::string& uid) const {
   auto observed = runtime_view_.of(uid);
   const SandboxStatus* sandbox = observed->sandbox();
-  std::string ip = sandbox && !sandbox->ips.empty() ? sandbox->ips[0] : "";
-  return {ip.empty() ? identity_.address : ip, identity_.address, identity_.node,
-          identity_.allocatable_cpu_milli, identity_.allocatable_memory_bytes};
+  std::vector<std::string> ips{identity_.address, identity_.ipv6_address};
+  if (sandbox && !sandbox->ips.empty()) ips = sandbox->ips;
+  return {ips[0],
+          identity_.address,
+          identity_.node,
+          identity_.allocatable_cpu_milli,
+          identity_.allocatable_memory_bytes,
+          ips.size() > 1 ? ips[1] : "",
+          identity_.ipv6_address};
 }
 
 }  // namespace kubus::kubelet

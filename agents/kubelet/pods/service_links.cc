@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kubelet {
@@ -41,7 +42,7 @@ void add_service(const Object& service, Environment* out) {
   }
   for (const auto* port : *spec->ports()) {
     std::string protocol = port->protocol() ? port->protocol()->str() : "TCP";
-    std::string url = to_lower(protocol) + "://" + ip + ":" + number(port);
+    std::string url = to_lower(protocol) + "://" + ip::with_port(ip, port->port().value_or(0));
     if (port == first) out->emplace_back(prefix + "_PORT", url);
     std::string own = prefix + "_PORT_" + number(port) + "_" + protocol;
     out->emplace_back(own, url);

@@ -65,8 +65,13 @@ std::optional<std::string> simple_field(const Object& pod, const PodFacts& facts
   if (path == "spec.nodeName") return facts.node;
   if (path == "spec.serviceAccountName")
     return p->spec() ? string_of(p->spec()->service_account_name()) : "";
-  if (path == "status.podIP" || path == "status.podIPs") return facts.pod_ip;
-  if (path == "status.hostIP" || path == "status.hostIPs") return facts.host_ip;
+  auto both = [](const std::string& a, const std::string& b) {
+    return b.empty() ? a : a + "," + b;
+  };
+  if (path == "status.podIPs") return both(facts.pod_ip, facts.second_pod_ip);
+  if (path == "status.hostIPs") return both(facts.host_ip, facts.second_host_ip);
+  if (path == "status.podIP") return facts.pod_ip;
+  if (path == "status.hostIP") return facts.host_ip;
   return std::nullopt;
 }
 

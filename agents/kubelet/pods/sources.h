@@ -20,7 +20,8 @@ namespace kubus::kubelet {
 // Facts about a Pod that only the node knows.
 struct PodFacts {
   std::string pod_ip, host_ip, node;
-  int64_t cpu_milli = 0, memory_bytes = 0;  // that the node offers to Pods
+  int64_t cpu_milli = 0, memory_bytes = 0;              // that the node offers to Pods
+  std::string second_pod_ip = {}, second_host_ip = {};  // with dual stack
 };
 
 // Returns the contents of a ConfigMap or Secret by key.

@@ -157,20 +157,23 @@ class StatusBuilder {
   }
 
   void set_addresses() {
-    status_["hostIP"] = node_.address;
-    status_["hostIPs"] = json::array{json::object{{"ip", node_.address}}};
+    std::vector<std::string> of_node{node_.address};
+    if (!node_.ipv6_address.empty()) of_node.push_back(node_.ipv6_address);
+    set_addresses("hostIP", "hostIPs", of_node);
     const auto* spec = object_.as<core::v1::Pod>()->spec();
-    std::vector<std::string> ips;
     if (spec && spec->host_network().value_or(false)) {
-      ips.push_back(node_.address);
+      set_addresses("podIP", "podIPs", of_node);
     } else if (observed_.sandbox()) {
-      ips = observed_.sandbox()->ips;
+      set_addresses("podIP", "podIPs", observed_.sandbox()->ips);
     }
+  }
+
+  void set_addresses(const char* first, const char* list, const std::vector<std::string>& ips) {
     if (ips.empty()) return;
     json::array all;
     for (const std::string& ip : ips) all.push_back(json::object{{"ip", ip}});
-    status_["podIP"] = ips.front();
-    status_["podIPs"] = std::move(all);
+    status_[first] = ips.front();
+    status_[list] = std::move(all);
   }
 
   // ---- conditions ----

@@ -14,6 +14,7 @@ namespace kubus::kubelet {
 
 struct NodeFacts {
   std::string name, address, runtime_name;
+  std::string ipv6_address = {};  // of the node; "" : none
 };
 
 // Returns the whole new status, based on the present one.

@@ -22,12 +22,11 @@ AddressPointer nl_mac(const Mac& mac) {
 }
 
 // The machine's gateway in the tunnel, if the hardware address is one of mac_of().
-uint32_t gateway_of(nl_addr* mac) {
-  uint32_t out = 0;
-  if (!mac || nl_addr_get_len(mac) != sizeof(Mac)) return 0;
+ip::Address gateway_of(nl_addr* mac) {
+  if (!mac || nl_addr_get_len(mac) != sizeof(Mac)) return {};
   const auto* bytes = static_cast<const uint8_t*>(nl_addr_get_binary_addr(mac));
-  for (size_t i = 2; i < sizeof(Mac); ++i) out = out << 8 | bytes[i];
-  return std::memcmp(mac_of(out).data(), bytes, sizeof(Mac)) == 0 ? out : 0;
+  ip::Address out = ip::from_bytes(bytes + 2, sizeof(Mac) - 2);
+  return std::memcmp(mac_of(out).data(), bytes, sizeof(Mac)) == 0 ? out : ip::Address();
 }
 
 std::string name_of(int interface) {
@@ -36,7 +35,7 @@ std::string name_of(int interface) {
 }
 
 // The entry that gives a gateway its hardware address.
-NeighbourPointer address_entry(int interface, uint32_t gateway) {
+NeighbourPointer address_entry(int interface, const ip::Address& gateway) {
   NeighbourPointer out(rtnl_neigh_alloc());
   rtnl_neigh_set_ifindex(out.get(), interface);
   rtnl_neigh_set_dst(out.get(), nl_address(gateway).get());
@@ -46,7 +45,8 @@ NeighbourPointer address_entry(int interface, uint32_t gateway) {
 }
 
 // The entry that says behind which machine a hardware address is.
-NeighbourPointer forwarding_entry(int interface, uint32_t gateway, uint32_t machine) {
+NeighbourPointer forwarding_entry(int interface, const ip::Address& gateway,
+                                  const ip::Address& machine) {
   NeighbourPointer out(rtnl_neigh_alloc());
   rtnl_neigh_set_ifindex(out.get(), interface);
   rtnl_neigh_set_lladdr(out.get(), nl_mac(mac_of(gateway)).get());
@@ -77,7 +77,8 @@ Result<State> Netlink::read() {
   State out;
   out.tunnel = read_tunnel();
   if (Status s = read_machines(&out); !s) return s.error();
-  if (Status s = read_routes(&out); !s) return s.error();
+  if (Status s = read_routes(AF_INET, &out); !s) return s.error();
+  if (Status s = cluster_.pods.v6 ? read_routes(AF_INET6, &out) : Status(); !s) return s.error();
   own_routes_ = out.routes;
   return out;
 }
@@ -89,15 +90,17 @@ std::optional<Tunnel> Netlink::read_tunnel() {
   if (rtnl_link_get_kernel(socket_.get(), 0, cluster_.device.c_str(), &found) < 0) return {};
   LinkPointer link(found);
   tunnel_ = rtnl_link_get_ifindex(found);
-  Tunnel out{cluster_.device, 0, 0};
+  Tunnel out{cluster_.device, 0, {}};
   if (!rtnl_link_is_vxlan(found) || !(rtnl_link_get_flags(found) & IFF_UP)) return out;
   rtnl_link_vxlan_get_id(found, &out.id);
   nl_cache* all = nullptr;
   if (rtnl_addr_alloc_cache(socket_.get(), &all) < 0) return out;
-  uint32_t expected = gateway_of(rtnl_link_get_addr(found));
+  ip::Address expected = gateway_of(rtnl_link_get_addr(found));
   for_each<rtnl_addr>(CachePointer(all), [&](rtnl_addr* a) {
-    bool here = rtnl_addr_get_ifindex(a) == tunnel_ && rtnl_addr_get_family(a) == AF_INET;
-    if (here && number_of(rtnl_addr_get_local(a)) == expected) out.address = expected;
+    if (rtnl_addr_get_ifindex(a) != tunnel_) return;
+    ip::Address address = address_of(rtnl_addr_get_local(a));
+    if (address == expected) out.address = address;
+    if (cluster_.pods.v6 && cluster_.pods.v6->contains(address)) out.ipv6_address = address;
   });
   return out;
 }
@@ -107,44 +110,45 @@ Status Netlink::read_machines(State* to) {
   nl_cache* all = nullptr;
   int error = rtnl_neigh_alloc_cache_flags(socket_.get(), &all, NL_CACHE_AF_ITER);
   if (Status s = status_of(error, "read the neighbours of " + cluster_.device); !s) return s;
-  std::map<uint32_t, bool> resolved;
+  std::map<ip::Address, int> resolved;  // the number of families
   for_each<rtnl_neigh>(CachePointer(all), [&](rtnl_neigh* n) {
     if (rtnl_neigh_get_ifindex(n) != tunnel_) return;
-    uint32_t gateway = gateway_of(rtnl_neigh_get_lladdr(n));
-    uint32_t address = number_of(rtnl_neigh_get_dst(n));
-    if (gateway == 0 || address == 0) return;
+    ip::Address gateway = gateway_of(rtnl_neigh_get_lladdr(n));
+    ip::Address address = address_of(rtnl_neigh_get_dst(n));
+    if (gateway.number == 0 || address.number == 0) return;
     if (rtnl_neigh_get_family(n) == AF_BRIDGE) {
       to->machines[gateway] = address;
     } else {
-      resolved[gateway] = address == gateway && (rtnl_neigh_get_state(n) & NUD_PERMANENT);
+      resolved[gateway] += (address == gateway || address == ipv6_gateway(gateway)) &&
+                           (rtnl_neigh_get_state(n) & NUD_PERMANENT);
     }
   });
-  for (const auto& [gateway, complete] : resolved) to->machines.try_emplace(gateway, 0);
+  for (const auto& [gateway, families] : resolved) to->machines.try_emplace(gateway);
   for (auto& [gateway, machine] : to->machines) {
-    if (!resolved[gateway]) machine = 0;
+    if (resolved[gateway] < (cluster_.pods.v6 ? 2 : 1)) machine = {};
   }
   return {};
 }
 
 bool Netlink::is_own(rtnl_route* route) const {
-  uint32_t first = number_of(rtnl_route_get_dst(route));
+  ip::Address first = address_of(rtnl_route_get_dst(route));
   return rtnl_route_get_protocol(route) == kProtocol &&
-         rtnl_route_get_table(route) == RT_TABLE_MAIN && first >= cluster_.pods.first &&
-         first <= cluster_.pods.last && rtnl_route_get_nnexthops(route) == 1;
+         rtnl_route_get_table(route) == RT_TABLE_MAIN && cluster_.pods.contains({first, first}) &&
+         rtnl_route_get_nnexthops(route) == 1;
 }
 
-Status Netlink::read_routes(State* to) {
+Status Netlink::read_routes(int family, State* to) {
   nl_cache* all = nullptr;
-  int error = rtnl_route_alloc_cache(socket_.get(), AF_INET, 0, &all);
+  int error = rtnl_route_alloc_cache(socket_.get(), family, 0, &all);
   if (Status s = status_of(error, "read the kernel's routes"); !s) return s;
   for_each<rtnl_route>(CachePointer(all), [&](rtnl_route* r) {
     if (!is_own(r)) return;
     nl_addr* range = rtnl_route_get_dst(r);
-    uint32_t first = number_of(range), hosts = ~uint32_t{0} >> nl_addr_get_prefixlen(range);
+    auto bits = static_cast<int>(nl_addr_get_prefixlen(range));
     rtnl_nexthop* hop = rtnl_route_nexthop_n(r, 0);
-    Route& route = to->routes[{first, first | hosts}];
+    Route& route = to->routes[ip::network_of(address_of(range), bits)];
     route.device = name_of(rtnl_route_nh_get_ifindex(hop));
-    route.gateway = number_of(rtnl_route_nh_get_gateway(hop));
+    route.gateway = address_of(rtnl_route_nh_get_gateway(hop));
     rtnl_route_get_metric(r, RTAX_MTU, &route.mtu);
   });
   return {};
@@ -152,15 +156,14 @@ Status Netlink::read_routes(State* to) {
 
 // Returns the entry of the routing table that an address matches. Unlike rtnl_route_lookup(), it
 // leaves out what the kernel learned about the path: that expires.
-RoutePointer Netlink::find_route(uint32_t address) {
+RoutePointer Netlink::find_route(const ip::Address& address) {
   rtmsg header{};
-  header.rtm_family = AF_INET;
-  header.rtm_dst_len = 32;
+  header.rtm_family = ip::socket_family(address.family);
+  header.rtm_dst_len = static_cast<uint8_t>(ip::bits_of(address.family));
   header.rtm_flags = RTM_F_FIB_MATCH;
   nl_msg* message = nlmsg_alloc_simple(RTM_GETROUTE, NLM_F_REQUEST);
   nlmsg_append(message, &header, sizeof header, NLMSG_ALIGNTO);
-  uint32_t bytes = htonl(address);
-  nla_put(message, RTA_DST, sizeof bytes, &bytes);
+  nla_put_addr(message, RTA_DST, nl_address(address).get());
   int sent = nl_send_auto(socket_.get(), message);
   nlmsg_free(message);
   if (sent < 0) return nullptr;
@@ -178,7 +181,7 @@ RoutePointer Netlink::find_route(uint32_t address) {
   return RoutePointer(found);
 }
 
-Path Netlink::path_to(uint32_t address) {
+Path Netlink::path_to(const ip::Address& address) {
   RoutePointer route = find_route(address);
   if (!route || rtnl_route_get_nnexthops(route.get()) == 0) return {};
   if (rtnl_route_get_type(route.get()) == RTN_LOCAL) return {Path::Kind::kHere, "", 0};
@@ -217,11 +220,17 @@ Status Netlink::create(const Tunnel& tunnel) {
   }
   if (Status s = status_of(error, "create the interface " + tunnel.device); !s) return s;
   tunnel_ = static_cast<int>(::if_nametoindex(tunnel.device.c_str()));
-  InterfaceAddressPointer address(rtnl_addr_alloc());
-  rtnl_addr_set_ifindex(address.get(), tunnel_);
-  rtnl_addr_set_local(address.get(), nl_address(tunnel.address).get());
-  return status_of(rtnl_addr_add(socket_.get(), address.get(), 0),
-                   "give " + tunnel.device + " an address");
+  if (Status s = add_tunnel_address(tunnel.address); !s) return s;
+  return tunnel.ipv6_address ? add_tunnel_address(*tunnel.ipv6_address) : Status();
+}
+
+Status Netlink::add_tunnel_address(const ip::Address& address) {
+  InterfaceAddressPointer entry(rtnl_addr_alloc());
+  rtnl_addr_set_ifindex(entry.get(), tunnel_);
+  rtnl_addr_set_local(entry.get(), nl_address(address).get());
+  if (address.family == ip::Family::kV6) rtnl_addr_set_flags(entry.get(), IFA_F_NODAD);
+  return status_of(rtnl_addr_add(socket_.get(), entry.get(), 0),
+                   "give " + cluster_.device + " an address");
 }
 
 Status Netlink::remove_tunnel() {
@@ -233,62 +242,71 @@ Status Netlink::remove_tunnel() {
                    "remove the interface " + cluster_.device);
 }
 
-Status Netlink::set_machine(uint32_t gateway, uint32_t machine) {
-  for (const NeighbourPointer& entry :
-       {address_entry(tunnel_, gateway), forwarding_entry(tunnel_, gateway, machine)}) {
+std::vector<NeighbourPointer> Netlink::entries_of(const ip::Address& gateway,
+                                                  const ip::Address& machine) const {
+  std::vector<NeighbourPointer> out;
+  out.push_back(address_entry(tunnel_, gateway));
+  if (cluster_.pods.v6) out.push_back(address_entry(tunnel_, ipv6_gateway(gateway)));
+  out.push_back(forwarding_entry(tunnel_, gateway, machine));
+  return out;
+}
+
+Status Netlink::set_machine(const ip::Address& gateway, const ip::Address& machine) {
+  for (const NeighbourPointer& entry : entries_of(gateway, machine)) {
     int error = rtnl_neigh_add(socket_.get(), entry.get(), NLM_F_CREATE | NLM_F_REPLACE);
-    if (Status s = status_of(error, "add " + ipv4::text_of(machine) + " to " + cluster_.device); !s)
+    if (Status s = status_of(error, "add " + ip::text_of(machine) + " to " + cluster_.device); !s)
       return s;
   }
   return {};
 }
 
-Status Netlink::remove_machine(uint32_t gateway) {
-  for (const NeighbourPointer& entry :
-       {address_entry(tunnel_, gateway), forwarding_entry(tunnel_, gateway, 0)}) {
+Status Netlink::remove_machine(const ip::Address& gateway) {
+  for (const NeighbourPointer& entry : entries_of(gateway, {})) {
     int error = ignore_absent(rtnl_neigh_delete(socket_.get(), entry.get(), 0));
-    if (Status s =
-            status_of(error, "remove " + ipv4::text_of(gateway) + " from " + cluster_.device);
+    if (Status s = status_of(error, "remove " + ip::text_of(gateway) + " from " + cluster_.device);
         !s)
       return s;
   }
   return {};
 }
 
-RoutePointer Netlink::route_to(const ipv4::Range& range) const {
+RoutePointer Netlink::route_to(const ip::Range& range) const {
   RoutePointer out(rtnl_route_alloc());
-  rtnl_route_set_family(out.get(), AF_INET);
+  rtnl_route_set_family(out.get(), ip::socket_family(range.family()));
   rtnl_route_set_table(out.get(), RT_TABLE_MAIN);
   rtnl_route_set_protocol(out.get(), kProtocol);
   rtnl_route_set_priority(out.get(), kMetric);
-  rtnl_route_set_dst(out.get(), nl_address(range.first, ipv4::bits_of(range)).get());
+  rtnl_route_set_dst(out.get(), nl_network(range).get());
   return out;
 }
 
-Status Netlink::set_route(const ipv4::Range& range, const Route& route) {
+Status Netlink::set_route(const ip::Range& range, const Route& route) {
   RoutePointer out = route_to(range);
   rtnl_nexthop* hop = rtnl_route_nh_alloc();
   rtnl_route_nh_set_ifindex(hop, static_cast<int>(::if_nametoindex(route.device.c_str())));
   rtnl_route_nh_set_gateway(hop, nl_address(route.gateway).get());
-  rtnl_route_nh_set_flags(hop, RTNH_F_ONLINK);
+  bool six = range.family() == ip::Family::kV6;
+  if (!six) rtnl_route_nh_set_flags(hop, RTNH_F_ONLINK);
   rtnl_route_add_nexthop(out.get(), hop);
   if (route.mtu != 0) rtnl_route_set_metric(out.get(), RTAX_MTU, route.mtu);
+  // Forwarded IPv6 packets heed only an MTU that is locked.
+  if (route.mtu != 0 && six) rtnl_route_set_metric(out.get(), RTAX_LOCK, 1 << RTAX_MTU);
   int how = own_routes_.count(range) ? NLM_F_REPLACE : NLM_F_EXCL;
   int error = rtnl_route_add(socket_.get(), out.get(), NLM_F_CREATE | how);
   if (error == -NLE_EXIST) {
-    return Error(Code::kConflict, "another program has a route to " + ipv4::cidr_of(range) +
+    return Error(Code::kConflict, "another program has a route to " + ip::cidr_of(range) +
                                       " with the metric " + std::to_string(kMetric));
   }
   if (error >= 0) own_routes_[range] = route;
-  return status_of(error, "add a route to " + ipv4::cidr_of(range));
+  return status_of(error, "add a route to " + ip::cidr_of(range));
 }
 
-Status Netlink::remove_route(const ipv4::Range& range) {
+Status Netlink::remove_route(const ip::Range& range) {
   own_routes_.erase(range);
   RoutePointer out = route_to(range);
   rtnl_route_set_scope(out.get(), RT_SCOPE_NOWHERE);  // any
   int error = rtnl_route_delete(socket_.get(), out.get(), 0);
-  return status_of(ignore_absent(error), "remove the route to " + ipv4::cidr_of(range));
+  return status_of(ignore_absent(error), "remove the route to " + ip::cidr_of(range));
 }
 
 // ---- events ----
@@ -302,7 +320,9 @@ Status Netlink::watch(boost::asio::io_context& loop) {
   nl_socket_disable_seq_check(events_.get());
   nl_socket_modify_cb(events_.get(), NL_CB_VALID, NL_CB_CUSTOM, on_event, this);
   int error = nl_connect(events_.get(), NETLINK_ROUTE);
-  for (int group : {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH}) {
+  std::vector<int> groups{RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE, RTNLGRP_NEIGH};
+  if (cluster_.pods.v6) groups.insert(groups.end(), {RTNLGRP_IPV6_IFADDR, RTNLGRP_IPV6_ROUTE});
+  for (int group : groups) {
     if (error == 0) error = nl_socket_add_membership(events_.get(), group);
   }
   if (error == 0) error = nl_socket_set_nonblocking(events_.get());

@@ -21,13 +21,13 @@ class Netlink : public Kernel {
   static Result<std::unique_ptr<Netlink>> open(const Cluster& cluster);
 
   Result<State> read() override;
-  Path path_to(uint32_t address) override;
+  Path path_to(const ip::Address& address) override;
   Status create(const Tunnel& tunnel) override;
   Status remove_tunnel() override;
-  Status set_machine(uint32_t gateway, uint32_t machine) override;
-  Status remove_machine(uint32_t gateway) override;
-  Status set_route(const ipv4::Range& range, const Route& route) override;
-  Status remove_route(const ipv4::Range& range) override;
+  Status set_machine(const ip::Address& gateway, const ip::Address& machine) override;
+  Status remove_machine(const ip::Address& gateway) override;
+  Status set_route(const ip::Range& range, const Route& route) override;
+  Status remove_route(const ip::Range& range) override;
   void on_change(std::function<void()> handler) override;
 
   // Calls the handler of on_change() on this loop, which must outlive the object.
@@ -38,18 +38,21 @@ class Netlink : public Kernel {
   bool is_own(rtnl_route* route) const;
   std::optional<Tunnel> read_tunnel();
   Status read_machines(State* to);
-  Status read_routes(State* to);
-  RoutePointer find_route(uint32_t address);
-  RoutePointer route_to(const ipv4::Range& range) const;
+  Status read_routes(int family, State* to);
+  Status add_tunnel_address(const ip::Address& address);
+  std::vector<NeighbourPointer> entries_of(const ip::Address& gateway,
+                                           const ip::Address& machine) const;
+  RoutePointer find_route(const ip::Address& address);
+  RoutePointer route_to(const ip::Range& range) const;
   void wait();
   bool take_events();
   static int on_event(nl_msg* message, void* self);
 
   Cluster cluster_;
   SocketPointer socket_, events_;
-  int tunnel_ = 0;                           // its interface's index; 0: there is none
-  bool news_ = false;                        // an event matters
-  std::map<ipv4::Range, Route> own_routes_;  // as last read
+  int tunnel_ = 0;                         // its interface's index; 0: there is none
+  bool news_ = false;                      // an event matters
+  std::map<ip::Range, Route> own_routes_;  // as last read
   std::function<void()> changed_;
   std::unique_ptr<boost::asio::posix::stream_descriptor> readable_;
 };

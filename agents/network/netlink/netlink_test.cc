@@ -19,7 +19,7 @@ bool shell(const std::string& command) {
   return std::system((command + " >/dev/null 2>&1").c_str()) == 0;
 }
 
-const Cluster kCluster{"a", "vx-t", range("10.244.0.0/16")};
+const Cluster kCluster{"a", "vx-t", {range("10.244.0.0/16")}};
 
 struct NetlinkTest : ::testing::Test {
   void SetUp() override {
@@ -33,7 +33,8 @@ struct NetlinkTest : ::testing::Test {
     kernel = *std::move(opened);
   }
   State planned() {
-    return plan(kCluster, machines, [this](uint32_t address) { return kernel->path_to(address); });
+    return plan(cluster, machines,
+                [this](const ip::Address& address) { return kernel->path_to(address); });
   }
   void apply() {
     State wanted = planned();
@@ -43,6 +44,7 @@ struct NetlinkTest : ::testing::Test {
     ASSERT_TRUE(now) << now.error().message;
     EXPECT_EQ(*now, wanted) << text_of(*now) << "\n-- wanted:" << text_of(wanted);
   }
+  Cluster cluster = kCluster;
   Machines machines{{"a", {ip("10.0.0.1"), range("10.244.1.0/24")}},
                     {"b", {ip("10.0.0.2"), range("10.244.2.0/24")}},
                     {"c", {ip("10.9.0.3"), range("10.244.3.0/24")}}};
@@ -124,6 +126,31 @@ TEST_F(NetlinkTest, ReportsChanges) {
     loop.poll();
     EXPECT_GT(std::exchange(seen, 0), 0) << change;
   }
+}
+
+TEST_F(NetlinkTest, RoutesIpv6DirectlyOrThroughTheTunnel) {
+  ASSERT_TRUE(shell("ip address add fd00::1/64 dev eth0 nodad"));
+  cluster.pods.v6 = range("fd44::/56");
+  kernel = *Netlink::open(cluster);
+  machines["a"].ipv6_pods = range("fd44::/64");
+  machines["b"].ipv6_pods = range("fd44:0:0:2::/64");
+  machines["b"].ipv6_address = ip("fd00::2");
+  machines["c"].ipv6_pods = range("::/0");
+  EXPECT_EQ(machines_from(to_text(machines)), machines);
+  apply();
+  EXPECT_TRUE(shell("ip route get fd44:0:0:2::7 | grep 'via fd00::2 dev eth0'"));
+  EXPECT_FALSE(shell("ip route get fd99::1")) << "outside of the cluster's range";
+  machines["b"].ipv6_address.reset();
+  apply();
+  EXPECT_TRUE(shell("ip route get fd44:0:0:2::7 | grep 'via fe80::af4:200 dev vx-t'"));
+  for (const char* damage : {"ip route delete fd44:0:0:2::/64", "ip -6 address flush dev vx-t",
+                             "ip -6 neighbour flush dev vx-t nud permanent"}) {
+    ASSERT_TRUE(shell(damage)) << damage;
+    EXPECT_NE(*kernel->read(), planned()) << damage;
+    apply();
+  }
+  machines.erase("b");
+  apply();
 }
 
 }  // namespace

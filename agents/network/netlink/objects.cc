@@ -1,11 +1,7 @@
 #include "agents/network/netlink/objects.h"
 
-#include <netinet/in.h>
 #include <netlink/addr.h>
 #include <netlink/errno.h>
-#include <sys/socket.h>
-
-#include <cstring>
 
 namespace kubus::network {
 
@@ -15,18 +11,21 @@ Status status_of(int error, const std::string& doing) {
                "cannot " + doing + ": " + nl_geterror(error));
 }
 
-AddressPointer nl_address(uint32_t address, int bits) {
-  uint32_t bytes = htonl(address);
-  AddressPointer out(nl_addr_build(AF_INET, &bytes, sizeof bytes));
-  nl_addr_set_prefixlen(out.get(), bits);
+AddressPointer nl_address(const ip::Address& address) {
+  return nl_network({address, address});
+}
+
+AddressPointer nl_network(const ip::Range& network) {
+  std::vector<uint8_t> bytes = ip::bytes_of(network.first);
+  AddressPointer out(
+      nl_addr_build(ip::socket_family(network.family()), bytes.data(), bytes.size()));
+  nl_addr_set_prefixlen(out.get(), ip::bits_of(network));
   return out;
 }
 
-uint32_t number_of(nl_addr* address) {
-  uint32_t bytes = 0;
-  if (!address || nl_addr_get_len(address) != sizeof bytes) return 0;
-  std::memcpy(&bytes, nl_addr_get_binary_addr(address), sizeof bytes);
-  return ntohl(bytes);
+ip::Address address_of(nl_addr* address) {
+  if (!address) return {};
+  return ip::from_bytes(nl_addr_get_binary_addr(address), nl_addr_get_len(address));
 }
 
 }  // namespace kubus::network

@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::network {
@@ -37,10 +38,10 @@ using InterfaceAddressPointer = Owned<rtnl_addr, rtnl_addr_put>::Pointer;
 // OK for 0 and libnl's positive results. kConflict: the object exists.
 Status status_of(int error, const std::string& doing);
 
-// An IPv4 address or network.
-AddressPointer nl_address(uint32_t address, int bits = 32);
-// 0 for null and for addresses of other families.
-uint32_t number_of(nl_addr* address);
+AddressPointer nl_address(const ip::Address& address);
+AddressPointer nl_network(const ip::Range& network);
+// 0.0.0.0 for null and for what isn't an IP address.
+ip::Address address_of(nl_addr* address);
 
 // Calls `f` with each object of a cache.
 template <class T, class F>

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::network {
@@ -21,23 +21,25 @@ using Mac = std::array<uint8_t, 6>;
 struct Tunnel {
   std::string device;
   uint32_t id = 0;  // of the virtual network
-  uint32_t address = 0;
+  ip::Address address;
+  // The last one of the IPv6 range: the first stands for all routers of a network.
+  std::optional<ip::Address> ipv6_address = {};
   friend bool operator==(const Tunnel&, const Tunnel&) = default;
 };
 
 // Where packets for a range leave the machine.
 struct Route {
   std::string device;
-  uint32_t gateway = 0;
+  ip::Address gateway;
   uint32_t mtu = 0;  // 0: that of the device
   friend bool operator==(const Route&, const Route&) = default;
 };
 
 struct State {
   std::optional<Tunnel> tunnel;
-  // The machine behind each gateway of the tunnel; 0: its entries are incomplete.
-  std::map<uint32_t, uint32_t> machines;
-  std::map<ipv4::Range, Route> routes;
+  // The machine behind each IPv4 gateway of the tunnel; 0.0.0.0: its entries are incomplete.
+  std::map<ip::Address, ip::Address> machines;
+  std::map<ip::Range, Route> routes;
   friend bool operator==(const State&, const State&) = default;
 };
 
@@ -55,23 +57,26 @@ struct Path {
 };
 
 // The hardware address of the tunnel interface with this address, on any machine.
-Mac mac_of(uint32_t address);
+Mac mac_of(const ip::Address& address);
+// The link-local address that stands for an IPv4 gateway of the tunnel in IPv6 routes. Both have
+// the same hardware address.
+ip::Address ipv6_gateway(const ip::Address& gateway);
 
 // The kernel's routing tables, as far as they belong to one cluster. Changes are idempotent.
 class Kernel {
  public:
   virtual ~Kernel() = default;
   virtual Result<State> read() = 0;
-  virtual Path path_to(uint32_t address) = 0;
+  virtual Path path_to(const ip::Address& address) = 0;
   // Creates the interface; an existing one is replaced and loses its machines and routes.
   virtual Status create(const Tunnel& tunnel) = 0;
   virtual Status remove_tunnel() = 0;
-  virtual Status set_machine(uint32_t gateway, uint32_t machine) = 0;
-  virtual Status remove_machine(uint32_t gateway) = 0;
+  virtual Status set_machine(const ip::Address& gateway, const ip::Address& machine) = 0;
+  virtual Status remove_machine(const ip::Address& gateway) = 0;
   // Replaces the cluster's own route to the range without a gap. kConflict: another program has a
   // route there.
-  virtual Status set_route(const ipv4::Range& range, const Route& route) = 0;
-  virtual Status remove_route(const ipv4::Range& range) = 0;
+  virtual Status set_route(const ip::Range& range, const Route& route) = 0;
+  virtual Status remove_route(const ip::Range& range) = 0;
   // Calls the handler after anything may have changed that read() or path_to() return.
   virtual void on_change(std::function<void()> handler) = 0;
 };

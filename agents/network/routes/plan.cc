@@ -1,5 +1,6 @@
 #include "agents/network/routes/plan.h"
 
+#include <algorithm>
 #include <sstream>
 
 namespace kubus::network {
@@ -7,7 +8,7 @@ namespace {
 
 // Outer IPv4, UDP and VXLAN headers, and the inner Ethernet header.
 constexpr uint32_t kTunnelBytes = 50;
-constexpr uint32_t kUsualMtu = 1500;
+constexpr uint32_t kUsualMtu = 1500, kMinIpv6Mtu = 1280;
 constexpr int kAddressBits = 32, kTunnelIdBits = 24;
 
 // Collects results, of which the first failure counts.
@@ -22,38 +23,71 @@ class Outcome {
   Status all_;
 };
 
+Tunnel tunnel_of(const Cluster& cluster, const Machine& self) {
+  Tunnel out{cluster.device, tunnel_id(cluster), self.pods.first};
+  if (self.ipv6_pods && cluster.pods.contains(*self.ipv6_pods))
+    out.ipv6_address = self.ipv6_pods->last;
+  return out;
+}
+
+// The tunnel carries both families over IPv4. `path`: to the machine's IPv4 address.
+void route_through_tunnel(const ip::Range& pods, const Machine& machine, const Path& path,
+                          State* to) {
+  if (!to->tunnel) return;
+  Route route{to->tunnel->device, machine.pods.first,
+              (path.mtu == 0 ? kUsualMtu : path.mtu) - kTunnelBytes};
+  to->machines[route.gateway] = machine.address;
+  if (pods.family() == ip::Family::kV6) {
+    route.gateway = ipv6_gateway(route.gateway);
+    route.mtu = std::max(route.mtu, kMinIpv6Mtu);
+  }
+  to->routes[pods] = std::move(route);
+}
+
 }  // namespace
 
-Mac mac_of(uint32_t address) {
+Mac mac_of(const ip::Address& address) {
   // Locally administered, and no group.
   return {0x0a,
           0x6b,
-          static_cast<uint8_t>(address >> 24),
-          static_cast<uint8_t>(address >> 16),
-          static_cast<uint8_t>(address >> 8),
-          static_cast<uint8_t>(address)};
+          static_cast<uint8_t>(address.number >> 24),
+          static_cast<uint8_t>(address.number >> 16),
+          static_cast<uint8_t>(address.number >> 8),
+          static_cast<uint8_t>(address.number)};
+}
+
+ip::Address ipv6_gateway(const ip::Address& gateway) {
+  constexpr ip::Number kLinkLocal = ip::Number{0xfe80} << 112;
+  return {ip::Family::kV6, kLinkLocal | gateway.number};
 }
 
 uint32_t tunnel_id(const Cluster& cluster) {
-  return cluster.pods.first >> (kAddressBits - kTunnelIdBits);
+  return static_cast<uint32_t>(cluster.pods.v4.first.number >> (kAddressBits - kTunnelIdBits));
 }
 
 State plan(const Cluster& cluster, const Machines& machines,
-           const std::function<Path(uint32_t)>& path_to) {
+           const std::function<Path(const ip::Address&)>& path_to) {
   State out;
+  auto is_direct = [&](const Path& path) {
+    return path.kind == Path::Kind::kSegment && !cluster.vxlan_only;
+  };
   auto self = machines.find(cluster.node);
   for (const auto& [name, machine] : machines) {
     if (name == cluster.node || !cluster.pods.contains(machine.pods)) continue;
     Path path = path_to(machine.address);
     if (path.kind == Path::Kind::kHere) continue;  // simulated Nodes
-    if (self != machines.end())
-      out.tunnel = {cluster.device, tunnel_id(cluster), self->second.pods.first};
-    if (path.kind == Path::Kind::kSegment && !cluster.vxlan_only) {
+    if (self != machines.end()) out.tunnel = tunnel_of(cluster, self->second);
+    if (is_direct(path)) {
       out.routes[machine.pods] = {path.device, machine.address, 0};
-    } else if (out.tunnel) {
-      uint32_t gateway = machine.pods.first, mtu = path.mtu == 0 ? kUsualMtu : path.mtu;
-      out.machines[gateway] = machine.address;
-      out.routes[machine.pods] = {cluster.device, gateway, mtu - kTunnelBytes};
+    } else {
+      route_through_tunnel(machine.pods, machine, path, &out);
+    }
+    if (!machine.ipv6_pods || !cluster.pods.contains(*machine.ipv6_pods)) continue;
+    Path ipv6_path = machine.ipv6_address ? path_to(*machine.ipv6_address) : Path();
+    if (machine.ipv6_address && is_direct(ipv6_path)) {
+      out.routes[*machine.ipv6_pods] = {ipv6_path.device, *machine.ipv6_address, 0};
+    } else {
+      route_through_tunnel(*machine.ipv6_pods, machine, path, &out);
     }
   }
   return out;
@@ -87,13 +121,15 @@ Status carry_out(const State& wanted, Kernel& kernel) {
   return outcome.take();
 }
 
-// Lines: "NAME ADDRESS FIRST-POD LAST-POD".
+// Lines: "NAME ADDRESS FIRST-POD LAST-POD [IPV6-PODS [IPV6-ADDRESS]]".
 std::string to_text(const Machines& machines) {
   std::string out;
   for (const auto& [name, machine] : machines) {
     out += name;
-    for (uint32_t address : {machine.address, machine.pods.first, machine.pods.last})
-      out += " " + ipv4::text_of(address);
+    for (const ip::Address& address : {machine.address, machine.pods.first, machine.pods.last})
+      out += " " + ip::text_of(address);
+    if (machine.ipv6_pods) out += " " + ip::cidr_of(*machine.ipv6_pods);
+    if (machine.ipv6_pods && machine.ipv6_address) out += " " + ip::text_of(*machine.ipv6_address);
     out += "\n";
   }
   return out;
@@ -104,11 +140,11 @@ Machines machines_from(std::string_view text) {
   std::istringstream in{std::string(text)};
   for (std::string line; std::getline(in, line);) {
     std::istringstream words(line);
-    std::string name, address, first, last;
-    words >> name >> address >> first >> last;
-    auto a = ipv4::parse_address(address), f = ipv4::parse_address(first),
-         l = ipv4::parse_address(last);
-    if (a && f && l) out[name] = {*a, {*f, *l}};
+    std::string name, address, first, last, ipv6_pods, ipv6_address;
+    words >> name >> address >> first >> last >> ipv6_pods >> ipv6_address;
+    auto a = ip::parse_address(address), f = ip::parse_address(first), l = ip::parse_address(last);
+    if (a && f && l)
+      out[name] = {*a, {*f, *l}, ip::parse_range(ipv6_pods), ip::parse_address(ipv6_address)};
   }
   return out;
 }

@@ -7,22 +7,25 @@
 #include <string_view>
 
 #include "agents/network/routes/kernel.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace kubus::network {
 
 // A Node as far as routing needs it.
 struct Machine {
-  uint32_t address = 0;  // its InternalIP
-  ipv4::Range pods;
+  ip::Address address;  // its InternalIP
+  ip::Range pods;
+  std::optional<ip::Range> ipv6_pods = {};
+  std::optional<ip::Address> ipv6_address = {};
   friend bool operator==(const Machine&, const Machine&) = default;
 };
 using Machines = std::map<std::string, Machine>;  // by name
 
 // The same on all machines of a cluster, except for the names.
 struct Cluster {
-  std::string node;    // this machine's
-  std::string device;  // name of the tunnel
-  ipv4::Range pods;    // the addresses of all Pods
+  std::string node;        // this machine's
+  std::string device;      // name of the tunnel
+  ip::ClusterRanges pods;  // the addresses of all Pods
   bool vxlan_only = false;
 };
 
@@ -33,7 +36,7 @@ uint32_t tunnel_id(const Cluster& cluster);
 // Returns what the kernel must have. Machines with Pods outside of the cluster's range are left
 // out.
 State plan(const Cluster& cluster, const Machines& machines,
-           const std::function<Path(uint32_t)>& path_to);
+           const std::function<Path(const ip::Address&)>& path_to);
 
 // Brings the kernel to that state: packets always have a route while one is replaced. Continues
 // after a failure, and returns the first.

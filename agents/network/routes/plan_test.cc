@@ -11,7 +11,7 @@ using testing::FakeKernel;
 using testing::ip;
 using testing::range;
 
-const Cluster kCluster{"a", "vx", range("10.244.0.0/16")};
+const Cluster kCluster{"a", "vx", {range("10.244.0.0/16")}};
 const Path kLan{Path::Kind::kSegment, "eth0", 1500}, kFar{Path::Kind::kRouted, "eth0", 1400},
     kOwn{Path::Kind::kHere, "", 0};
 
@@ -20,7 +20,8 @@ struct PlanTest : ::testing::Test {
     kernel.paths = {{ip("10.0.0.1"), kOwn}, {ip("10.0.0.2"), kLan}, {ip("10.9.0.3"), kFar}};
   }
   State planned() {
-    return plan(kCluster, machines, [this](uint32_t address) { return kernel.path_to(address); });
+    return plan(kCluster, machines,
+                [this](const ip::Address& address) { return kernel.path_to(address); });
   }
   void apply() {
     State wanted = planned();
@@ -37,16 +38,17 @@ struct PlanTest : ::testing::Test {
 TEST_F(PlanTest, MachinesOnTheSegmentHaveADirectRouteOthersTheTunnel) {
   State state = planned();
   EXPECT_EQ(state.tunnel, (Tunnel{"vx", 0x0af400, ip("10.244.1.0")}));
-  EXPECT_EQ(state.machines, (std::map<uint32_t, uint32_t>{{ip("10.244.3.0"), ip("10.9.0.3")}}));
-  EXPECT_EQ(state.routes, (std::map<ipv4::Range, Route>{
-                              {range("10.244.2.0/24"), {"eth0", ip("10.0.0.2"), 0}},
-                              {range("10.244.3.0/24"), {"vx", ip("10.244.3.0"), 1350}}}));
+  EXPECT_EQ(state.machines,
+            (std::map<ip::Address, ip::Address>{{ip("10.244.3.0"), ip("10.9.0.3")}}));
+  EXPECT_EQ(state.routes,
+            (std::map<ip::Range, Route>{{range("10.244.2.0/24"), {"eth0", ip("10.0.0.2"), 0}},
+                                        {range("10.244.3.0/24"), {"vx", ip("10.244.3.0"), 1350}}}));
 }
 
 TEST_F(PlanTest, TheTunnelCanBeUsedForAll) {
   Cluster cluster = kCluster;
   cluster.vxlan_only = true;
-  State state = plan(cluster, machines, [](uint32_t) { return kLan; });
+  State state = plan(cluster, machines, [](const ip::Address&) { return kLan; });
   EXPECT_EQ(state.machines.size(), 2u);
   EXPECT_EQ(state.routes[range("10.244.2.0/24")], (Route{"vx", ip("10.244.2.0"), 1450}));
 }
@@ -91,13 +93,13 @@ TEST_F(PlanTest, TheKernelFollowsEachChangeAndNothingElseIsWritten) {
 
 TEST_F(PlanTest, WhatOthersChangeIsRepaired) {
   apply();
-  kernel.state.machines[ip("10.244.3.0")] = 0;
+  kernel.state.machines[ip("10.244.3.0")] = {};
   kernel.state.routes.erase(range("10.244.2.0/24"));
   kernel.state.routes[range("10.244.7.0/24")] = {"eth0", ip("10.0.0.9"), 0};
   apply();
   (void)kernel.remove_tunnel();
   apply();
-  kernel.state.tunnel->address = 0;  // not as it should be
+  kernel.state.tunnel->address = {};  // not as it should be
   apply();
 }
 

@@ -8,17 +8,17 @@
 
 namespace kubus::network::testing {
 
-inline uint32_t ip(const char* text) {
-  return ipv4::parse_address(text).value();
+inline ip::Address ip(const char* text) {
+  return ip::parse_address(text).value();
 }
-inline ipv4::Range range(const char* text) {
-  return ipv4::parse_range(text).value();
+inline ip::Range range(const char* text) {
+  return ip::parse_range(text).value();
 }
 
 // For the messages of failed expectations.
 inline std::string text_of(const State& state) {
   std::string out;
-  auto add = [&](uint32_t address) { out += " " + ipv4::text_of(address); };
+  auto add = [&](const ip::Address& address) { out += " " + ip::text_of(address); };
   if (state.tunnel) add(state.tunnel->address);
   for (const auto& [gateway, machine] : state.machines) {
     out += "\nmachine";
@@ -27,7 +27,7 @@ inline std::string text_of(const State& state) {
   }
   for (const auto& [range, route] : state.routes) {
     out += "\nroute " + route.device + " " + std::to_string(route.mtu);
-    for (uint32_t address : {range.first, range.last, route.gateway}) add(address);
+    for (const ip::Address& address : {range.first, range.last, route.gateway}) add(address);
   }
   return out;
 }
@@ -38,7 +38,7 @@ class FakeKernel : public Kernel {
     if (!broken.empty()) return Error(Code::kUnavailable, broken);
     return state;
   }
-  Path path_to(uint32_t address) override { return paths[address]; }
+  Path path_to(const ip::Address& address) override { return paths[address]; }
   Status create(const Tunnel& tunnel) override {
     ++changes;
     if (!tunnels_work) return Error(Code::kUnavailable, "no VXLAN");
@@ -56,18 +56,18 @@ class FakeKernel : public Kernel {
     state.machines.clear();
     return {};
   }
-  Status set_machine(uint32_t gateway, uint32_t machine) override {
+  Status set_machine(const ip::Address& gateway, const ip::Address& machine) override {
     ++changes;
     if (!state.tunnel) return Error(Code::kUnavailable, "no tunnel");
     state.machines[gateway] = machine;
     return {};
   }
-  Status remove_machine(uint32_t gateway) override {
+  Status remove_machine(const ip::Address& gateway) override {
     ++changes;
     state.machines.erase(gateway);
     return {};
   }
-  Status set_route(const ipv4::Range& range, const Route& route) override {
+  Status set_route(const ip::Range& range, const Route& route) override {
     ++changes;
     if (foreign.count(range)) return Error(Code::kConflict, "another program has a route");
     // A packet must find its way from the first moment.
@@ -77,7 +77,7 @@ class FakeKernel : public Kernel {
     state.routes[range] = route;
     return {};
   }
-  Status remove_route(const ipv4::Range& range) override {
+  Status remove_route(const ip::Range& range) override {
     ++changes;
     state.routes.erase(range);
     return {};
@@ -85,8 +85,8 @@ class FakeKernel : public Kernel {
   void on_change(std::function<void()> handler) override { changed = std::move(handler); }
 
   State state;
-  std::map<uint32_t, Path> paths;
-  std::set<ipv4::Range> foreign;
+  std::map<ip::Address, Path> paths;
+  std::set<ip::Range> foreign;
   std::string broken;
   bool tunnels_work = true;
   int changes = 0;

@@ -1,39 +1,28 @@
 #include "agents/proxy/balancer/lan.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/if_ether.h>
 #include <netpacket/packet.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#include <array>
-#include <bit>
-#include <cerrno>
 #include <cstring>
 #include <map>
 #include <vector>
 
-#include "schemas/lib/base/ipv4.h"
+#include "agents/proxy/nft/family.h"
 #include "services/common/interface/addresses.h"
+#include "services/common/interface/interfaces.h"
 
 namespace kubus::proxy {
 namespace {
-
-using Mac = std::array<uint8_t, ETH_ALEN>;
 
 // A network that this machine is in.
 struct Attached {
   std::string interface;
   Mac mac{};
-  uint32_t address = 0, mask = 0;  // host byte order
-  bool contains(uint32_t other) const { return (other & mask) == (address & mask); }
+  ip::Range range;
 };
-
-uint32_t ipv4_of(const sockaddr* address) {
-  return ntohl(reinterpret_cast<const sockaddr_in*>(address)->sin_addr.s_addr);
-}
 
 // Networks on Ethernet, of more than one address.
 std::vector<Attached> attached_networks() {
@@ -47,16 +36,28 @@ std::vector<Attached> attached_networks() {
     if (link->sll_halen == ETH_ALEN && !(i->ifa_flags & IFF_LOOPBACK))
       std::memcpy(macs[i->ifa_name].data(), link->sll_addr, ETH_ALEN);
   }
-  for (const ifaddrs* i = all; i != nullptr; i = i->ifa_next) {
-    if (!i->ifa_addr || !i->ifa_netmask || i->ifa_addr->sa_family != AF_INET) continue;
-    std::string name = i->ifa_name;
-    auto mac = macs.find(name.substr(0, name.find(':')));  // without an address' label
-    uint32_t mask = ipv4_of(i->ifa_netmask);
-    if (mac == macs.end() || mask == UINT32_MAX) continue;
-    out.push_back({mac->first, mac->second, ipv4_of(i->ifa_addr), mask});
-  }
   ::freeifaddrs(all);
+  for (const agents::InterfaceAddress& own : agents::interface_addresses()) {
+    auto mac = macs.find(own.interface);
+    if (mac != macs.end() && !own.alone()) out.push_back({own.interface, mac->second, own.network});
+  }
   return out;
+}
+
+// After the translation of addresses, what still has one of these belongs to no Service.
+std::string rejecting_table(const std::string& name, ip::Family family,
+                            const std::set<std::string>& addresses) {
+  std::string list;
+  for (const std::string& text : addresses) {
+    std::string address = ip::canonical(text, family);
+    if (!address.empty()) list += (list.empty() ? "" : ", ") + address;
+  }
+  if (list.empty()) return "";
+  std::string unserved = "  " + nft_family(family) + " daddr { " + list + " } meta l4proto ";
+  return "table " + nft_family(family) + " " + name +
+         " {\n chain input {\n  type filter hook input priority -90;\n" + unserved +
+         "tcp reject with tcp reset\n" + unserved +
+         (family == ip::Family::kV6 ? "!= icmpv6" : "!= icmp") + " reject\n }\n}\n";
 }
 
 }  // namespace
@@ -68,33 +69,23 @@ std::string balancer_interface(const std::string& id) {
 Status hold_balancer_addresses(const std::string& interface, const std::set<std::string>& addresses,
                                const RunNftables& run) {
   if (addresses.empty() && ::if_nametoindex(interface.c_str()) == 0) return {};
-  std::string table = "table ip kubus-" + interface, list;
-  for (const std::string& address : addresses) list += (list.empty() ? "" : ", ") + address;
-  // After the translation of addresses, what still has one of these belongs to no Service.
-  std::string rules = "add " + table + "\ndelete " + table + "\n";
-  if (!list.empty()) {
-    std::string unserved = "  ip daddr { " + list + " } ";
-    rules += table + " {\n chain input {\n  type filter hook input priority -90;\n" + unserved +
-             "ip protocol tcp reject with tcp reset\n" + unserved +
-             "ip protocol != icmp reject\n }\n}\n";
-  }
+  std::string table = "kubus-" + interface, rules = removal(table);
+  for (ip::Family family : ip::kFamilies) rules += rejecting_table(table, family, addresses);
   if (Status s = run(rules); !s) return s;
   return agents::hold_addresses(interface, addresses);
 }
 
-Lan::~Lan() {
-  if (socket_ >= 0) ::close(socket_);
-}
-
 Status Lan::hold(const std::set<std::string>& addresses) {
   if (Status s = hold_balancer_addresses(interface_, addresses, run_); !s) return s;
-  if (addresses.empty() && socket_ >= 0) {
-    ::close(std::exchange(socket_, -1));
-  } else if (!addresses.empty() && socket_ < 0) {
-    socket_ = ::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, htons(ETH_P_ARP));
-    if (socket_ < 0)
-      return Error(Code::kUnavailable,
-                   std::string("cannot open a socket for ARP: ") + std::strerror(errno));
+  held_ = addresses;
+  std::set<ip::Family> families;
+  for (const std::string& address : addresses) families.insert(ip::family_of(address));
+  std::erase_if(sockets_, [&](const auto& socket) { return !families.contains(socket.first); });
+  for (ip::Family family : families) {
+    if (sockets_.contains(family)) continue;
+    auto socket = NeighbourSocket::open(family);
+    if (!socket) return socket.error();
+    sockets_[family] = *std::move(socket);
   }
   return {};
 }
@@ -104,59 +95,41 @@ void Lan::announce(const std::string& address) {
 }
 
 void Lan::probe(const std::string& address) {
+  // An interface that was down has lost its IPv6 addresses. After a failure, the next probe tries
+  // again.
+  if (ip::family_of(address) == ip::Family::kV6) (void)agents::hold_addresses(interface_, held_);
   send(address, false);
 }
 
-// An ARP request for the address. If this machine claims it, receivers change their caches.
 void Lan::send(const std::string& address, bool claims) {
-  uint32_t target = ipv4::parse_address(address).value_or(0);
+  auto target = ip::parse_address(address);
+  if (!target || !sockets_.contains(target->family)) return;
   for (const Attached& network : attached_networks()) {
-    if (!network.contains(target)) continue;
-    ether_arp packet{};
-    packet.arp_hrd = htons(ARPHRD_ETHER);
-    packet.arp_pro = htons(ETH_P_IP);
-    packet.arp_hln = ETH_ALEN;
-    packet.arp_pln = sizeof target;
-    packet.arp_op = htons(ARPOP_REQUEST);
-    uint32_t raw = htonl(target);
-    std::memcpy(packet.arp_sha, network.mac.data(), ETH_ALEN);
-    if (claims) std::memcpy(packet.arp_spa, &raw, sizeof raw);
-    std::memcpy(packet.arp_tpa, &raw, sizeof raw);
-    sockaddr_ll to{};
-    to.sll_family = AF_PACKET;
-    to.sll_protocol = htons(ETH_P_ARP);
-    to.sll_ifindex = static_cast<int>(::if_nametoindex(network.interface.c_str()));
-    to.sll_halen = ETH_ALEN;
-    std::memset(to.sll_addr, 0xFF, ETH_ALEN);
-    ::sendto(socket_, &packet, sizeof packet, 0, reinterpret_cast<sockaddr*>(&to), sizeof to);
+    if (network.range.contains(*target))
+      sockets_.at(target->family)->send(network.interface, {*target, network.mac}, claims);
   }
 }
 
 std::set<std::string> Lan::take_conflicts(const std::set<std::string>& held) {
   std::set<std::string> out;
   std::set<Mac> own;
-  ether_arp packet{};
-  while (::recv(socket_, &packet, sizeof packet, 0) == sizeof packet) {
-    uint32_t sender = 0;
-    std::memcpy(&sender, packet.arp_spa, sizeof sender);
-    std::string address = ipv4::text_of(ntohl(sender));
-    if (!held.contains(address)) continue;
-    if (own.empty()) {
-      for (const Attached& network : attached_networks()) own.insert(network.mac);
+  for (const auto& [family, socket] : sockets_) {
+    for (const Neighbour& claim : socket->receive()) {
+      std::string address = ip::text_of(claim.address);
+      if (!held.contains(address)) continue;
+      if (own.empty()) {
+        for (const Attached& network : attached_networks()) own.insert(network.mac);
+      }
+      if (!own.contains(claim.mac)) out.insert(std::move(address));
     }
-    Mac mac;
-    std::memcpy(mac.data(), packet.arp_sha, ETH_ALEN);
-    if (!own.contains(mac)) out.insert(std::move(address));
   }
   return out;
 }
 
 std::string Lan::networks() const {
   std::string out;
-  for (const Attached& n : attached_networks()) {
-    out += (out.empty() ? "" : " ") + ipv4::text_of(n.address & n.mask) + "/" +
-           std::to_string(std::popcount(n.mask));
-  }
+  for (const Attached& n : attached_networks())
+    out += (out.empty() ? "" : " ") + ip::cidr_of(n.range);
   return out;
 }
 

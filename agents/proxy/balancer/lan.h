@@ -1,10 +1,12 @@
-// The kernel's addresses and ARP. Needs root.
+// The kernel's addresses, ARP and neighbour discovery. Needs root.
 #pragma once
 
 #include <functional>
 #include <set>
 #include <string>
 
+#include <map>
+#include "agents/proxy/balancer/neighbours.h"
 #include "agents/proxy/balancer/segment.h"
 
 namespace kubus::proxy {
@@ -24,7 +26,6 @@ class Lan final : public Segment {
  public:
   Lan(std::string interface, RunNftables run)
       : interface_(std::move(interface)), run_(std::move(run)) {}
-  ~Lan() override;
   Lan(const Lan&) = delete;
 
   Status hold(const std::set<std::string>& addresses) override;
@@ -38,7 +39,8 @@ class Lan final : public Segment {
 
   std::string interface_;
   RunNftables run_;
-  int socket_ = -1;  // while there are addresses
+  std::set<std::string> held_;
+  std::map<ip::Family, std::unique_ptr<NeighbourSocket>> sockets_;  // for the families of `held_`
 };
 
 }  // namespace kubus::proxy

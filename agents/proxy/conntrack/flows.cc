@@ -20,11 +20,11 @@ namespace kubus::proxy {
 namespace {
 
 struct Message {
-  Message(int type, int flags) : raw(nlmsg_alloc()) {
+  Message(int type, int flags, uint8_t address_family) : raw(nlmsg_alloc()) {
     nlmsg_put(raw, NL_AUTO_PORT, NL_AUTO_SEQ, NFNL_SUBSYS_CTNETLINK << 8 | type, sizeof(nfgenmsg),
               NLM_F_REQUEST | flags);
     auto* family = static_cast<nfgenmsg*>(nlmsg_data(nlmsg_hdr(raw)));
-    *family = {.nfgen_family = AF_INET, .version = NFNETLINK_V0, .res_id = 0};
+    *family = {.nfgen_family = address_family, .version = NFNETLINK_V0, .res_id = 0};
   }
   ~Message() { nlmsg_free(raw); }
   Message(const Message&) = delete;
@@ -33,15 +33,17 @@ struct Message {
 
 // The part of a tuple that names one end: an address and a port.
 std::optional<SocketAddress> end_of(nlattr* tuple, int address, int port) {
-  nlattr *parts[CTA_TUPLE_MAX + 1], *ip[CTA_IP_MAX + 1], *l4[CTA_PROTO_MAX + 1];
+  nlattr *parts[CTA_TUPLE_MAX + 1], *l3[CTA_IP_MAX + 1], *l4[CTA_PROTO_MAX + 1];
   if (!tuple || nla_parse_nested(parts, CTA_TUPLE_MAX, tuple, nullptr) < 0) return std::nullopt;
   if (!parts[CTA_TUPLE_IP] || !parts[CTA_TUPLE_PROTO]) return std::nullopt;
-  if (nla_parse_nested(ip, CTA_IP_MAX, parts[CTA_TUPLE_IP], nullptr) < 0 ||
+  if (nla_parse_nested(l3, CTA_IP_MAX, parts[CTA_TUPLE_IP], nullptr) < 0 ||
       nla_parse_nested(l4, CTA_PROTO_MAX, parts[CTA_TUPLE_PROTO], nullptr) < 0)
     return std::nullopt;
   if (!l4[CTA_PROTO_NUM] || nla_get_u8(l4[CTA_PROTO_NUM]) != IPPROTO_UDP) return std::nullopt;
-  if (!ip[address] || !l4[port]) return std::nullopt;
-  return SocketAddress{nla_get_u32(ip[address]), ntohs(nla_get_u16(l4[port]))};
+  if (!l3[address] || !l4[port]) return std::nullopt;
+  return SocketAddress{
+      ip::from_bytes(nla_data(l3[address]), static_cast<size_t>(nla_len(l3[address]))),
+      ntohs(nla_get_u16(l4[port]))};
 }
 
 struct Found {
@@ -55,10 +57,12 @@ int on_flow(nl_msg* message, void* context) {
   auto* found = static_cast<Found*>(context);
   nlattr* a[CTA_MAX + 1];
   if (nlmsg_parse(nlmsg_hdr(message), sizeof(nfgenmsg), a, CTA_MAX, nullptr) < 0) return NL_SKIP;
-  auto to = end_of(a[CTA_TUPLE_ORIG], CTA_IP_V4_DST, CTA_PROTO_DST_PORT);
-  auto by = end_of(a[CTA_TUPLE_REPLY], CTA_IP_V4_SRC, CTA_PROTO_SRC_PORT);
+  uint8_t family = static_cast<const nfgenmsg*>(nlmsg_data(nlmsg_hdr(message)))->nfgen_family;
+  bool six = family == AF_INET6;
+  auto to = end_of(a[CTA_TUPLE_ORIG], six ? CTA_IP_V6_DST : CTA_IP_V4_DST, CTA_PROTO_DST_PORT);
+  auto by = end_of(a[CTA_TUPLE_REPLY], six ? CTA_IP_V6_SRC : CTA_IP_V4_SRC, CTA_PROTO_SRC_PORT);
   if (!to || !by || !a[CTA_ID] || !found->stale.contains({*to, *by})) return NL_OK;
-  auto deletion = std::make_unique<Message>(IPCTNL_MSG_CT_DELETE, NLM_F_ACK);
+  auto deletion = std::make_unique<Message>(IPCTNL_MSG_CT_DELETE, NLM_F_ACK, family);
   for (int part : {CTA_TUPLE_ORIG, CTA_ID})
     nla_put(deletion->raw, a[part]->nla_type, nla_len(a[part]), nla_data(a[part]));
   found->deletions.push_back(std::move(deletion));
@@ -77,7 +81,7 @@ Result<int> end_stale_flows(const std::vector<Frontend>& frontends) {
   Found found{stale, {}};
   nl_socket_modify_cb(socket.get(), NL_CB_VALID, NL_CB_CUSTOM, on_flow, &found);
   int error = nl_connect(socket.get(), NETLINK_NETFILTER);
-  Message list(IPCTNL_MSG_CT_GET, NLM_F_DUMP);
+  Message list(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
   if (error >= 0) error = nl_send_auto(socket.get(), list.raw);
   if (error >= 0) error = nl_recvmsgs_default(socket.get());
   if (error < 0) return failed("list the kernel's connections", error);

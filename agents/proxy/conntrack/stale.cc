@@ -1,7 +1,5 @@
 #include "agents/proxy/conntrack/stale.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <iterator>
 #include <string>
@@ -9,10 +7,8 @@
 namespace kubus::proxy {
 namespace {
 
-SocketAddress socket_address(const std::string& address, int port) {
-  in_addr parsed{};
-  ::inet_pton(AF_INET, address.c_str(), &parsed);  // "" stays 0
-  return {parsed.s_addr, static_cast<uint16_t>(port)};
+SocketAddress socket_address(ip::Family family, const std::string& address, int port) {
+  return {ip::parse_address(address).value_or(ip::Address{family, 0}), static_cast<uint16_t>(port)};
 }
 
 // All endpoints that any client is sent to, sorted.
@@ -25,23 +21,28 @@ std::vector<Endpoint> endpoints_of(const Frontend& f) {
 }
 
 bool same_place(const Frontend& a, const Frontend& b) {
-  return a.address == b.address && a.port == b.port;
+  return a.family == b.family && a.address == b.address && a.port == b.port;
 }
 
 }  // namespace
 
-StaleFlows::StaleFlows(const std::vector<Frontend>& frontends, std::set<uint32_t> own)
+SocketAddress place_of(const Frontend& f) {
+  return socket_address(f.family, f.address, f.port);
+}
+
+StaleFlows::StaleFlows(const std::vector<Frontend>& frontends, std::set<ip::Address> own)
     : own_(std::move(own)) {
   for (const Frontend& f : frontends) {
-    std::set<SocketAddress>& endpoints = endpoints_[socket_address(f.address, f.port)];
-    for (const Endpoint& e : endpoints_of(f)) endpoints.insert(socket_address(e.address, e.port));
+    std::set<SocketAddress>& endpoints = endpoints_[place_of(f)];
+    for (const Endpoint& e : endpoints_of(f))
+      endpoints.insert(socket_address(f.family, e.address, e.port));
   }
 }
 
 bool StaleFlows::contains(const Flow& flow) const {
   auto at = endpoints_.find(flow.sent_to);
   if (at == endpoints_.end() && own_.count(flow.sent_to.address))
-    at = endpoints_.find({0, flow.sent_to.port});
+    at = endpoints_.find({{flow.sent_to.address.family, 0}, flow.sent_to.port});
   return at != endpoints_.end() && !at->second.count(flow.served_by);
 }
 
@@ -60,7 +61,8 @@ std::vector<Frontend> with_stale_flows(const std::vector<Frontend>& before,
   }
   for (const Frontend& f : before) {
     if (f.endpoints.empty() || find(now, f) != now.end()) continue;
-    out.push_back({.address = f.address, .protocol = f.protocol, .port = f.port});
+    out.push_back(
+        {.address = f.address, .protocol = f.protocol, .port = f.port, .family = f.family});
   }
   return out;
 }

@@ -14,10 +14,13 @@
 namespace kubus::proxy {
 
 struct SocketAddress {
-  uint32_t address = 0;  // as in `in_addr`
-  uint16_t port = 0;     // in the host's byte order
+  ip::Address address;
+  uint16_t port = 0;  // in the host's byte order
   friend auto operator<=>(const SocketAddress&, const SocketAddress&) = default;
 };
+
+// Where clients reach the frontend. A NodePort has the address 0 of its family.
+SocketAddress place_of(const Frontend& frontend);
 
 struct Flow {
   SocketAddress sent_to;    // by the client
@@ -28,12 +31,12 @@ class StaleFlows {
  public:
   // `frontends`: UDP ones whose flows are checked, as they are now. `own`: the node's addresses,
   // which NodePorts have.
-  StaleFlows(const std::vector<Frontend>& frontends, std::set<uint32_t> own);
+  StaleFlows(const std::vector<Frontend>& frontends, std::set<ip::Address> own);
   bool contains(const Flow& flow) const;
 
  private:
-  std::map<SocketAddress, std::set<SocketAddress>> endpoints_;  // a NodePort has address 0
-  std::set<uint32_t> own_;
+  std::map<SocketAddress, std::set<SocketAddress>> endpoints_;  // by place_of()
+  std::set<ip::Address> own_;
 };
 
 // Returns those of a Service's UDP frontends that can have stale flows after a change from `before`

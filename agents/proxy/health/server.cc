@@ -2,6 +2,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/v6_only.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/json/object.hpp>
@@ -75,11 +76,12 @@ class HealthServer::Listener : public std::enable_shared_from_this<Listener> {
   Listener(asio::io_context& loop, std::string service, std::function<bool()> healthy)
       : service_(std::move(service)), healthy_(std::move(healthy)), acceptor_(loop) {}
 
-  Status open(int port) {
-    tcp::endpoint any(tcp::v4(), static_cast<uint16_t>(port));
+  Status open(int port, bool dual_stack) {
+    tcp::endpoint any(dual_stack ? tcp::v6() : tcp::v4(), static_cast<uint16_t>(port));
     error_code e;
     acceptor_.open(any.protocol(), e);
     if (!e) acceptor_.set_option(tcp::acceptor::reuse_address(true), e);
+    if (!e && dual_stack) acceptor_.set_option(asio::ip::v6_only(false), e);
     if (!e) acceptor_.bind(any, e);
     if (!e) acceptor_.listen(asio::socket_base::max_listen_connections, e);
     if (e) {
@@ -112,8 +114,8 @@ class HealthServer::Listener : public std::enable_shared_from_this<Listener> {
   tcp::acceptor acceptor_;
 };
 
-HealthServer::HealthServer(asio::io_context& loop, std::function<bool()> healthy)
-    : loop_(loop), healthy_(std::move(healthy)) {}
+HealthServer::HealthServer(asio::io_context& loop, std::function<bool()> healthy, bool dual_stack)
+    : loop_(loop), healthy_(std::move(healthy)), dual_stack_(dual_stack) {}
 
 HealthServer::~HealthServer() {
   for (auto& [service, listener] : listeners_) listener->close();
@@ -129,7 +131,7 @@ Status HealthServer::set(const std::string& service, const HealthCheck& check) {
   if (check.port == 0) return {};
   if (at == listeners_.end()) {
     auto listener = std::make_shared<Listener>(loop_, service, healthy_);
-    if (Status s = listener->open(check.port); !s) return s;
+    if (Status s = listener->open(check.port, dual_stack_); !s) return s;
     at = listeners_.emplace(service, std::move(listener)).first;
   }
   at->second->check = check;

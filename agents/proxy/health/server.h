@@ -19,7 +19,8 @@ namespace kubus::proxy {
 class HealthServer {
  public:
   // `healthy`: whether the rules of this node are up to date.
-  HealthServer(boost::asio::io_context& loop, std::function<bool()> healthy);
+  HealthServer(boost::asio::io_context& loop, std::function<bool()> healthy,
+               bool dual_stack = false);
   ~HealthServer();
   HealthServer(const HealthServer&) = delete;
 
@@ -31,6 +32,7 @@ class HealthServer {
   class Listener;
   boost::asio::io_context& loop_;
   std::function<bool()> healthy_;
+  bool dual_stack_;
   std::map<std::string, std::shared_ptr<Listener>> listeners_;
 };
 

@@ -13,7 +13,7 @@
 #include <sstream>
 #include <vector>
 
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/ip.h"
 
 namespace kubus::proxy {
 namespace {
@@ -31,13 +31,13 @@ struct Place {
 
 std::optional<Place> parse_place(const std::string& text) {
   size_t colon = text.find(':');
-  auto address = ipv4::parse_address(text.substr(0, colon));
+  auto address = ip::parse_address(text.substr(0, colon));
   uint16_t port = 0;
   const char* end = text.data() + text.size();
   if (!address || colon == std::string::npos ||
       std::from_chars(text.data() + colon + 1, end, port).ptr != end)
     return std::nullopt;
-  return Place{{htonl(*address)}, htons(port)};
+  return Place{{htonl(static_cast<uint32_t>(address->number))}, htons(port)};
 }
 
 // The kernel reads an address as a union that is large enough for IPv6.

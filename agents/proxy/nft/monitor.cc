@@ -38,7 +38,7 @@ struct TableMonitor::Impl {
     }
     if (header->nlmsg_len < NLMSG_LENGTH(sizeof(nfgenmsg))) return;
     const auto* family = static_cast<const nfgenmsg*>(nlmsg_data(header));
-    if (family->nfgen_family != AF_INET) return;
+    if (family->nfgen_family != AF_INET && family->nfgen_family != AF_INET6) return;
     nlattr* name = nlmsg_find_attr(header, sizeof(nfgenmsg), kTableName);
     if (!name || nla_len(name) <= 0) return;
     std::string_view text(static_cast<const char*>(nla_data(name)),

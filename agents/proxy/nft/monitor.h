@@ -11,7 +11,7 @@ namespace kubus::proxy {
 
 class TableMonitor {
  public:
-  // Watches the table of that name in family ip, in the network namespace of the calling thread.
+  // Watches the tables of that name in ip and ip6, in the network namespace of the calling thread.
   static Result<std::unique_ptr<TableMonitor>> open(const std::string& table);
   ~TableMonitor();
   TableMonitor(const TableMonitor&) = delete;

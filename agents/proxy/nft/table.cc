@@ -1,6 +1,7 @@
 #include "agents/proxy/nft/table.h"
 
 #include <fmt/format.h>
+#include "agents/proxy/nft/family.h"
 
 namespace kubus::proxy {
 namespace {
@@ -41,7 +42,7 @@ class Commands {
   }
   void write(const What& what, const std::string& list) {
     out_[what.first] +=
-        fmt::format("{} element ip {} {} {{ {} }}\n", what.first, table_, what.second, list);
+        fmt::format("{} element {} {} {{ {} }}\n", what.first, table_, what.second, list);
   }
 
   const std::string& table_;
@@ -49,6 +50,19 @@ class Commands {
   std::map<What, size_t> counts_;
   std::map<std::string, std::string> out_;
 };
+
+std::string renamed_in(const char* family, const std::string& commands, const std::string& from,
+                       const std::string& to) {
+  std::string out, mark = family + from;
+  size_t done = 0;
+  for (size_t at = 0; (at = commands.find(mark, at)) != std::string::npos;) {
+    at += mark.size();
+    if (commands[at] != ' ' && commands[at] != '\n') continue;  // a longer name
+    out.append(commands, done, at - from.size() - done).append(to);
+    done = at;
+  }
+  return out.append(commands, done);
+}
 
 }  // namespace
 
@@ -62,15 +76,28 @@ std::string table_name(const std::string& cluster, const std::string& id) {
 }
 
 std::string renamed(const std::string& commands, const std::string& from, const std::string& to) {
-  std::string out, mark = " ip " + from;
-  size_t done = 0;
-  for (size_t at = 0; (at = commands.find(mark, at)) != std::string::npos;) {
-    at += mark.size();
-    if (commands[at] != ' ' && commands[at] != '\n') continue;  // a longer name
-    out.append(commands, done, at - from.size() - done).append(to);
-    done = at;
-  }
-  return out.append(commands, done);
+  return renamed_in(" ip6 ", renamed_in(" ip ", commands, from, to), from, to);
+}
+
+void DualStackTables::set(const std::string& service, const std::vector<Frontend>& frontends) {
+  std::vector<Frontend> v4, v6;
+  for (const Frontend& f : frontends) (f.family == ip::Family::kV6 ? v6 : v4).push_back(f);
+  v4_.set(service, v4);
+  v6_.set(service, v6);
+}
+
+Table::Table(RuleOptions options)
+    : options_(std::move(options)),
+      family_(ip::family_of(options_.pod_cidr)),
+      table_(nft_family(family_) + " " + options_.name) {}
+
+// Fills in the parts of a rule or type that depend on the family.
+std::string Table::expand(std::string_view pattern) const {
+  return fmt::format(
+      fmt::runtime(pattern), fmt::arg("ip", nft_family(family_)),
+      fmt::arg("address", nft_address_type(family_)),
+      fmt::arg("protocol", family_ == ip::Family::kV6 ? "ip6 nexthdr" : "ip protocol"),
+      fmt::arg("pods", options_.pod_cidr), fmt::arg("services", options_.service_cidr));
 }
 
 void Table::set(const std::string& service, const std::vector<Frontend>& frontends) {
@@ -136,26 +163,26 @@ std::string Table::chain_for(const std::string& value, std::set<std::string>* ch
   char kind = chain[0];
   bool node = kind == 'n' || kind == 'm' || kind == 'k', hashed = chain[1] == 'a';
   bool local = kind == 'l' || kind == 'm';
-  std::string key = node ? "" : "ip daddr . ";
-  std::string pick = hashed ? fmt::format("jhash ip saddr mod {} seed 0x6b756275", kSlots)
+  std::string key = node ? "" : "{ip} daddr . ";
+  std::string pick = hashed ? "jhash {ip} saddr mod " + std::to_string(kSlots) + " seed 0x6b756275"
                             : "numgen random mod " + chain.substr(1);
   std::string map = fmt::format("{}{}_{}", node ? "node" : "cluster", local ? "_local" : "",
                                 hashed ? "slots" : "endpoints");
   std::string mark = kind == 'c' || kind == 'k'
-                         ? "ip saddr != " + options_.pod_cidr + " meta mark set meta mark or 0x4000"
+                         ? "{ip} saddr != {pods} meta mark set meta mark or 0x4000"
                      : kind == 'e' || kind == 'n' ? "meta mark set meta mark or 0x4000"
                                                   : "";
-  std::string out =
-      fmt::format("add chain ip {0} {1}\nflush chain ip {0} {1}\n", options_.name, chain);
-  if (!mark.empty()) out += fmt::format("add rule ip {} {} {}\n", options_.name, chain, mark);
-  out += fmt::format("add rule ip {} {} ct mark set {}\n", options_.name, chain, pick);
-  out += fmt::format("add rule ip {} {} dnat ip to {}meta l4proto . th dport . ct mark map @{}\n",
-                     options_.name, chain, key, map);
+  std::string out = fmt::format("add chain {0} {1}\nflush chain {0} {1}\n", table_, chain);
+  for (const std::string& rule :
+       {mark, "ct mark set " + pick,
+        "dnat {ip} to " + key + "meta l4proto . th dport . ct mark map @" + map}) {
+    if (!rule.empty()) out += fmt::format("add rule {} {} {}\n", table_, chain, expand(rule));
+  }
   return out;
 }
 
 std::string Table::changes() {
-  Commands commands(options_.name);
+  Commands commands(table_);
   std::string chains;
   for (const auto& [key, old] : before_) {
     auto now = values_.find(key);
@@ -189,7 +216,7 @@ std::string Table::text() const {
 }
 
 std::string Table::render(std::set<std::string>* chains) const {
-  Commands commands(options_.name);
+  Commands commands(table_);
   std::string made;
   for (const auto& [key, value] : values_) {
     made += chain_for(value, chains);
@@ -201,65 +228,67 @@ std::string Table::render(std::set<std::string>* chains) const {
 // Creates empty maps and sets. They are emptied and filled in one transaction, so they are never
 // empty in between.
 std::string Table::maps() const {
-  const std::string& t = options_.name;
+  const std::string& t = table_;
   std::string out;
   auto map = [&](const char* name, const char* type) {
-    out += fmt::format("add map ip {0} {1} {{ {2}; }}\nflush map ip {0} {1}\n", t, name, type);
+    out += fmt::format("add map {0} {1} {{ {2}; }}\nflush map {0} {1}\n", t, name, expand(type));
   };
   auto set = [&](const char* name, const char* type) {
-    out += fmt::format("add set ip {0} {1} {{ {2}; }}\nflush set ip {0} {1}\n", t, name, type);
+    out += fmt::format("add set {0} {1} {{ {2}; }}\nflush set {0} {1}\n", t, name, expand(type));
   };
   // The number is passed in the connection's mark: nftables 1.0.6 rejects a plain integer in the
   // key of an existing map.
   for (const char* name :
        {"cluster_endpoints", "cluster_slots", "cluster_local_endpoints", "cluster_local_slots"}) {
-    map(name, "type ipv4_addr . inet_proto . inet_service . mark : ipv4_addr . inet_service");
+    map(name, "type {address} . inet_proto . inet_service . mark : {address} . inet_service");
   }
   for (const char* name :
        {"node_endpoints", "node_slots", "node_local_endpoints", "node_local_slots"}) {
-    map(name, "type inet_proto . inet_service . mark : ipv4_addr . inet_service");
+    map(name, "type inet_proto . inet_service . mark : {address} . inet_service");
   }
   for (const char* name : {"cluster_ports", "cluster_local_ports"})
-    map(name, "type ipv4_addr . inet_proto . inet_service : verdict");
+    map(name, "type {address} . inet_proto . inet_service : verdict");
   for (const char* name : {"node_ports", "node_local_ports"})
     map(name, "type inet_proto . inet_service : verdict");
-  set("cluster_empty", "type ipv4_addr . inet_proto . inet_service");
+  set("cluster_empty", "type {address} . inet_proto . inet_service");
   set("node_empty", "type inet_proto . inet_service");
-  set("guarded", "type ipv4_addr . inet_proto . inet_service");
-  set("sources", "type ipv4_addr . inet_proto . inet_service . ipv4_addr; flags interval");
-  set("hairpin", "type ipv4_addr . ipv4_addr");
+  set("guarded", "type {address} . inet_proto . inet_service");
+  set("sources", "type {address} . inet_proto . inet_service . {address}; flags interval");
+  set("hairpin", "type {address} . {address}");
   return out;
 }
 
 // Creates what is the same for all Services: the base chains, and the maps without elements.
 std::string Table::frame() const {
-  const std::string& t = options_.name;
-  std::string out = fmt::format("add table ip {}\n", t) + maps();
+  const std::string& t = table_;
+  std::string out = fmt::format("add table {}\n", t) + maps();
   auto chain = [&](const char* name, const char* hook, const std::vector<std::string>& rules) {
-    out += fmt::format("add chain ip {0} {1} {2}\nflush chain ip {0} {1}\n", t, name, hook);
-    for (const std::string& r : rules) out += fmt::format("add rule ip {} {} {}\n", t, name, r);
+    out += fmt::format("add chain {0} {1} {2}\nflush chain {0} {1}\n", t, name, hook);
+    for (const std::string& r : rules)
+      out += fmt::format("add rule {} {} {}\n", t, name, expand(r));
   };
-  const std::string here = "fib daddr type local ";
+  std::string here = "fib daddr type local ";
+  // Packets from ::1 can't leave the machine.
+  if (family_ == ip::Family::kV6) here += "ip6 daddr != ::1 ";
   chain("local_policy", "",
-        {"ip daddr . meta l4proto . th dport vmap @cluster_local_ports",
+        {"{ip} daddr . meta l4proto . th dport vmap @cluster_local_ports",
          here + "meta l4proto . th dport vmap @node_local_ports"});
-  const std::string port = "ip daddr . meta l4proto . th dport";
+  const std::string port = "{ip} daddr . meta l4proto . th dport";
   // Not `meta l4proto`: for a set of ranges, nftables 1.0.6 converts its byte order in a way that
   // newer kernels reject.
-  const std::string client = "ip daddr . ip protocol . th dport . ip saddr";
+  const std::string client = "{ip} daddr . {protocol} . th dport . {ip} saddr";
   chain("services", "",
         {port + " @guarded " + client + " != @sources drop",
-         "ip saddr != " + options_.pod_cidr + " fib saddr type != local jump local_policy",
-         "ip daddr . meta l4proto . th dport vmap @cluster_ports",
+         "{ip} saddr != {pods} fib saddr type != local jump local_policy",
+         "{ip} daddr . meta l4proto . th dport vmap @cluster_ports",
          here + "meta l4proto . th dport vmap @node_ports"});
   chain("refused", "", {"meta l4proto tcp reject with tcp reset", "reject"});
   std::vector<std::string> empty = {
-      "ip daddr . meta l4proto . th dport @cluster_empty goto refused",
+      "{ip} daddr . meta l4proto . th dport @cluster_empty goto refused",
       here + "meta l4proto . th dport @node_empty goto refused"};
   // The node has an address of Services itself while its DNS agent answers there.
   if (!options_.service_cidr.empty()) {
-    empty.insert(empty.begin(),
-                 "ip daddr " + options_.service_cidr + " fib daddr type local return");
+    empty.insert(empty.begin(), "{ip} daddr {services} fib daddr type local return");
   }
   chain("empty", "", empty);
   auto hook = [](const char* type, const char* at, int priority) {
@@ -267,16 +296,15 @@ std::string Table::frame() const {
   };
   chain("nat_prerouting", hook("nat", "prerouting", -100).c_str(), {"goto services"});
   chain("nat_output", hook("nat", "output", -100).c_str(), {"goto services"});
-  chain(
-      "nat_postrouting", hook("nat", "postrouting", 100).c_str(),
-      {"ct status dnat ip saddr . ip daddr @hairpin masquerade", "meta mark and 0x4000 == 0 return",
-       "meta mark set meta mark xor 0x4000", "masquerade fully-random"});
+  chain("nat_postrouting", hook("nat", "postrouting", 100).c_str(),
+        {"ct status dnat {ip} saddr . {ip} daddr @hairpin masquerade",
+         "meta mark and 0x4000 == 0 return", "meta mark set meta mark xor 0x4000",
+         "masquerade fully-random"});
   // Pods see each other's addresses: these packets are done before the network plugin's rules,
   // which masquerade what leaves the node.
   chain("nat_pods", hook("nat", "postrouting", 99).c_str(),
-        {fmt::format("ip saddr {0} ip daddr {0} ip saddr . ip daddr != @hairpin "
-                     "meta mark and 0x4000 == 0 snat to ip saddr",
-                     options_.pod_cidr)});
+        {"{ip} saddr {pods} {ip} daddr {pods} {ip} saddr . {ip} daddr != @hairpin "
+         "meta mark and 0x4000 == 0 snat to {ip} saddr"});
   for (const char* at : {"input", "forward", "output"}) {
     chain((std::string("filter_") + at).c_str(), hook("filter", at, -110).c_str(),
           {"ct state new goto empty"});
@@ -285,7 +313,7 @@ std::string Table::frame() const {
   // After NAT. Packets that still have a Service address would leave the node by the default route.
   for (const char* at : {"forward", "output"}) {
     chain((std::string("unserved_") + at).c_str(), hook("filter", at, -90).c_str(),
-          {"ip daddr " + options_.service_cidr + " fib daddr type != local goto refused"});
+          {"{ip} daddr {services} fib daddr type != local goto refused"});
   }
   return out;
 }

@@ -12,13 +12,16 @@
 namespace kubus::proxy {
 namespace {
 
-// Returns the element for an address of an AddressSet, "10.0.0.1" or "10.0.0.1:80/TCP"; "" if it is
-// malformed. Nothing else may reach a command.
-std::string element_of(std::string_view text) {
-  size_t colon = text.find(':');
-  auto address = ipv4::parse_address(text.substr(0, colon));
-  if (!address) return "";
-  if (colon == std::string_view::npos) return ipv4::text_of(*address);
+// Returns the element for an address of an AddressSet: "10.0.0.1", "10.0.0.1:80/TCP" or
+// "[fd00::1]:80/TCP"; "" if it is malformed or of the other family. Nothing else may reach a
+// command.
+std::string element_of(std::string_view text, ip::Family family) {
+  if (text.find('/') == std::string_view::npos) return ip::canonical(text, family);
+  size_t colon = text.rfind(':');
+  std::string_view host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  std::string address = ip::canonical(host, family);
+  if (address.empty()) return "";
   uint16_t port = 0;
   const char* end = text.data() + text.size();
   auto [at, error] = std::from_chars(text.data() + colon + 1, end, port);
@@ -28,7 +31,7 @@ std::string element_of(std::string_view text) {
                          : rest == "/SCTP" ? "sctp"
                                            : nullptr;
   if (error != std::errc() || !protocol) return "";
-  return fmt::format("{} . {} . {}", ipv4::text_of(*address), protocol, port);
+  return fmt::format("{} . {} . {}", address, protocol, port);
 }
 
 Object object_in(const kit::Informer& part) {
@@ -71,7 +74,7 @@ void AddressSets::add_part(const std::string& key, Followed* followed) {
 
 void AddressSets::on_part(const std::string& key) {
   Followed& followed = followed_.at(key);
-  followed.elements.reset();
+  followed.elements.clear();
   for (size_t i = 0; i < followed.parts.size(); ++i) {
     bool last = i + 1 == followed.parts.size();
     bool continued = is_continued(object_in(*followed.parts[i]));
@@ -97,26 +100,27 @@ bool AddressSets::complete() const {
   return all_parts([](const kit::Informer& part) { return !part.all().empty(); });
 }
 
-const SharedElements& AddressSets::elements_of(Followed* followed) {
-  if (followed->elements) return followed->elements;
+const SharedElements& AddressSets::elements_of(Followed* followed, ip::Family family) {
+  SharedElements& known = followed->elements[family];
+  if (known) return known;
   std::vector<std::string> elements;
   for (const auto& part : followed->parts) {
     Object object = object_in(*part);
     const auto* spec = spec_of(object);
     if (!spec || !spec->addresses()) continue;
     for (const auto* address : *spec->addresses()) {
-      if (std::string e = element_of(address->string_view()); !e.empty())
+      if (std::string e = element_of(address->string_view(), family); !e.empty())
         elements.push_back(std::move(e));
     }
   }
-  return followed->elements = share(std::move(elements));
+  return known = share(std::move(elements));
 }
 
-SharedElements AddressSets::elements(const std::set<std::string>& keys) {
-  Union& u = unions_[keys];
+SharedElements AddressSets::elements(const std::set<std::string>& keys, ip::Family family) {
+  Union& u = unions_[{family, keys}];
   u.used = true;
   std::vector<SharedElements> parts;
-  for (const std::string& key : keys) parts.push_back(elements_of(&followed_.at(key)));
+  for (const std::string& key : keys) parts.push_back(elements_of(&followed_.at(key), family));
   if (u.parts == parts) return u.all;
   u.parts = std::move(parts);
   if (keys.size() == 1) return u.all = u.parts.front();

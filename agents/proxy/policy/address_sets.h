@@ -31,13 +31,13 @@ class AddressSets {
   // Whether all of them exist, too.
   bool complete() const;
   // Returns the elements of all these sets together. Unknown ones are empty.
-  SharedElements elements(const std::set<std::string>& keys);
+  SharedElements elements(const std::set<std::string>& keys, ip::Family family);
   size_t size() const { return followed_.size(); }
 
  private:
   struct Followed {
     std::vector<std::unique_ptr<kit::Informer>> parts;
-    SharedElements elements;  // null: to be read from the parts
+    std::map<ip::Family, SharedElements> elements;  // absent: to be read from the parts
   };
   // Several sets as one, kept while it is in use and its parts stay as they are.
   struct Union {
@@ -49,13 +49,13 @@ class AddressSets {
   void add_part(const std::string& key, Followed* followed);
   void on_part(const std::string& key);
   bool all_parts(bool (*holds)(const kit::Informer&)) const;
-  static const SharedElements& elements_of(Followed* followed);
+  static const SharedElements& elements_of(Followed* followed, ip::Family family);
 
   bus::Ports ports_;
   kit::Client& client_;
   std::function<void(const std::string& key)> changed_;
   std::map<std::string, Followed> followed_;
-  std::map<std::set<std::string>, Union> unions_;
+  std::map<std::pair<ip::Family, std::set<std::string>>, Union> unions_;
 };
 
 }  // namespace kubus::proxy

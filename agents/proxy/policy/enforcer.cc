@@ -2,8 +2,7 @@
 
 #include <utility>
 
-#include "schemas/core/v1/node_generated.h"
-#include "schemas/lib/base/strings.h"
+#include "services/common/node/pod_range.h"
 #include "services/common/pods/pods.h"
 
 namespace kubus::proxy {
@@ -93,17 +92,23 @@ std::string Enforcer::next_commands(bool whole) {
   if (by_namespace_.empty()) return remove_table(whole);
   if (!local_) local_ = std::make_unique<Local>(this, options_.node);
   if (!local_->pods.synced() || !local_->nodes.synced()) return "";
-  changed_ |= update_pods() || whole || !current_;
+  changed_ |= update_pods() || whole || current_.empty();
   if (changed_) follow_sets();
   if ((!changed_ && dirty_sets_.empty()) || !has_addresses()) return "";
   std::set<std::string> dirty_sets = std::exchange(dirty_sets_, {});
+  std::string out;
   // Most changes are of addresses alone.
-  if (!std::exchange(changed_, false))
-    return update_addresses(options_.table, dirty_sets, lookup(), &*current_);
-  PolicyRules next = rules();
-  std::string out = whole || !current_ ? proxy::whole(options_.table, options_.bridge, next)
-                                       : changes(options_.table, *current_, next);
-  current_ = std::move(next);
+  if (!std::exchange(changed_, false)) {
+    for (PolicyRules& present : current_)
+      out += update_addresses(options_.table, dirty_sets, lookup(), &present);
+    return out;
+  }
+  std::vector<PolicyRules> before = std::exchange(current_, {});
+  current_.push_back(rules(ip::Family::kV4));
+  if (!options_.ipv6_pods.empty()) current_.push_back(rules(ip::Family::kV6));
+  if (whole || before.empty()) return whole_tables();
+  for (size_t i = 0; i < current_.size(); ++i)
+    out += changes(options_.table, before[i], current_[i]);
   return out;
 }
 
@@ -112,7 +117,7 @@ std::string Enforcer::remove_table(bool whole) {
   pods_.clear();
   dirty_.clear();
   dirty_sets_.clear();
-  bool may_exist = std::exchange(current_, std::nullopt) || whole;
+  bool may_exist = !std::exchange(current_, {}).empty() || whole;
   if (!may_exist) return "";
   return removal(options_.table);
 }
@@ -127,7 +132,11 @@ bool Enforcer::update_pods() {
       any |= pods_.erase(key) > 0;
       continue;
     }
-    Known now{{pods::address_of(pod), {}}, pod.terminating()};
+    Known now{{}, {}, pod.terminating()};
+    for (ip::Family family : ip::kFamilies) {
+      std::string address = pods::address_of(pod, family);
+      if (!address.empty()) now.addresses[family] = std::move(address);
+    }
     if (auto policies = by_namespace_.find(ns); policies != by_namespace_.end())
       now.isolation = isolation_of(pod, policies->second);
     auto [at, fresh] = pods_.try_emplace(key);
@@ -164,36 +173,39 @@ bool Enforcer::has_addresses() {
   return left <= bus::Duration();
 }
 
-PolicyRules Enforcer::rules() const {
+PolicyRules Enforcer::rules(ip::Family family) const {
   std::map<std::string, const Known*> by_address;
   std::vector<LocalPod> pods;
   for (const auto& [name, pod] : pods_) {
-    if (pod.address.empty()) {
-      pods.push_back(pod);
-      continue;
-    }
+    if (pod.addresses.empty()) pods.push_back({"", pod.isolation});
+    if (!pod.addresses.contains(family)) continue;
     // The address of a terminating Pod may already belong to another one.
-    const Known*& holder = by_address[pod.address];
+    const Known*& holder = by_address[pod.addresses.at(family)];
     if (!holder || holder->terminating) holder = &pod;
   }
-  for (const auto& [address, pod] : by_address) pods.push_back(*pod);
-  return ruleset_of(pods, pod_range(), lookup());
+  for (const auto& [address, pod] : by_address) pods.push_back({address, pod->isolation});
+  return ruleset_of(family, pods, pod_range(family), lookup());
 }
 
 AddressLookup Enforcer::lookup() const {
-  return [this](const std::set<std::string>& keys) { return local_->sets.elements(keys); };
+  return [this](const std::set<std::string>& keys, ip::Family family) {
+    return local_->sets.elements(keys, family);
+  };
 }
 
 // Returns the addresses of this node's Pods; "" if the Node has no range.
-std::string Enforcer::pod_range() const {
+std::string Enforcer::pod_range(ip::Family family) const {
   Object node = local_->nodes.find("", options_.node);
-  const auto* spec = node ? node.as<core::v1::Node>()->spec() : nullptr;
-  auto range = spec ? ipv4::parse_range(text_of(spec->pod_cidr())) : std::nullopt;
-  return range ? ipv4::text_of(range->first) + "-" + ipv4::text_of(range->last) : "";
+  auto range = node ? agents::pod_range_of(node, family) : std::nullopt;
+  return range ? ip::text_of(range->first) + "-" + ip::text_of(range->last) : "";
+}
+
+std::string Enforcer::whole_tables() const {
+  return whole(options_.table, options_.bridge, options_.ipv6_pods, current_);
 }
 
 void Enforcer::keep() const {
-  options_.keep(current_ ? whole(options_.table, options_.bridge, *current_) : "");
+  options_.keep(current_.empty() ? "" : whole_tables());
 }
 
 }  // namespace kubus::proxy

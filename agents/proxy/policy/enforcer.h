@@ -18,8 +18,9 @@ namespace kubus::proxy {
 struct EnforcerOptions {
   kit::ClientOptions client;
   std::string node;
-  std::string table;   // name of the nftables table
-  std::string bridge;  // of this node's Pods; "" : none
+  std::string table;           // name of the nftables table
+  std::string bridge;          // of this node's Pods; "" : none
+  std::string ipv6_pods = {};  // the cluster's IPv6 range of Pods; "" : it has none
   // Called with the whole table some seconds after it changed, to keep it for a start without a
   // bus; "" : there is no table. May be empty.
   std::function<void(std::string whole)> keep;
@@ -40,7 +41,9 @@ class Enforcer {
     kit::Informer pods, nodes;
     AddressSets sets;
   };
-  struct Known : LocalPod {
+  struct Known {
+    std::map<ip::Family, std::string> addresses;  // empty: not reported yet
+    Isolation isolation;
     bool terminating = false;
     friend bool operator==(const Known&, const Known&) = default;
   };
@@ -54,9 +57,10 @@ class Enforcer {
   bool update_pods();
   void follow_sets();
   bool has_addresses();
-  PolicyRules rules() const;
+  PolicyRules rules(ip::Family family) const;
   AddressLookup lookup() const;
-  std::string pod_range() const;
+  std::string pod_range(ip::Family family) const;
+  std::string whole_tables() const;
   void keep() const;
 
   bus::Ports ports_;
@@ -70,7 +74,7 @@ class Enforcer {
   std::set<std::string> dirty_sets_;   // AddressSets
   bool changed_ = false;               // anything else that the rules depend on
   std::optional<bus::Instant> incomplete_since_;
-  std::optional<PolicyRules> current_;  // the kernel's; nullopt: it has no table
+  std::vector<PolicyRules> current_;  // the kernel's, for each family; empty: it has no table
   RuleWriter writer_;
 };
 

@@ -33,13 +33,14 @@ class Recorder : public Dataplane {
 };
 
 struct EnforcerTest : ::testing::Test {
-  void start() {
+  void start(const std::string& ipv6_pods = "") {
     enforcer = std::make_unique<Enforcer>(
         ports, kernel,
         EnforcerOptions{.client = c.client_options("proxy:n1"),
                         .node = "n1",
                         .table = "t",
                         .bridge = "",
+                        .ipv6_pods = ipv6_pods,
                         .keep = [this](std::string whole) { kept = std::move(whole); }});
     c.world.settle();
   }
@@ -188,6 +189,25 @@ TEST_F(EnforcerTest, RulesStayWithoutABus) {
   c.store.away(false);
   c.world.run_for(seconds(60));
   EXPECT_TRUE(last_has("10.0.0.1 : goto i"));
+}
+
+TEST_F(EnforcerTest, BothFamiliesChangeInOneTransaction) {
+  c.put("nodes", "",
+        R"({"metadata":{"name":"n1"},"spec":{"podCIDRs":["10.0.0.0/24","fd00::/64"]}})");
+  pod("a", "");
+  set("web", R"("10.0.1.1","fd01::1")");
+  policy("web");
+  start("fd00::/56");
+  EXPECT_TRUE(last_has("add element ip6 t starting { fd00::-fd00::ffff:ffff:ffff:ffff }"));
+  pod("a", R"("podIP":"10.0.0.2","podIPs":[{"ip":"10.0.0.2"},{"ip":"fd00::2"}])");
+  c.world.settle();
+  EXPECT_TRUE(last_has("add element ip t ingress { 10.0.0.2 : goto"));
+  EXPECT_TRUE(last_has("add element ip6 t ingress { fd00::2 : goto"));
+  EXPECT_TRUE(last_has("{ 10.0.1.1 }") && last_has("{ fd01::1 }"));
+  EXPECT_TRUE(last_has("delete element ip6 t starting"));
+  set("web", "");
+  c.world.settle();
+  EXPECT_TRUE(last_has("delete element ip t s") && last_has("delete element ip6 t s"));
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ class Direction {
   Allowed take() {
     Allowed out{.by_peers = {}, .endpoints = std::move(endpoints_)};
     for (auto& [ports, peers] : by_ports_) {
-      peers.blocks = ipv4::merged(std::move(peers.blocks));
+      peers.blocks = ip::merged(std::move(peers.blocks));
       out.by_peers[std::move(peers)].push_back(ports);
     }
     return out;

@@ -26,7 +26,7 @@ struct PortRange {
 struct Peers {
   bool anyone = false;         // then the rest is empty
   std::set<std::string> sets;  // keys of AddressSets: NAMESPACE/NAME
-  std::vector<ipv4::Range> blocks;
+  std::vector<ip::Range> blocks;
   friend auto operator<=>(const Peers&, const Peers&) = default;
 };
 

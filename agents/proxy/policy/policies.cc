@@ -45,6 +45,7 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
           .node = options.node,
           .table = table,
           .bridge = options.bridge,
+          .ipv6_pods = options.ipv6_pods,
           .keep = [=](std::string whole) { keep_policies(ports, file, std::move(whole)); }});
 }
 

@@ -10,23 +10,22 @@ namespace kubus::proxy {
 namespace {
 
 constexpr size_t kMaxElements = 2000;  // in one command
-constexpr const char* kAddress = "ipv4_addr";
-constexpr const char* kEndpoint = "ipv4_addr . inet_proto . inet_service";
 
 // Returns conditions of which one must hold: "", "tcp dport { 80, 8000-8010 } ".
 std::vector<std::string> port_matches(const std::vector<PortRange>& ports) {
-  std::map<std::string, std::vector<ipv4::Range>> by_protocol;
+  std::map<std::string, std::vector<ip::Range>> by_protocol;  // ports merge as addresses do
   for (const PortRange& p : ports) {
     if (p.protocol.empty()) return {""};
     constexpr uint16_t kMaxPort = 65535;
-    by_protocol[p.protocol].push_back({p.first, p.first == 0 ? kMaxPort : p.last});
+    by_protocol[p.protocol].push_back(
+        {{.number = p.first}, {.number = p.first == 0 ? kMaxPort : p.last}});
   }
   std::vector<std::string> out;
   for (auto& [protocol, ranges] : by_protocol) {
     std::vector<std::string> numbers;
-    for (const ipv4::Range& r : ipv4::merged(std::move(ranges))) {
-      numbers.push_back(r.first == r.last ? std::to_string(r.first)
-                                          : fmt::format("{}-{}", r.first, r.last));
+    for (const ip::Range& r : ip::merged(std::move(ranges))) {
+      auto first = static_cast<int>(r.first.number), last = static_cast<int>(r.last.number);
+      numbers.push_back(first == last ? std::to_string(first) : fmt::format("{}-{}", first, last));
     }
     bool all = numbers.front().starts_with("0-");
     out.push_back(all ? fmt::format("meta l4proto {} ", protocol)
@@ -35,16 +34,19 @@ std::vector<std::string> port_matches(const std::vector<PortRange>& ports) {
   return out;
 }
 
-std::string block_match(const std::string& field, const std::vector<ipv4::Range>& blocks) {
+std::string block_match(const std::string& field, const std::vector<ip::Range>& blocks) {
   std::vector<std::string> ranges;
-  for (const ipv4::Range& r : blocks)
-    ranges.push_back(ipv4::text_of(r.first) + "-" + ipv4::text_of(r.last));
+  for (const ip::Range& r : blocks)
+    ranges.push_back(ip::text_of(r.first) + "-" + ip::text_of(r.last));
   return fmt::format("{} {{ {} }} ", field, fmt::join(ranges, ", "));
 }
 
 class Builder {
  public:
-  explicit Builder(const AddressLookup& addresses) : addresses_(addresses) {}
+  Builder(ip::Family family, const AddressLookup& addresses)
+      : addresses_(addresses), type_(nft_address_type(family)) {
+    out_.family = family;
+  }
 
   PolicyRules build(const std::vector<LocalPod>& pods, const std::string& node_range) {
     std::vector<std::string> ingress, egress, own, known;
@@ -65,33 +67,35 @@ class Builder {
     }
     starting &= !node_range.empty();
     if (!starting) known.clear();
-    out_.sets["ingress"] = {"ipv4_addr : verdict", share(std::move(ingress))};
-    out_.sets["egress"] = {"ipv4_addr : verdict", share(std::move(egress))};
-    out_.sets["own"] = {"ipv4_addr . ipv4_addr", share(std::move(own))};
-    out_.sets["known"] = {kAddress, share(std::move(known))};
+    out_.sets["ingress"] = {type_ + " : verdict", share(std::move(ingress))};
+    out_.sets["egress"] = {type_ + " : verdict", share(std::move(egress))};
+    out_.sets["own"] = {type_ + " . " + type_, share(std::move(own))};
+    out_.sets["known"] = {type_, share(std::move(known))};
     std::vector<std::string> range;
     if (starting) range.push_back(node_range);
-    out_.sets["starting"] = {"ipv4_addr; flags interval", share(std::move(range))};
+    out_.sets["starting"] = {type_ + "; flags interval", share(std::move(range))};
     return std::move(out_);
   }
 
  private:
   std::string chain_for(const Allowed& allowed, bool ingress) {
-    std::string field = ingress ? "ip saddr" : "ip daddr";
+    std::string field = nft_family(out_.family) + (ingress ? " saddr" : " daddr");
     std::vector<std::string> rules;
     for (const auto& [peers, ports] : allowed.by_peers) {
       std::vector<std::string> matches;
       if (peers.anyone) matches.emplace_back();
-      if (!peers.sets.empty())
-        matches.push_back(field + " @" + set_for(peers.sets, kAddress) + " ");
-      if (!peers.blocks.empty()) matches.push_back(block_match(field, peers.blocks));
+      if (!peers.sets.empty()) matches.push_back(field + " @" + set_for(peers.sets, type_) + " ");
+      std::vector<ip::Range> blocks = peers.blocks;
+      std::erase_if(blocks, [&](const ip::Range& r) { return r.family() != out_.family; });
+      if (!blocks.empty()) matches.push_back(block_match(field, blocks));
       for (const std::string& peer : matches) {
         for (const std::string& port : port_matches(ports)) rules.push_back(peer + port + "return");
       }
     }
     if (!allowed.endpoints.empty()) {
       rules.push_back(field + " . meta l4proto . th dport @" +
-                      set_for(allowed.endpoints, kEndpoint) + " return");
+                      set_for(allowed.endpoints, type_ + " . inet_proto . inet_service") +
+                      " return");
     }
     rules.emplace_back("drop");
     std::string name =
@@ -100,13 +104,14 @@ class Builder {
     return name;
   }
 
-  std::string set_for(const std::set<std::string>& keys, const char* type) {
+  std::string set_for(const std::set<std::string>& keys, const std::string& type) {
     std::string name = "s" + policy::name_of(fmt::format("{}", fmt::join(keys, "\n")));
-    if (!out_.sets.count(name)) out_.sets[name] = {type, addresses_(keys), keys};
+    if (!out_.sets.count(name)) out_.sets[name] = {type, addresses_(keys, out_.family), keys};
     return name;
   }
 
   const AddressLookup& addresses_;
+  std::string type_;  // of addresses
   PolicyRules out_;
 };
 
@@ -119,7 +124,7 @@ void write_elements(const char* verb, const std::string& table, const std::strin
   for (size_t at = 0; at < elements.size(); at += kMaxElements) {
     auto begin = elements.begin() + static_cast<ptrdiff_t>(at);
     auto end = begin + static_cast<ptrdiff_t>(std::min(kMaxElements, elements.size() - at));
-    fmt::format_to(std::back_inserter(*out), "{} element ip {} {} {{ {} }}\n", verb, table, set,
+    fmt::format_to(std::back_inserter(*out), "{} element {} {} {{ {} }}\n", verb, table, set,
                    fmt::join(begin, end, ", "));
   }
 }
@@ -139,28 +144,40 @@ void change_elements(const std::string& table, const std::string& set, const Sha
   write_elements("add", table, set, fresh, out);
 }
 
-// After NAT, so that traffic through a Service is judged by the Pod's address.
-std::string base_chain(const std::string& table) {
-  std::string out =
-      fmt::format("add chain ip {} forward {{ type filter hook forward priority 0; }}\n", table);
+std::vector<std::string> base_rules(ip::Family family) {
+  std::vector<std::string> out;
   for (const char* rule :
-       {"ct state established,related accept", "ip saddr . ip daddr @own accept",
+       {"ct state established,related accept", "{0} saddr . {0} daddr @own accept",
         // A Pod that policies select may have one of these addresses.
-        "ip saddr @starting ip saddr != @known drop", "ip daddr @starting ip daddr != @known drop",
-        "ip saddr vmap @egress", "ip daddr vmap @ingress"}) {
-    out += fmt::format("add rule ip {} forward {}\n", table, rule);
+        "{0} saddr @starting {0} saddr != @known drop",
+        "{0} daddr @starting {0} daddr != @known drop", "{0} saddr vmap @egress",
+        "{0} daddr vmap @ingress"}) {
+    out.push_back(fmt::format(fmt::runtime(rule), nft_family(family)));
   }
   return out;
 }
 
-// Pods have link-local IPv6 addresses, by which they could reach each other.
-std::string ipv6_table(const std::string& table, const std::string& bridge) {
-  return fmt::format(
-      "add table ip6 {0}\n"
-      "add chain ip6 {0} forward {{ type filter hook forward priority 0; }}\n"
-      "add rule ip6 {0} forward iifname \"{1}\" drop\n"
-      "add rule ip6 {0} forward oifname \"{1}\" drop\n",
-      table, bridge);
+// Pods could reach each other by link-local and multicast addresses. Neighbour discovery needs
+// those; unlike ARP, it passes the forward chain.
+std::vector<std::string> ipv6_guard(const std::string& bridge, const std::string& pods) {
+  std::vector<std::string> out;
+  if (!pods.empty())
+    out.emplace_back(
+        "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept");
+  if (bridge.empty()) return out;
+  for (auto [side, field] : {std::pair("iifname", "saddr"), std::pair("oifname", "daddr")}) {
+    std::string other = pods.empty() ? "" : fmt::format("ip6 {} != {} ", field, pods);
+    out.push_back(fmt::format("{} \"{}\" {}drop", side, bridge, other));
+  }
+  return out;
+}
+
+// After NAT, so that traffic through a Service is judged by the Pod's address.
+std::string forward_chain(const std::string& table, const std::vector<std::string>& rules) {
+  std::string out =
+      fmt::format("add chain {} forward {{ type filter hook forward priority 0; }}\n", table);
+  for (const std::string& rule : rules) out += fmt::format("add rule {} forward {}\n", table, rule);
+  return out;
 }
 
 }  // namespace
@@ -171,36 +188,36 @@ SharedElements share(std::vector<std::string> elements) {
   return std::make_shared<const std::vector<std::string>>(std::move(elements));
 }
 
-PolicyRules ruleset_of(const std::vector<LocalPod>& pods, const std::string& node_range,
-                       const AddressLookup& addresses) {
-  return Builder(addresses).build(pods, node_range);
+PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
+                       const std::string& node_range, const AddressLookup& addresses) {
+  return Builder(family, addresses).build(pods, node_range);
 }
 
 // What is referred to is created first and deleted last.
 std::string changes(const std::string& table, const PolicyRules& from, const PolicyRules& to) {
-  std::string out;
+  std::string out, target = nft_family(to.family) + " " + table;
   for (const auto& [name, set] : to.sets) {
     if (from.sets.count(name)) continue;
     const char* kind = set.type.find(" : ") == std::string::npos ? "set" : "map";
-    out += fmt::format("add {} ip {} {} {{ type {}; }}\n", kind, table, name, set.type);
+    out += fmt::format("add {} {} {} {{ type {}; }}\n", kind, target, name, set.type);
   }
   for (const auto& [name, rules] : to.chains) {
     if (from.chains.count(name)) continue;
-    out += fmt::format("add chain ip {} {}\n", table, name);
+    out += fmt::format("add chain {} {}\n", target, name);
     for (const std::string& rule : rules)
-      out += fmt::format("add rule ip {} {} {}\n", table, name, rule);
+      out += fmt::format("add rule {} {} {}\n", target, name, rule);
   }
   for (const auto& [name, set] : to.sets) {
     auto before = from.sets.find(name);
-    change_elements(table, name, before == from.sets.end() ? nullptr : before->second.elements,
+    change_elements(target, name, before == from.sets.end() ? nullptr : before->second.elements,
                     set.elements, &out);
   }
   for (const auto& [name, rules] : from.chains) {
     if (!to.chains.count(name))
-      out += fmt::format("flush chain ip {0} {1}\ndelete chain ip {0} {1}\n", table, name);
+      out += fmt::format("flush chain {0} {1}\ndelete chain {0} {1}\n", target, name);
   }
   for (const auto& [name, set] : from.sets) {
-    if (!to.sets.count(name)) out += fmt::format("delete set ip {} {}\n", table, name);
+    if (!to.sets.count(name)) out += fmt::format("delete set {} {}\n", target, name);
   }
   return out;
 }
@@ -212,21 +229,28 @@ std::string update_addresses(const std::string& table, const std::set<std::strin
     bool affected = std::any_of(changed.begin(), changed.end(),
                                 [&](const std::string& key) { return set.from.count(key) > 0; });
     if (!affected) continue;
-    SharedElements now = addresses(set.from);
-    change_elements(table, name, set.elements, now, &out);
+    SharedElements now = addresses(set.from, rules->family);
+    change_elements(nft_family(rules->family) + " " + table, name, set.elements, now, &out);
     set.elements = std::move(now);
   }
   return out;
 }
 
-std::string whole(const std::string& table, const std::string& bridge, const PolicyRules& rules) {
-  return removal(table) + fmt::format("add table ip {}\n", table) + changes(table, {}, rules) +
-         base_chain(table) + (bridge.empty() ? "" : ipv6_table(table, bridge));
-}
-
-std::string removal(const std::string& table) {
-  return fmt::format(
-      "add table ip {0}\ndelete table ip {0}\nadd table ip6 {0}\ndelete table ip6 {0}\n", table);
+std::string whole(const std::string& table, const std::string& bridge, const std::string& ipv6_pods,
+                  const std::vector<PolicyRules>& families) {
+  std::string out = removal(table);
+  std::map<ip::Family, std::vector<std::string>> base{
+      {ip::Family::kV6, ipv6_guard(bridge, ipv6_pods)}};
+  for (ip::Family family : ip::kFamilies)
+    out += fmt::format("add table {} {}\n", nft_family(family), table);
+  for (const PolicyRules& rules : families) {
+    out += changes(table, {}, rules);
+    for (std::string& rule : base_rules(rules.family))
+      base[rules.family].push_back(std::move(rule));
+  }
+  for (const auto& [family, rules] : base)
+    out += forward_chain(nft_family(family) + " " + table, rules);
+  return out;
 }
 
 }  // namespace kubus::proxy

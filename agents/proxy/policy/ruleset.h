@@ -1,4 +1,4 @@
-// The content of the kernel's table for NetworkPolicies, and the commands for each change. Pure.
+// The content of the kernel's tables for NetworkPolicies, and the commands for each change. Pure.
 //
 // A packet costs a few lookups, however many policies there are: a map from the Pod's address to
 // the chain with its rules, then a set for each group of peers. Pods with equal rules share a
@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/proxy/nft/family.h"
 #include "agents/proxy/policy/isolation.h"
 
 namespace kubus::proxy {
@@ -22,6 +23,7 @@ using SharedElements = std::shared_ptr<const std::vector<std::string>>;
 // Sorts the elements and removes duplicates.
 SharedElements share(std::vector<std::string> elements);
 
+// The table of one family.
 struct PolicyRules {
   struct Set {
     std::string type;  // "ipv4_addr", "ipv4_addr : verdict"
@@ -30,6 +32,7 @@ struct PolicyRules {
   };
   std::map<std::string, Set> sets;
   std::map<std::string, std::vector<std::string>> chains;  // rules
+  ip::Family family = ip::Family::kV4;
 };
 
 // A Pod of this node with a network of its own.
@@ -39,12 +42,14 @@ struct LocalPod {
   friend bool operator==(const LocalPod&, const LocalPod&) = default;
 };
 
-// Returns all addresses or endpoints ("10.0.0.1 . tcp . 80") in the AddressSets with these keys.
-using AddressLookup = std::function<SharedElements(const std::set<std::string>& keys)>;
+// Returns the family's addresses or endpoints ("10.0.0.1 . tcp . 80") in the AddressSets with these
+// keys.
+using AddressLookup =
+    std::function<SharedElements(const std::set<std::string>& keys, ip::Family family)>;
 
 // `node_range`: the addresses of this node's Pods; "" if unknown.
-PolicyRules ruleset_of(const std::vector<LocalPod>& pods, const std::string& node_range,
-                       const AddressLookup& addresses);
+PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
+                       const std::string& node_range, const AddressLookup& addresses);
 
 // Returns the commands of one transaction that turns `from` into `to`; "" : they are equal.
 std::string changes(const std::string& table, const PolicyRules& from, const PolicyRules& to);
@@ -52,10 +57,10 @@ std::string changes(const std::string& table, const PolicyRules& from, const Pol
 // transaction for them; "" : no changes.
 std::string update_addresses(const std::string& table, const std::set<std::string>& changed,
                              const AddressLookup& addresses, PolicyRules* rules);
-// Returns the commands that write the whole table, whatever the kernel has. `bridge`: the interface
-// behind which the Pods are; IPv6 packets, to which policies can't apply, don't pass it. May be "".
-std::string whole(const std::string& table, const std::string& bridge, const PolicyRules& rules);
-// Returns the commands that remove the table, whether it exists or not.
-std::string removal(const std::string& table);
+// Returns the commands that write the whole tables, whatever the kernel has. `bridge`: the
+// interface behind which the Pods are; may be "". Pods pass it only with their IPv6 addresses in
+// `ipv6_pods`, to which policies apply; "" : with none.
+std::string whole(const std::string& table, const std::string& bridge, const std::string& ipv6_pods,
+                  const std::vector<PolicyRules>& families);
 
 }  // namespace kubus::proxy

@@ -36,9 +36,10 @@ struct RulesetTest : ::testing::Test {
     return "open";
   }
   PolicyRules build(const std::vector<LocalPod>& pods) {
-    return ruleset_of(pods, "10.0.0.0-10.0.0.255", [&](const std::set<Text>& keys) {
-      return std::make_shared<const std::vector<Text>>(keys.begin(), keys.end());
-    });
+    return ruleset_of(ip::Family::kV4, pods, "10.0.0.0-10.0.0.255",
+                      [&](const std::set<Text>& keys, ip::Family) {
+                        return std::make_shared<const std::vector<Text>>(keys.begin(), keys.end());
+                      });
   }
   // Replaces the names of sets by their content: "@{d/1234…}" by the PodSet's text.
   static Text set(const Text& text) { return "@s" + policy::name_of("d/" + policy::name_of(text)); }
@@ -129,6 +130,11 @@ TEST_F(RulesetTest, AChangeCreatesBeforeItDeletes) {
                 next + " drop\ndelete element ip t ingress { 10.0.0.1 }\n" +
                 "add element ip t ingress { 10.0.0.1 : goto " + next + " }\nflush chain ip t " +
                 chain + "\ndelete chain ip t " + chain + "\n");
+}
+
+TEST_F(RulesetTest, ABlockOfTheOtherFamilyAllowsNobody) {
+  add("p", R"({"podSelector":{},"ingress":[{"from":[{"ipBlock":{"cidr":"::/0"}}]}]})");
+  EXPECT_EQ(rules(), "drop");
 }
 
 }  // namespace

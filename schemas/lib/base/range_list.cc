@@ -1,8 +1,34 @@
 #include "schemas/lib/base/range_list.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 
-namespace kubus::ipv4 {
+namespace kubus::ip {
+namespace {
+
+struct PrefixLengths {
+  int min, max;
+  bool allow(const Range& range) const { return min <= bits_of(range) && bits_of(range) <= max; }
+};
+
+bool starts_with_first(std::string_view text, const Range& range) {
+  return parse_address(text.substr(0, text.find('/'))) == range.first;
+}
+
+std::string check_ranges(std::string_view text, PrefixLengths v4, PrefixLengths v6,
+                         std::string_view example) {
+  auto ranges = parse_cluster_ranges(text);
+  bool good = ranges && v4.allow(ranges->v4) && starts_with_first(text, ranges->v4);
+  if (good && ranges->v6)
+    good = v6.allow(*ranges->v6) && starts_with_first(text.substr(text.find(',') + 1), *ranges->v6);
+  if (good) return "";
+  return fmt::format(
+      "takes an IPv4 network from /{} to /{} and, for dual stack, then an IPv6 network from /{} to "
+      "/{}, such as {}; not \"{}\"",
+      v4.min, v4.max, v6.min, v6.max, example, text);
+}
+
+}  // namespace
 
 std::optional<std::vector<Range>> parse_range_list(std::string_view text) {
   std::vector<Range> out;
@@ -13,7 +39,8 @@ std::optional<std::vector<Range>> parse_range_list(std::string_view text) {
     std::optional<Range> range = parse_range(part);
     if (dash != std::string_view::npos) {
       auto first = parse_address(part.substr(0, dash)), last = parse_address(part.substr(dash + 1));
-      if (first && last && *first <= *last) range = Range{*first, *last};
+      if (first && last && first->family == last->family && *first <= *last)
+        range = Range{*first, *last};
     }
     if (!range) return std::nullopt;
     out.push_back(*range);
@@ -22,4 +49,23 @@ std::optional<std::vector<Range>> parse_range_list(std::string_view text) {
   return merged(std::move(out));
 }
 
-}  // namespace kubus::ipv4
+std::optional<ClusterRanges> parse_cluster_ranges(std::string_view text) {
+  size_t comma = text.find(',');
+  auto v4 = parse_range(text.substr(0, comma));
+  if (!v4 || v4->family() != Family::kV4) return std::nullopt;
+  if (comma == std::string_view::npos) return ClusterRanges{*v4};
+  auto v6 = parse_range(text.substr(comma + 1));
+  if (!v6 || v6->family() != Family::kV6) return std::nullopt;
+  return ClusterRanges{*v4, v6};
+}
+
+std::string check_pod_ranges(std::string_view text) {
+  return check_ranges(text, {8, node_bits(Family::kV4)}, {32, node_bits(Family::kV6)},
+                      "10.244.0.0/16,fd00:10:244::/56");
+}
+
+std::string check_service_ranges(std::string_view text) {
+  return check_ranges(text, {8, 28}, {64, 124}, "10.96.0.0/16,fd00:10:96::/112");
+}
+
+}  // namespace kubus::ip

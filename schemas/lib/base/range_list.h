@@ -1,16 +1,34 @@
-// Lists of IPv4 address ranges as people write them. Pure.
+// Lists of address ranges as people write them. Pure.
 #pragma once
 
 #include <optional>
 #include <string_view>
 #include <vector>
 
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/ip.h"
 
-namespace kubus::ipv4 {
+namespace kubus::ip {
 
 // Networks and ranges, separated by commas: "10.0.1.0/28,10.0.0.200-10.0.0.220". nullopt: one of
 // them is malformed.
 std::optional<std::vector<Range>> parse_range_list(std::string_view text);
 
-}  // namespace kubus::ipv4
+// The addresses of a cluster's Pods or Services.
+struct ClusterRanges {
+  Range v4;
+  std::optional<Range> v6 = {};  // with dual stack
+  bool contains(const Range& part) const { return v4.contains(part) || (v6 && v6->contains(part)); }
+};
+
+// "10.244.0.0/16" or "10.244.0.0/16,fd00:10:244::/56"; nullopt: anything else.
+std::optional<ClusterRanges> parse_cluster_ranges(std::string_view text);
+
+// Each node gets a /24 and a /64 of the ranges of Pods.
+constexpr int node_bits(Family family) {
+  return family == Family::kV6 ? 64 : 24;
+}
+// Return what an option "takes …" if addresses can't be allocated from these ranges, else "".
+std::string check_pod_ranges(std::string_view text);
+std::string check_service_ranges(std::string_view text);
+
+}  // namespace kubus::ip

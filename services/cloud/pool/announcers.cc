@@ -13,10 +13,10 @@ constexpr std::chrono::milliseconds kHolding{250};
 constexpr bus::Duration kReconnect = std::chrono::seconds(10);
 constexpr int64_t kMaxNextMs = 60'000;
 
-std::vector<ipv4::Range> networks_in(std::string_view text) {
+std::vector<ip::Range> networks_in(std::string_view text) {
   std::string list(text);
   std::replace(list.begin(), list.end(), ' ', ',');
-  return ipv4::parse_range_list(list).value_or(std::vector<ipv4::Range>());
+  return ip::parse_range_list(list).value_or(std::vector<ip::Range>());
 }
 
 }  // namespace
@@ -48,11 +48,11 @@ bool Announcers::silent(const std::string& name, bus::Instant now) const {
   return now - node->second.heard > kMissed * node->second.next;
 }
 
-bool Announcers::reaches(const std::string& name, uint32_t address) const {
+bool Announcers::reaches(const std::string& name, const ip::Address& address) const {
   auto node = nodes_.find(name);
   return node != nodes_.end() &&
          std::any_of(node->second.networks.begin(), node->second.networks.end(),
-                     [&](const ipv4::Range& r) { return r.first <= address && address <= r.last; });
+                     [&](const ip::Range& r) { return r.contains(address); });
 }
 
 std::vector<std::string> Announcers::present(bus::Instant now) const {

@@ -23,14 +23,14 @@ class Announcers {
   // Whether the node missed its heartbeats.
   bool silent(const std::string& node, bus::Instant now) const;
   // Whether one of the node's networks contains the address.
-  bool reaches(const std::string& node, uint32_t address) const;
+  bool reaches(const std::string& node, const ip::Address& address) const;
   std::vector<std::string> present(bus::Instant now) const;
 
  private:
   struct Node {
     bus::Instant heard;
     bus::Duration next{};  // when the following heartbeat is due
-    std::vector<ipv4::Range> networks;
+    std::vector<ip::Range> networks;
   };
   std::map<std::string, Node, std::less<>> nodes_;
   bus::Instant since_;

@@ -134,7 +134,7 @@ std::vector<Announcer> Placement::announcers_for(const Object& address, const Ob
   if (auto slices = ready_.find(key_of(service)); slices != ready_.end()) {
     for (const auto& [name, nodes] : slices->second) serving.insert(nodes.begin(), nodes.end());
   }
-  uint32_t number = ipv4::parse_address(address.name()).value_or(0);
+  ip::Address number = ip::parse_address(address.name()).value_or(ip::Address());
   std::vector<Announcer> out;
   for (const std::string& name : announcers_.present(shared_.ports.clock.now())) {
     Object node = shared_.nodes.find("", name);

@@ -18,12 +18,22 @@ std::string requested_address(const Object& service) {
   return spec ? string_of(spec->load_balancer_ip()) : "";
 }
 
+// "" also if the request is for the other family.
+std::string requested_address(const Object& service, ip::Family family) {
+  std::string text = requested_address(service);
+  return ip::family_of(text) == family ? text : "";
+}
+
 // The address in the status, which the Service had before a restore or a change of the range.
-std::string earlier_address(const Object& service) {
+std::string earlier_address(const Object& service, ip::Family family) {
   const auto* status = service.as<core::v1::Service>()->status();
   const auto* balancer = status ? status->load_balancer() : nullptr;
   const auto* all = balancer ? balancer->ingress() : nullptr;
-  return all && all->size() > 0 ? string_of(all->Get(0)->ip()) : "";
+  if (!all) return "";
+  for (const auto* entry : *all) {
+    if (ip::family_of(text_of(entry->ip())) == family) return string_of(entry->ip());
+  }
+  return "";
 }
 
 bool has_address(const Object& node, const std::string& address) {
@@ -33,13 +43,14 @@ bool has_address(const Object& node, const std::string& address) {
                      [&](const auto* a) { return text_of(a->address()) == address; });
 }
 
-json::array ingress_of(const std::string& address) {
-  return {json::object{{"ip", address}}};
+Error not_available(const std::string& requested) {
+  return Error(Code::kInvalid, "spec.loadBalancerIP: " + requested +
+                                   " isn't available in the cluster's load balancer range");
 }
 
 }  // namespace
 
-Pool::Pool(Shared& shared, kit::Informer& addresses, std::vector<ipv4::Range> ranges)
+Pool::Pool(Shared& shared, kit::Informer& addresses, std::vector<ip::Range> ranges)
     : shared_(shared), addresses_(addresses), ranges_(std::move(ranges)) {
   addresses_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
@@ -58,82 +69,117 @@ std::set<std::string> Pool::addresses_of(std::string_view uid) const {
   return out;
 }
 
+// Leaves out the families that the range lacks.
+std::vector<Pool::Slot> Pool::slots_of(const Object& service) const {
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  std::vector<std::string> names = strings_of(spec ? spec->ip_families() : nullptr);
+  if (names.empty()) names.emplace_back("IPv4");
+  std::vector<Slot> out;
+  for (const std::string& name : names) {
+    ip::Family family = ip::family_named(name);
+    if (std::ranges::count(ranges_, family, &ip::Range::family) > 0) out.push_back({family});
+  }
+  return out;
+}
+
 std::string Pool::describe(const Object& service) {
-  std::string out = "requested " + requested_address(service) + ", has";
+  std::string out = "requested " + requested_address(service);
+  for (const Slot& slot : slots_of(service)) out.append(" ").append(ip::name_of(slot.family));
+  out += ", has";
   for (const std::string& address : addresses_of(service.uid())) out += " " + address;
   return out;
 }
 
-bool Pool::is_usable(uint32_t address) const {
-  bool in_range = std::any_of(ranges_.begin(), ranges_.end(), [&](const ipv4::Range& r) {
-    return r.first <= address && address <= r.last;
-  });
+bool Pool::is_usable(const ip::Address& address) const {
+  bool in_range = std::any_of(ranges_.begin(), ranges_.end(),
+                              [&](const ip::Range& r) { return r.contains(address); });
   // Some devices don't route to the first and last address of what was a class C network.
-  uint32_t last_byte = address & 0xFF;
-  if (!in_range || last_byte == 0 || last_byte == 0xFF) return false;
-  std::string text = ipv4::text_of(address);
+  // The first address of an IPv6 network stands for its routers.
+  auto last_byte = static_cast<uint8_t>(address.number);
+  bool special = address.family == ip::Family::kV4 ? last_byte == 0 || last_byte == 0xFF
+                                                   : static_cast<uint64_t>(address.number) == 0;
+  if (!in_range || special) return false;
+  std::string text = ip::text_of(address);
   return std::none_of(shared_.nodes.all().begin(), shared_.nodes.all().end(),
                       [&](const auto& node) { return has_address(node.second, text); });
 }
 
-bool Pool::is_free(uint32_t address) const {
-  std::string text = ipv4::text_of(address);
+bool Pool::is_free(const ip::Address& address) const {
+  std::string text = ip::text_of(address);
   return !taken_.contains(text) && !addresses_.find("", text) && is_usable(address);
 }
 
-Result<std::string> Pool::choose(const Object& service) const {
-  std::string wanted = requested_address(service);
+Result<std::string> Pool::choose(const Object& service, ip::Family family) const {
+  std::string wanted = requested_address(service, family);
   if (!wanted.empty()) {
-    auto address = ipv4::parse_address(wanted);
-    if (!address || !is_usable(*address))
-      return Error(Code::kInvalid, "spec.loadBalancerIP: " + wanted +
-                                       " isn't available in the cluster's load balancer range");
+    auto address = ip::parse_address(wanted);
+    if (!address || !is_usable(*address)) return not_available(wanted);
+    wanted = ip::text_of(*address);
     if (is_free(*address)) return wanted;
     Object other = addresses_.find("", wanted);
     return Error(Code::kConflict, "spec.loadBalancerIP: " + wanted + " belongs to Service " +
                                       (other ? std::string(spec_of(other).service) : "another"));
   }
-  auto earlier = ipv4::parse_address(earlier_address(service));
-  if (earlier && is_free(*earlier)) return ipv4::text_of(*earlier);
-  for (const ipv4::Range& range : ranges_) {
-    for (uint64_t address = range.first; address <= range.last; ++address) {
-      if (is_free(static_cast<uint32_t>(address)))
-        return ipv4::text_of(static_cast<uint32_t>(address));
+  auto earlier = ip::parse_address(earlier_address(service, family));
+  if (earlier && is_free(*earlier)) return ip::text_of(*earlier);
+  for (const ip::Range& range : ranges_) {
+    if (range.family() != family) continue;
+    for (ip::Address address = range.first; range.contains(address); address = address + 1) {
+      if (is_free(address)) return ip::text_of(address);
     }
   }
   return Error(Code::kUnavailable, "no address is left in the cluster's load balancer range");
 }
 
 void Pool::ensure(const Object& service, Ensured done) {
-  std::string wanted = requested_address(service), kept;
+  std::vector<Slot> slots = slots_of(service);
   for (const std::string& address : addresses_of(service.uid())) {
-    bool fits = is_usable(ipv4::parse_address(address).value_or(0)) &&
-                (wanted.empty() || wanted == address);
-    if (fits && kept.empty()) {
-      kept = address;
+    ip::Address held = ip::parse_address(address).value_or(ip::Address());
+    auto slot = std::ranges::find(slots, held.family, &Slot::family);
+    std::string wanted = requested_address(service, held.family);
+    bool fits = is_usable(held) && (wanted.empty() || ip::parse_address(wanted) == held);
+    if (fits && slot != slots.end() && slot->address.empty()) {
+      slot->address = address;
     } else {
       remove(address, [](const Status&) {});  // if it fails, describe() still shows the address
     }
   }
-  kept.empty() ? create(service, std::move(done)) : done(ingress_of(kept));
+  if (slots.empty())
+    return done(Error(
+        Code::kUnavailable,
+        "spec.ipFamilies: the cluster's load balancer range has no addresses of this family"));
+  std::string wanted = requested_address(service);
+  if (!wanted.empty() && std::ranges::count(slots, ip::family_of(wanted), &Slot::family) == 0)
+    return done(not_available(wanted));
+  fill(service, std::move(slots), std::move(done));
 }
 
-void Pool::create(const Object& service, Ensured done) {
-  auto address = choose(service);
+// Creates the missing addresses, one after the other.
+void Pool::fill(const Object& service, std::vector<Slot> slots, Ensured done) {
+  json::array ingress;
+  size_t next = 0;
+  for (; next < slots.size() && !slots[next].address.empty(); ++next)
+    ingress.push_back(json::object{{"ip", slots[next].address}});
+  if (next == slots.size()) return done(std::move(ingress));
+  auto address = choose(service, slots[next].family);
   if (!address) return done(address.error());
   taken_[*address] = service.uid();
   json::value object{{"metadata", {{"name", *address}}},
                      {"spec", {{"service", key_of(service)}, {"serviceUID", service.uid()}}}};
-  shared_.client.create(
-      *addresses_.options().kind, "", object, {.fence = shared_.fence},
-      [this, service, address = *address, done = std::move(done)](const Result<Object>& created) {
-        if (created) return done(ingress_of(address));
-        bool exists = created.error().code == Code::kAlreadyExists;
-        if (!exists) taken_.erase(address);
-        if (!exists || !requested_address(service).empty()) return done(created.error());
-        taken_[address] = "";  // the cache will show whose it is
-        create(service, done);
-      });
+  shared_.client.create(*addresses_.options().kind, "", object, {.fence = shared_.fence},
+                        [this, service, slots, next, address = *address,
+                         done = std::move(done)](const Result<Object>& created) mutable {
+                          if (created) {
+                            slots[next].address = address;
+                            return fill(service, slots, done);
+                          }
+                          bool exists = created.error().code == Code::kAlreadyExists;
+                          if (!exists) taken_.erase(address);
+                          if (!exists || !requested_address(service, slots[next].family).empty())
+                            return done(created.error());
+                          taken_[address] = "";  // the cache will show whose it is
+                          fill(service, slots, done);
+                        });
 }
 
 void Pool::remove(const Object& service, std::function<void(Status)> done) {

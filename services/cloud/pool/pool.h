@@ -1,6 +1,6 @@
-// Load balancers of this cluster: each has an address from a range, which a node announces in the
-// local network. A LoadBalancerAddress, whose name is the address, records who has it, so two
-// Services never have the same. Loop thread only.
+// Load balancers of this cluster: each has an address of each of its families from a range, which a
+// node announces in the local network. A LoadBalancerAddress, whose name is the address, records
+// who has it, so two Services never have the same. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -19,7 +19,7 @@ namespace kubus::cloud {
 class Pool final : public Balancers {
  public:
   // `addresses`: all LoadBalancerAddresses.
-  Pool(Shared& shared, kit::Informer& addresses, std::vector<ipv4::Range> ranges);
+  Pool(Shared& shared, kit::Informer& addresses, std::vector<ip::Range> ranges);
   Pool(const Pool&) = delete;
 
   std::string describe(const Object& service) override;
@@ -27,16 +27,22 @@ class Pool final : public Balancers {
   void remove(const Object& service, std::function<void(Status)> done) override;
 
  private:
+  // The address of one family of a Service.
+  struct Slot {
+    ip::Family family;
+    std::string address = {};  // "" : none yet
+  };
+  std::vector<Slot> slots_of(const Object& service) const;
   std::set<std::string> addresses_of(std::string_view uid) const;
-  Result<std::string> choose(const Object& service) const;
-  bool is_usable(uint32_t address) const;
-  bool is_free(uint32_t address) const;
-  void create(const Object& service, Ensured done);
+  Result<std::string> choose(const Object& service, ip::Family family) const;
+  bool is_usable(const ip::Address& address) const;
+  bool is_free(const ip::Address& address) const;
+  void fill(const Object& service, std::vector<Slot> slots, Ensured done);
   void remove(const std::string& address, std::function<void(Status)> done);
 
   Shared& shared_;
   kit::Informer& addresses_;
-  std::vector<ipv4::Range> ranges_;
+  std::vector<ip::Range> ranges_;
   // Addresses that the cache doesn't show yet, with the uid of their Service; "" : unknown.
   std::map<std::string, std::string> taken_;
 };

@@ -14,7 +14,7 @@ using testing::Node;
 
 struct PoolTest : ::testing::Test {
   explicit PoolTest(const char* ranges = "10.77.0.200-10.77.0.202")
-      : w({.ranges = *ipv4::parse_range_list(ranges), .node = "a"}) {
+      : w({.ranges = *ip::parse_range_list(ranges), .node = "a"}) {
     for (const char* name : {"a", "b", "c"}) w.node(name, std::string("10.77.0.") + name[0]);
   }
   testing::World w;
@@ -157,6 +157,30 @@ TEST_F(PoolTest, RemovesAddressesWhoseServiceIsGone) {
         R"({"metadata":{"name":"10.77.0.200"},"spec":{"service":"d/gone","serviceUID":"7"}})");
   w.run();
   EXPECT_EQ(w.addresses(), "");
+}
+
+TEST_F(PoolTest, LeavesOutFamiliesThatTheRangeLacks) {
+  w.service("both", R"(,"ipFamilies":["IPv6","IPv4"])");
+  w.service("six", R"(,"ipFamilies":["IPv6"])");
+  w.run();
+  EXPECT_EQ(w.ingress("both"), "10.77.0.200");
+  EXPECT_EQ(w.ingress("six"), "");
+  EXPECT_TRUE(w.events().contains("SyncLoadBalancerFailed"));
+}
+
+struct DualStackPool : PoolTest {
+  DualStackPool() : PoolTest("10.77.0.200/30,fd77::/64") {}
+};
+
+TEST_F(DualStackPool, GivesAnAddressOfEachFamily) {
+  Node b(w, "b"), c(w, "c", "fd77::/64");
+  w.service("one", R"(,"ipFamilies":["IPv6","IPv4"])");
+  w.run();
+  EXPECT_EQ(w.ingress("one"), "fd77::1 10.77.0.200");
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/one b, fd77::1 d/one c");
+  w.service("one", R"(,"ipFamilies":["IPv6"],"loadBalancerIP":"FD77::9")");
+  w.run();
+  EXPECT_EQ(w.addresses(), "fd77::9 d/one c");
 }
 
 }  // namespace

@@ -3,8 +3,10 @@
 #include <openssl/evp.h>
 #include <sys/stat.h>
 
+#include <net/if.h>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string_view>
 
 namespace kubus::agents {
@@ -126,9 +128,24 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
       replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage), "@", dir);
 }
 
-// containerd fills in the node's range when the kubelet sends it. The network has the bridge's
+std::string mtu_setting(int mtu) {
+  return "\"mtu\": " + std::to_string(mtu) + ",";
+}
+
+// containerd renders the template only if it has no network yet. All Pods of a bridge need the same
+// MTU.
+void drop_network_with_other_mtu(const std::string& dir, int mtu) {
+  if (::if_nametoindex(bridge_name(dir).c_str()) != 0) return;
+  std::string path = dir + "/cni/10-containerd-net.conflist";
+  std::ifstream in(path);
+  std::string rendered(std::istreambuf_iterator<char>(in), {});
+  std::error_code code;
+  if (rendered.find(mtu_setting(mtu)) == std::string::npos) fs::remove(path, code);
+}
+
+// containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's
 // name, which identifies its rules and addresses when they are removed.
-std::string network_template(const std::string& dir) {
+std::string network_template(const std::string& dir, int mtu) {
   constexpr const char* kText = R"({
   "cniVersion": "0.4.0",
   "name": "@BRIDGE",
@@ -136,21 +153,23 @@ std::string network_template(const std::string& dir) {
     {
       "type": "bridge",
       "bridge": "@BRIDGE",
+      @MTU
       "isGateway": true,
       "ipMasq": true,
       "hairpinMode": true,
       "ipam": {
         "type": "host-local",
         "dataDir": "@/addresses",
-        "ranges": [[{ "subnet": "{{.PodCIDR}}" }]],
-        "routes": [{ "dst": "0.0.0.0/0" }]
+        "ranges": [{{range $i, $r := .PodCIDRRanges}}{{if $i}}, {{end}}[{ "subnet": "{{$r}}" }]{{end}}],
+        "routes": [{{range $i, $r := .Routes}}{{if $i}}, {{end}}{ "dst": "{{$r}}" }{{end}}]
       }
     },
     { "type": "portmap", "capabilities": { "portMappings": true } }
   ]
 }
 )";
-  return replaced(replaced(kText, "@BRIDGE", bridge_name(dir)), "@", dir);
+  std::string text = replaced(kText, "@MTU", mtu_setting(mtu));
+  return replaced(replaced(text, "@BRIDGE", bridge_name(dir)), "@", dir);
 }
 
 }  // namespace
@@ -169,15 +188,16 @@ std::vector<std::string> containerd_command(const std::string& dir) {
   return {"containerd", "--config", dir + "/config.toml", "--log-level", "warn"};
 }
 
-Status prepare_containerd(const std::string& dir, bool network) {
+Status prepare_containerd(const std::string& dir, bool network, int mtu) {
   std::error_code code;
   for (const char* sub : {"/root", "/state", "/cni", "/opt", "/runc", "/crun"}) {
     fs::create_directories(dir + sub, code);
     if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
   }
   std::string path = path_of(dir);
+  drop_network_with_other_mtu(dir, mtu);
   Status ready =
-      network ? write(dir + "/network.template", network_template(path)) : link_plugins();
+      network ? write(dir + "/network.template", network_template(path, mtu)) : link_plugins();
   return ready ? write(dir + "/config.toml", config_text(path, network)) : ready;
 }
 

@@ -17,10 +17,13 @@ constexpr const char* kPauseImage = "kubus.local/pause:1";
 constexpr const char* kPluginConfigurations = "/etc/cni/net.d";
 constexpr const char* kPluginPrograms = "/opt/cni/bin";
 
+constexpr int kEthernetMtu = 1500;
+
 // Writes config.toml below `dir`, replacing an earlier one. With `network`, also the template of a
 // CNI network, which comes up when the kubelet reports the addresses of its node's Pods. Without,
 // containerd waits for the configuration of another plugin; those of Debian are linked for it.
-Status prepare_containerd(const std::string& dir, bool network = true);
+// `mtu`: that of Pods; it changes only while their bridge doesn't exist.
+Status prepare_containerd(const std::string& dir, bool network = true, int mtu = kEthernetMtu);
 
 // The name of the bridge that connects the Pods; up to 15 characters.
 std::string bridge_name(const std::string& dir);

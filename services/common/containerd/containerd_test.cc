@@ -31,7 +31,7 @@ TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
   }
   EXPECT_EQ(config.find('@'), std::string::npos);
   EXPECT_EQ(network.find('@'), std::string::npos);
-  EXPECT_NE(network.find("{{.PodCIDR}}"), std::string::npos);
+  EXPECT_NE(network.find(".PodCIDRRanges"), std::string::npos);
   std::filesystem::remove_all(dir);
 }
 
@@ -87,6 +87,18 @@ COMMIT
 TEST(Leftovers, NothingToRemove) {
   EXPECT_EQ(undo_rules(kSaved, "kb0"), "");
   EXPECT_EQ(undo_rules("", "kb01"), "");
+}
+
+TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
+  std::string pattern = ::testing::TempDir() + "mtu-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
+  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  std::filesystem::copy_file(dir + "/network.template", rendered);
+  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  EXPECT_NE(read(rendered).find(R"("mtu": 9000,)"), std::string::npos);
+  ASSERT_TRUE(prepare_containerd(dir, true, 1400));
+  EXPECT_FALSE(std::filesystem::exists(rendered));
+  std::filesystem::remove_all(dir);
 }
 
 }  // namespace

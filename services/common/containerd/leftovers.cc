@@ -183,10 +183,12 @@ void remove_namespaces(const std::set<ino_t>& ours) {
 
 // Removes NAT rules that the network plugins couldn't remove.
 void remove_rules(const std::string& network) {
-  std::string saved;
-  if (run({"iptables-save", "-t", "nat"}, "", &saved) != 0) return;
-  std::string undo = undo_rules(saved, network);
-  if (!undo.empty()) run({"iptables-restore", "--noflush"}, undo);
+  for (const std::string program : {"iptables", "ip6tables"}) {
+    std::string saved;
+    if (run({program + "-save", "-t", "nat"}, "", &saved) != 0) continue;
+    std::string undo = undo_rules(saved, network);
+    if (!undo.empty()) run({program + "-restore", "--noflush"}, undo);
+  }
 }
 
 // Removes the plugins' records of the network, and the sockets of shims.

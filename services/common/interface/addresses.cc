@@ -1,7 +1,5 @@
 #include "services/common/interface/addresses.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -12,8 +10,9 @@
 #include <netlink/socket.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <functional>
-#include <map>
+#include "services/common/interface/interfaces.h"
 
 namespace kubus::agents {
 namespace {
@@ -52,29 +51,23 @@ int create_interface(Netlink* netlink, const std::string& name, const char* kind
   });
 }
 
-int change_address(Netlink* netlink, int type, unsigned interface, const in_addr& address) {
+int change_address(Netlink* netlink, int type, const std::string& interface,
+                   const ip::Address& address) {
   ifaddrmsg header{};
-  header.ifa_family = AF_INET;
-  header.ifa_prefixlen = 32;
-  header.ifa_index = interface;
+  header.ifa_family = ip::socket_family(address.family);
+  header.ifa_prefixlen = static_cast<uint8_t>(ip::bits_of(address.family));
+  header.ifa_index = ::if_nametoindex(interface.c_str());
   int flags = type == RTM_NEWADDR ? NLM_F_CREATE | NLM_F_REPLACE : 0;
+  std::vector<uint8_t> bytes = ip::bytes_of(address);
   return netlink->run(type, flags, header, [&](nl_msg* message) {
-    nla_put(message, IFA_LOCAL, sizeof address, &address);
-    nla_put(message, IFA_ADDRESS, sizeof address, &address);
+    for (int attribute : {IFA_LOCAL, IFA_ADDRESS})
+      nla_put(message, attribute, static_cast<int>(bytes.size()), bytes.data());
+    if (address.family == ip::Family::kV4) return;
+    nla_put_u32(message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+    ifa_cacheinfo lifetimes{};
+    lifetimes.ifa_valid = UINT32_MAX;
+    nla_put(message, IFA_CACHEINFO, sizeof lifetimes, &lifetimes);
   });
-}
-
-// Returns the IPv4 addresses of the interface in network order.
-std::set<in_addr_t> addresses_of(const std::string& interface) {
-  std::set<in_addr_t> out;
-  ifaddrs* all = nullptr;
-  if (::getifaddrs(&all) != 0) return out;
-  for (const ifaddrs* i = all; i != nullptr; i = i->ifa_next) {
-    if (interface == i->ifa_name && i->ifa_addr && i->ifa_addr->sa_family == AF_INET)
-      out.insert(reinterpret_cast<const sockaddr_in*>(i->ifa_addr)->sin_addr.s_addr);
-  }
-  ::freeifaddrs(all);
-  return out;
 }
 
 Status status_of(int error, const std::string& doing) {
@@ -89,34 +82,62 @@ Status remove_interface(const std::string& interface) {
   return status_of(Netlink().run(RTM_DELLINK, 0, link), "remove the interface " + interface);
 }
 
+// Removes the copies first: only the interface shows which addresses are copies.
+Status remove_address(Netlink* netlink, const InterfaceAddress& held,
+                      const std::vector<InterfaceAddress>& present) {
+  int error = 0;
+  for (const InterfaceAddress& other : present) {
+    bool copy = held.address.family == ip::Family::kV6 && other.address == held.address &&
+                other.alone() && other.interface != held.interface;
+    if (copy && error >= 0)
+      error = change_address(netlink, RTM_DELADDR, other.interface, other.address);
+  }
+  if (error >= 0) error = change_address(netlink, RTM_DELADDR, held.interface, held.address);
+  return status_of(error, "remove an address of " + held.interface);
+}
+
+Status add_address(Netlink* netlink, const std::string& interface, const ip::Address& address,
+                   const std::vector<InterfaceAddress>& present) {
+  std::vector<std::string> holders{interface};
+  for (const InterfaceAddress& other : present) {
+    if (address.family == ip::Family::kV6 && other.network.contains(address))
+      holders.push_back(other.interface);
+  }
+  for (const std::string& holder : holders) {
+    bool has = std::ranges::any_of(present, [&](const InterfaceAddress& a) {
+      return a.interface == holder && a.address == address;
+    });
+    int error = has ? 0 : change_address(netlink, RTM_NEWADDR, holder, address);
+    if (error < 0)
+      return status_of(error, "give " + holder + " the address " + ip::text_of(address));
+  }
+  return {};
+}
+
 }  // namespace
 
 Status hold_addresses(const std::string& interface, const std::set<std::string>& addresses) {
-  if (addresses.empty()) return remove_interface(interface);
-  std::map<in_addr_t, std::string> wanted;
+  std::set<ip::Address> wanted;
   for (const std::string& text : addresses) {
-    in_addr address{};
-    if (::inet_pton(AF_INET, text.c_str(), &address) != 1)
-      return Error(Code::kInvalid, "\"" + text + "\" isn't an IPv4 address");
-    wanted[address.s_addr] = text;
+    auto address = ip::parse_address(text);
+    if (!address) return Error(Code::kInvalid, "\"" + text + "\" isn't an IP address");
+    wanted.insert(*address);
   }
   Netlink netlink;
+  std::vector<InterfaceAddress> present = interface_addresses();
+  for (const InterfaceAddress& held : present) {
+    if (held.interface != interface || wanted.contains(held.address)) continue;
+    if (Status s = remove_address(&netlink, held, present); !s) return s;
+  }
+  if (wanted.empty()) return remove_interface(interface);
   if (::if_nametoindex(interface.c_str()) == 0) {
     int error = create_interface(&netlink, interface, "dummy");
     // The kernel lacks that kind. A bridge without ports does the same, and Pods need bridges.
     if (error == -NLE_OPNOTSUPP) error = create_interface(&netlink, interface, "bridge");
     if (error < 0) return status_of(error, "create the interface " + interface);
   }
-  unsigned index = ::if_nametoindex(interface.c_str());
-  std::set<in_addr_t> present = addresses_of(interface);
-  for (in_addr_t address : present) {
-    if (wanted.erase(address)) continue;
-    int error = change_address(&netlink, RTM_DELADDR, index, {address});
-    if (error < 0) return status_of(error, "remove an address of " + interface);
-  }
-  for (const auto& [address, text] : wanted) {
-    int error = change_address(&netlink, RTM_NEWADDR, index, {address});
-    if (error < 0) return status_of(error, "give " + interface + " the address " + text);
+  for (const ip::Address& address : wanted) {
+    if (Status s = add_address(&netlink, interface, address, present); !s) return s;
   }
   return {};
 }

@@ -8,8 +8,10 @@
 
 namespace kubus::agents {
 
-// Makes these the only IPv4 addresses of the interface. It is created if necessary, and removed
-// when it has none.
+// Makes these the only addresses of the interface. It is created if necessary, and removed
+// when it has none. The kernel answers neighbour discovery only for the addresses of the interface
+// that receives it, so interfaces in the network of an IPv6 address get a copy of it. IPv6
+// addresses are marked as deprecated: the machine's own connections don't use them.
 Status hold_addresses(const std::string& interface, const std::set<std::string>& addresses);
 
 }  // namespace kubus::agents

@@ -1,17 +1,10 @@
 #include "services/common/node/endpoints.h"
 
-#include <arpa/inet.h>
-
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::agents {
 namespace {
-
-bool is_ipv4(const std::string& address) {
-  in_addr bytes{};
-  return ::inet_pton(AF_INET, address.c_str(), &bytes) == 1;
-}
 
 // Returns the port's number in this slice; 0: it has no such port.
 uint16_t number_in(const discovery::v1::EndpointSlice& slice, std::string_view name,
@@ -27,10 +20,10 @@ uint16_t number_in(const discovery::v1::EndpointSlice& slice, std::string_view n
   return 0;
 }
 
-void add(const discovery::v1::Endpoint& e, uint16_t port, PortEndpoints* to) {
+void add(const discovery::v1::Endpoint& e, uint16_t port, ip::Family family, PortEndpoints* to) {
   if (!e.addresses() || e.addresses()->size() == 0) return;
-  PortEndpoint found{string_of(e.addresses()->Get(0)), port, &e};
-  if (!is_ipv4(found.address)) return;
+  PortEndpoint found{ip::canonical(text_of(e.addresses()->Get(0)), family), port, &e};
+  if (found.address.empty()) return;
   const auto* c = e.conditions();
   if (!c || c->ready().value_or(true)) {
     to->ready.push_back(std::move(found));
@@ -42,13 +35,13 @@ void add(const discovery::v1::Endpoint& e, uint16_t port, PortEndpoints* to) {
 }  // namespace
 
 PortEndpoints endpoints_of_port(const std::vector<Object>& slices, std::string_view port,
-                                std::string_view protocol) {
+                                std::string_view protocol, ip::Family family) {
   PortEndpoints out;
   for (const Object& object : slices) {
     const auto* slice = object.as<discovery::v1::EndpointSlice>();
     uint16_t number = number_in(*slice, port, protocol);
     if (number == 0 || !slice->endpoints()) continue;
-    for (const auto* e : *slice->endpoints()) add(*e, number, &out);
+    for (const auto* e : *slice->endpoints()) add(*e, number, family, &out);
   }
   return out;
 }

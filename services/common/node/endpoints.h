@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::discovery::v1 {
@@ -16,7 +17,7 @@ struct Endpoint;
 namespace kubus::agents {
 
 struct PortEndpoint {
-  std::string address;  // IPv4
+  std::string address;
   uint16_t port = 0;
   const discovery::v1::Endpoint* endpoint = nullptr;  // in its slice
 };
@@ -33,6 +34,6 @@ struct PortEndpoints {
 // `slices`: those of the Service; they must outlive the result. `port`: the name of the Service's
 // port. `protocol`: TCP, UDP or SCTP.
 PortEndpoints endpoints_of_port(const std::vector<Object>& slices, std::string_view port,
-                                std::string_view protocol);
+                                std::string_view protocol, ip::Family family = ip::Family::kV4);
 
 }  // namespace kubus::agents

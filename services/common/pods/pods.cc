@@ -1,16 +1,24 @@
 #include "services/common/pods/pods.h"
 
 #include "schemas/core/v1/pod_generated.h"
-#include "schemas/lib/base/ipv4.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::pods {
 
-std::string address_of(const Object& pod) {
+std::string_view reported_address(const Object& pod, ip::Family family) {
   const auto* status = pod.as<core::v1::Pod>()->status();
-  if (!status || !has_own_network(pod) || is_finished(pod)) return "";
-  auto address = ipv4::parse_address(text_of(status->pod_ip()));
-  return address ? ipv4::text_of(*address) : "";
+  if (!status) return {};
+  if (ip::family_of(text_of(status->pod_ip())) == family) return text_of(status->pod_ip());
+  if (!status->pod_ips()) return {};
+  for (const auto* entry : *status->pod_ips()) {
+    if (ip::family_of(text_of(entry->ip())) == family) return text_of(entry->ip());
+  }
+  return {};
+}
+
+std::string address_of(const Object& pod, ip::Family family) {
+  if (!has_own_network(pod) || is_finished(pod)) return "";
+  return ip::canonical(reported_address(pod, family), family);
 }
 
 bool has_own_network(const Object& pod) {

@@ -51,14 +51,14 @@ Status read_peer(const json::value& v, Rule* rule) {
   const json::value &block = member(v, "ipBlock"), &pods = member(v, "podSelector"),
                     &namespaces = member(v, "namespaceSelector");
   if (block.is_object()) {
-    auto whole = ipv4::parse_range(text(block, "cidr"));
-    if (!whole) return {};  // IPv6, which Pods don't have
-    std::vector<ipv4::Range> except;
+    auto whole = ip::parse_range(text(block, "cidr"));
+    if (!whole) return {};
+    std::vector<ip::Range> except;
     for (const json::value& part : list(block, "except")) {
-      if (auto range = ipv4::parse_range(std::string_view(part.as_string())))
+      if (auto range = ip::parse_range(std::string_view(part.as_string())))
         except.push_back(*range);
     }
-    for (const ipv4::Range& r : ipv4::without(*whole, std::move(except))) rule->blocks.push_back(r);
+    for (const ip::Range& r : ip::without(*whole, std::move(except))) rule->blocks.push_back(r);
     return {};
   }
   PodSet set;

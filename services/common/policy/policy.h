@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
 #include "schemas/lib/selectors/selectors.h"
@@ -41,7 +41,7 @@ struct Rule {
   std::vector<Port> ports;  // empty: all traffic
   bool anyone = false;      // every peer, also outside the cluster
   std::vector<PodSet> pods;
-  std::vector<ipv4::Range> blocks;
+  std::vector<ip::Range> blocks;
 };
 
 struct Policy {

@@ -23,8 +23,8 @@ struct PolicyTest : ::testing::Test {
   static std::string peers(const Rule& rule) {
     std::string out = rule.anyone ? "anyone" : "";
     for (const PodSet& set : rule.pods) out += (out.empty() ? "" : "; ") + set.text();
-    for (const ipv4::Range& r : rule.blocks)
-      out += (out.empty() ? "" : "; ") + ipv4::text_of(r.first) + "-" + ipv4::text_of(r.last);
+    for (const ip::Range& r : rule.blocks)
+      out += (out.empty() ? "" : "; ") + ip::text_of(r.first) + "-" + ip::text_of(r.last);
     return out;
   }
   kit::testing::Cluster c;
@@ -54,7 +54,8 @@ TEST_F(PolicyTest, BlocksWithoutTheirExceptions) {
   EXPECT_EQ(peers(R"({"ipBlock":{"cidr":"0.0.0.0/0","except":["0.0.0.0/1","255.0.0.0/8"]}})"),
             "128.0.0.0-254.255.255.255");
   EXPECT_EQ(peers(R"({"ipBlock":{"cidr":"10.0.0.9/32"}})"), "10.0.0.9-10.0.0.9");
-  EXPECT_EQ(peers(R"({"ipBlock":{"cidr":"fd00::/8"}})"), "") << "nobody, rather than anyone";
+  EXPECT_EQ(peers(R"({"ipBlock":{"cidr":"fd00::/112","except":["fd00::/120"]}})"),
+            "fd00::100-fd00::ffff");
 }
 
 TEST_F(PolicyTest, Directions) {

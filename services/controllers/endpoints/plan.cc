@@ -7,6 +7,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "services/controllers/endpoints/patches.h"
+#include "services/controllers/endpointslice/plan.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::endpoints {
@@ -35,8 +36,12 @@ class EndpointsPlanner {
  public:
   EndpointsPlanner(const Object& service, const std::vector<Object>& slices, size_t max_addresses)
       : service_(codec::to_value(service.kind(), service.bytes())), room_(max_addresses) {
+    // Endpoints have addresses of the primary family only.
+    std::string family = endpointslice::families_of(service).front();
     for (const Object& slice : slices) {
-      if (!slice.terminating()) add(codec::to_value(slice.kind(), slice.bytes()).as_object());
+      if (slice.terminating()) continue;
+      json::value whole = codec::to_value(slice.kind(), slice.bytes());
+      if (text_in(whole.as_object(), "addressType") == family) add(whole.as_object());
     }
   }
 

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/core/v1/service_generated.h"
+#include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/pods/pods.h"
@@ -24,9 +26,8 @@ const core::v1::Pod& pod_in(const Object& object) {
   return *object.as<core::v1::Pod>();
 }
 
-std::string_view ip_of(const Object& pod) {
-  const auto* status = pod_in(pod).status();
-  return status ? text_of(status->pod_ip()) : std::string_view();
+std::string_view address_type_of(const Object& slice) {
+  return text_of(slice.as<discovery::v1::EndpointSlice>()->address_type());
 }
 
 json::array ports_for(const json::object& spec, const Object& pod) {
@@ -59,13 +60,13 @@ json::object hints_of(std::string_view distribution, const json::object& endpoin
   return out;
 }
 
-json::object endpoint_of(const Object& pod, std::string_view service,
+json::object endpoint_of(const Object& pod, std::string_view address, std::string_view service,
                          const json::object& service_spec) {
   bool is_ready = ready(pod), terminating = pod.terminating();
   bool is_published =
       flag_in(service_spec, "publishNotReadyAddresses") || (is_ready && !terminating);
   json::object out = {
-      {"addresses", json::array{ip_of(pod)}},
+      {"addresses", json::array{address}},
       {"conditions",
        json::object{{"ready", is_published}, {"serving", is_ready}, {"terminating", terminating}}},
       {"targetRef",
@@ -89,22 +90,25 @@ struct Draft {
   json::array before, endpoints;
 };
 
+// Adds what the slices of one family need to a plan.
 class Planner {
  public:
-  Planner(const Observed& o, size_t max_endpoints)
+  Planner(const Observed& o, ip::Family family, size_t max_endpoints, Plan* plan)
       : o_(o),
+        family_(family),
         max_endpoints_(max_endpoints),
         whole_(codec::to_value(o.service.kind(), o.service.bytes())),
-        spec_(object_in(whole_.as_object(), "spec")) {}
+        spec_(object_in(whole_.as_object(), "spec")),
+        plan_(*plan) {}
 
-  Plan run() {
+  void run() {
     build_endpoints();
     for (auto& [ports, endpoints] : wanted_) {
       for (auto& [uid, endpoint] : endpoints) place(&endpoint);
     }
     std::map<std::string, std::vector<Draft>> drafts;
     for (const Object& s : o_.slices) {
-      if (s.terminating()) continue;
+      if (s.terminating() || address_type_of(s) != ip::name_of(family_)) continue;
       json::value v = codec::to_value(s.kind(), s.bytes());
       Draft d{s, array_in(v.as_object(), "endpoints"), {}};
       drafts[json::serialize(canonical_ports(array_in(v.as_object(), "ports")))].push_back(
@@ -115,7 +119,6 @@ class Planner {
     }
     for (auto& [ports, endpoints] : wanted_) fill(ports, std::move(endpoints), &drafts[ports]);
     for (const Draft& d : unused_) plan_.remove.push_back(d.slice);
-    return std::move(plan_);
   }
 
  private:
@@ -123,9 +126,11 @@ class Planner {
 
   void build_endpoints() {
     for (const Object& p : o_.pods) {
-      if (ip_of(p).empty() || pods::is_finished(p)) continue;
+      std::string_view address = pods::reported_address(p, family_);
+      if (address.empty() || pods::is_finished(p)) continue;
       json::array ports = canonical_ports(ports_for(spec_, p));
-      wanted_[json::serialize(ports)].emplace(p.uid(), endpoint_of(p, o_.service.name(), spec_));
+      wanted_[json::serialize(ports)].emplace(p.uid(),
+                                              endpoint_of(p, address, o_.service.name(), spec_));
     }
     // A Service without endpoints has one empty slice.
     if (wanted_.empty()) wanted_[json::serialize(canonical_ports({}))];
@@ -158,7 +163,7 @@ class Planner {
         take(&endpoints, &d.endpoints);
       create(ports, std::move(d.endpoints));
     }
-    bool any = !plan_.create.empty();
+    bool any = created_;
     for (Draft& d : *drafts) {
       bool empty = d.endpoints.empty();
       bool last = !any && wanted_.size() == 1 && &d == &drafts->front() &&
@@ -187,10 +192,11 @@ class Planner {
   }
 
   void create(const std::string& ports, json::array endpoints) {
+    created_ = true;
     plan_.create.push_back(
         {{"metadata", json::object{{"labels", labels()},
                                    {"ownerReferences", json::array{controller_ref(o_.service)}}}},
-         {"addressType", "IPv4"},
+         {"addressType", ip::name_of(family_)},
          {"ports", json::parse(ports)},
          {"endpoints", std::move(endpoints)}});
   }
@@ -211,7 +217,7 @@ class Planner {
     const schema::KindInfo& kind = schema::builtin_kind("discovery.k8s.io", "endpointslices");
     std::vector<codec::Problem> problems;
     json::object slice = {{"metadata", json::object{{"name", "x"}}},
-                          {"addressType", "IPv4"},
+                          {"addressType", ip::name_of(family_)},
                           {"endpoints", endpoints}};
     auto bytes = codec::from_value(kind, slice, &problems);
     if (!bytes) return json::serialize(endpoints);
@@ -220,12 +226,14 @@ class Planner {
   }
 
   const Observed& o_;
+  ip::Family family_;
   size_t max_endpoints_;
   json::value whole_;
   const json::object& spec_;
   std::map<std::string, Endpoints> wanted_;  // by ports
   std::vector<Draft> unused_;
-  Plan plan_;
+  bool created_ = false;
+  Plan& plan_;
 };
 
 }  // namespace
@@ -245,6 +253,13 @@ json::array canonical_ports(json::array ports) {
   return ports;
 }
 
+std::vector<std::string> families_of(const Object& service) {
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  std::vector<std::string> out = strings_of(spec ? spec->ip_families() : nullptr);
+  if (out.empty()) out.emplace_back("IPv4");
+  return out;
+}
+
 bool is_managed(const Object& service) {
   json::value whole = codec::to_value(service.kind(), service.bytes());
   const json::object& spec = object_in(whole.as_object(), "spec");
@@ -252,7 +267,15 @@ bool is_managed(const Object& service) {
 }
 
 Plan plan(const Observed& observed, size_t max_endpoints) {
-  return Planner(observed, max_endpoints).run();
+  Plan out;
+  std::vector<std::string> families = families_of(observed.service);
+  for (const std::string& family : families)
+    Planner(observed, ip::family_named(family), max_endpoints, &out).run();
+  for (const Object& slice : observed.slices) {
+    if (!slice.terminating() && std::ranges::count(families, address_type_of(slice)) == 0)
+      out.remove.push_back(slice);
+  }
+  return out;
 }
 
 }  // namespace kubus::controllers::endpointslice

@@ -33,11 +33,14 @@ struct Plan {
 };
 
 // Fills existing slices before it creates new ones, and never moves an endpoint between slices.
-// Each has up to `max_endpoints`.
+// Each has up to `max_endpoints`, of one of the Service's families.
 Plan plan(const Observed& observed, size_t max_endpoints = 100);
 
 // Returns the ports of a slice in the form in which the store returns them, sorted.
 boost::json::array canonical_ports(boost::json::array ports);
+
+// Returns the address types of the Service's slices, the primary one first. Never empty.
+std::vector<std::string> families_of(const Object& service);
 
 // Whether this controller manages the Service's endpoints: it has a selector and no external name.
 bool is_managed(const Object& service);

@@ -269,5 +269,19 @@ TEST_F(EndpointSlicePlan, NoneWithoutSelectorOrWithExternalName) {
   EXPECT_TRUE(kept(R"({"selector":{"a":"b"}})"));
 }
 
+TEST_F(EndpointSlicePlan, EachFamilyHasItsSlices) {
+  service(R"({"selector":{"app":"web"},"ipFamilies":["IPv6","IPv4"]})");
+  EXPECT_EQ(settle(), 2u);
+  c.put("pods", "d", R"({"metadata":{"name":"a"},
+      "status":{"podIP":"10.0.0.1","podIPs":[{"ip":"10.0.0.1"},{"ip":"fd00::1"}]}})");
+  settle();
+  EXPECT_EQ(slice(0).at_pointer("/endpoints/0/addresses/0"), "fd00::1");
+  EXPECT_EQ(slice(1).at_pointer("/endpoints/0/addresses/0"), "10.0.0.1");
+  service(R"({"selector":{"app":"web"},"ipFamilies":["IPv6"]})");
+  settle();
+  ASSERT_EQ(all("endpointslices").size(), 1u);
+  EXPECT_EQ(slice().at("addressType"), "IPv6");
+}
+
 }  // namespace
 }  // namespace kubus::controllers::endpointslice

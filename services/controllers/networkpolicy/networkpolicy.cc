@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <algorithm>
 #include "bus/kit/reconciler.h"
 #include "services/common/pods/pods.h"
 #include "services/common/policy/policy.h"
@@ -18,15 +19,20 @@ namespace {
 struct Referred {
   policy::PodSet set;
   std::set<std::string> policies;
-  std::map<std::string, std::string> addresses;  // by Pod
+  std::map<std::string, std::vector<std::string>> addresses;  // by Pod
 };
 
-// The form of AddressSetSpec; "" if the Pod has no address, or not the set's port.
-std::string address_in(const policy::PodSet& set, const Object& pod) {
-  std::string address = pods::address_of(pod);
-  if (address.empty() || set.port.empty()) return address;
-  int port = pods::named_port(pod, set.port, set.protocol);
-  return port == 0 ? "" : address + ":" + std::to_string(port) + "/" + set.protocol;
+// In the form of AddressSetSpec; none if the Pod doesn't have the set's port.
+std::vector<std::string> addresses_in(const policy::PodSet& set, const Object& pod) {
+  std::vector<std::string> out;
+  int port = set.port.empty() ? 0 : pods::named_port(pod, set.port, set.protocol);
+  if (!set.port.empty() && port == 0) return out;
+  for (ip::Family family : ip::kFamilies) {
+    std::string address = pods::address_of(pod, family);
+    if (address.empty()) continue;
+    out.push_back(port == 0 ? address : ip::with_port(address, port) + "/" + set.protocol);
+  }
+  return out;
 }
 
 // Returns the name of the first AddressSet, which has the others' names without a number.
@@ -53,7 +59,9 @@ std::vector<policy::PodSet> pod_sets_of(const Object& object) {
 // Whether rules see the Pod as before. Its ports can't change.
 bool is_same(const Object& before, const Object& now) {
   return before && now && now.has_labels_of(before) && now.uid() == before.uid() &&
-         pods::address_of(now) == pods::address_of(before);
+         std::ranges::all_of(ip::kFamilies, [&](ip::Family family) {
+           return pods::address_of(now, family) == pods::address_of(before, family);
+         });
 }
 
 }  // namespace
@@ -172,9 +180,10 @@ void NetworkPolicies::place(const std::string& key, Referred* referred, const Ob
                             Revision revision) {
   std::string name = key_of(pod);
   bool exists = bool(pods_.find(pod.ns(), pod.name()));
-  std::string now = exists && holds(key, referred->set, pod) ? address_in(referred->set, pod) : "";
+  std::vector<std::string> now;
+  if (exists && holds(key, referred->set, pod)) now = addresses_in(referred->set, pod);
   auto had = referred->addresses.find(name);
-  if (now == (had == referred->addresses.end() ? "" : had->second)) return;
+  if (had == referred->addresses.end() ? now.empty() : now == had->second) return;
   now.empty() ? void(referred->addresses.erase(had))
               : void(referred->addresses.insert_or_assign(name, now));
   reconciler_.add(key, revision);
@@ -207,7 +216,8 @@ void NetworkPolicies::reconcile(kit::Pass& pass) {
     return;
   }
   Wanted wanted{name, referred->second.set.text(), {}};
-  for (const auto& [pod, address] : referred->second.addresses) wanted.addresses.insert(address);
+  for (const auto& [pod, own] : referred->second.addresses)
+    wanted.addresses.insert(own.begin(), own.end());
   Plan next = plan(wanted, parts);
   for (const boost::json::object& set : next.create)
     pass.create(*address_sets_.options().kind, ns, set);

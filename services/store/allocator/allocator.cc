@@ -5,7 +5,7 @@
 #include <charconv>
 #include <optional>
 
-#include "schemas/lib/base/ipv4.h"
+#include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/store/kinds/values.h"
 
@@ -15,7 +15,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr int kNodeCidrBits = 24;
 constexpr uint64_t kReservedAddresses = 16, kMaxReserved = 256;
 
 std::optional<uint32_t> parse_number(std::string_view text, uint32_t most) {
@@ -26,29 +25,29 @@ std::optional<uint32_t> parse_number(std::string_view text, uint32_t most) {
 }
 
 // nullopt also if the address isn't the first of the range.
-std::optional<ipv4::Range> parse_range(std::string_view text) {
-  auto out = ipv4::parse_range(text);
-  bool starts = out && ipv4::parse_address(text.substr(0, text.find('/'))) == out->first;
+std::optional<ip::Range> parse_range(std::string_view text) {
+  auto out = ip::parse_range(text);
+  bool starts = out && ip::parse_address(text.substr(0, text.find('/'))) == out->first;
   return starts ? out : std::nullopt;
 }
 
-bool has_bits(const std::optional<ipv4::Range>& range, int min, int max) {
-  return range && ipv4::bits_of(*range) >= min && ipv4::bits_of(*range) <= max;
-}
-
-uint64_t size_of(const ipv4::Range& range) {
-  return uint64_t{range.last} - range.first + 1;
+std::optional<ip::Range> parse_single(std::string_view text) {
+  auto address = ip::parse_address(text);
+  return address ? std::optional(ip::Range{*address, *address}) : std::nullopt;
 }
 
 }  // namespace
 
 Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& ranges,
                                                                  bus::Random& random) {
-  auto services = parse_range(ranges.service_cidr), pods = parse_range(ranges.pod_cidr);
-  if (!has_bits(services, 8, 28))
-    return Error(Code::kBadRequest, "the range of services must be an IPv4 CIDR from /8 to /28");
-  if (!has_bits(pods, 8, kNodeCidrBits))
-    return Error(Code::kBadRequest, "the range of pods must be an IPv4 CIDR from /8 to /24");
+  if (std::string wrong = ip::check_service_ranges(ranges.service_cidr); !wrong.empty())
+    return Error(Code::kBadRequest, "the range of services " + wrong);
+  if (std::string wrong = ip::check_pod_ranges(ranges.pod_cidr); !wrong.empty())
+    return Error(Code::kBadRequest, "the range of pods " + wrong);
+  auto services = ip::parse_cluster_ranges(ranges.service_cidr),
+       pods = ip::parse_cluster_ranges(ranges.pod_cidr);
+  if (!services || !pods || services->v6.has_value() != pods->v6.has_value())
+    return Error(Code::kBadRequest, "the ranges of pods and services must have the same families");
   std::string_view ports = ranges.node_ports;
   size_t dash = ports.find('-');
   uint32_t low = parse_number(ports.substr(0, dash), 65535).value_or(0), high = 0;
@@ -57,27 +56,51 @@ Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& r
   if (low == 0 || low > high)
     return Error(Code::kBadRequest, "the range of node ports must be FIRST-LAST");
   std::unique_ptr<ClusterAllocator> out(new ClusterAllocator(ranges));
-  // Excludes the network and broadcast addresses. The low addresses are reserved for clients that
-  // request a specific one.
-  uint64_t count = size_of(*services) - 2;
-  uint64_t reserved = std::min(std::max(kReservedAddresses, count / 16), kMaxReserved);
-  reserved = std::min(reserved, count / 2);
-  out->addresses_ = {services->first + uint64_t{1}, count, reserved, {}, 0};
-  out->addresses_.next = random.below(count - reserved);
+  out->add_family(services->v4, pods->v4, random);
+  if (services->v6 && pods->v6) out->add_family(*services->v6, *pods->v6, random);
   out->ports_ = {low, uint64_t{high} - low + 1, 0, {}, 0};
   out->ports_.next = random.below(out->ports_.count);
-  out->cidrs_ = {pods->first, size_of(*pods) >> (32 - kNodeCidrBits), 0, {}, 0};
   return out;
 }
 
+void ClusterAllocator::add_family(const ip::Range& services, const ip::Range& pods,
+                                  bus::Random& random) {
+  ip::Family family = services.family();
+  // Excludes the network address, and the broadcast address of IPv4. The low addresses are reserved
+  // for clients that request a specific one.
+  auto count = static_cast<uint64_t>(services.last.number - services.first.number);
+  if (family == ip::Family::kV4) --count;
+  uint64_t reserved = std::min(std::max(kReservedAddresses, count / 16), kMaxReserved);
+  reserved = std::min(reserved, count / 2);
+  addresses_[family] = {{1, count, reserved, {}, random.below(count - reserved)}, services, 0};
+  uint64_t nodes = uint64_t{1} << (ip::node_bits(family) - ip::bits_of(pods));
+  cidrs_[family] = {{0, nodes, 0, {}, 0}, pods, ip::bits_of(family) - ip::node_bits(family)};
+}
+
+ip::Range ClusterAllocator::AddressPool::at(uint64_t index) const {
+  return ip::network_of(range.first + ((ip::Number{first} + index) << host_bits),
+                        ip::bits_of(range.family()) - host_bits);
+}
+
+uint64_t ClusterAllocator::AddressPool::index_of(const std::optional<ip::Range>& part) const {
+  if (!part || !range.contains(*part)) return count;
+  auto offset = static_cast<uint64_t>((part->first.number - range.first.number) >> host_bits);
+  return offset >= first && at(offset - first) == *part ? offset - first : count;
+}
+
+std::string ClusterAllocator::cluster_ip_range(ip::Family family) const {
+  auto pool = addresses_.find(family);
+  return pool == addresses_.end() ? "" : ip::cidr_of(pool->second.range);
+}
+
 std::string ClusterAllocator::first_cluster_ip() const {
-  return ipv4::text_of(static_cast<uint32_t>(addresses_.first));
+  return ip::text_of(addresses_.at(ip::Family::kV4).at(0).first);
 }
 
 std::string ClusterAllocator::dns_cluster_ip() const {
-  constexpr uint32_t kTenth = 9;
-  if (addresses_.taken.count(kTenth) > 0) return "";
-  return ipv4::text_of(static_cast<uint32_t>(addresses_.first) + kTenth);
+  constexpr uint64_t kTenth = 9;
+  const AddressPool& pool = addresses_.at(ip::Family::kV4);
+  return pool.taken.contains(kTenth) ? "" : ip::text_of(pool.at(kTenth).first);
 }
 
 ClusterAllocator::Outcome ClusterAllocator::claim(Pool* pool, uint64_t index) {
@@ -117,22 +140,19 @@ void ClusterAllocator::rollback(size_t to) {
   }
 }
 
-ClusterAllocator::Outcome ClusterAllocator::claim_cluster_ip(std::string* address) {
+ClusterAllocator::Outcome ClusterAllocator::claim_cluster_ip(ip::Family family,
+                                                             std::string* address) {
+  if (!addresses_.contains(family)) return Outcome::kOutOfRange;
+  AddressPool& pool = addresses_.at(family);
+  if (!address->empty()) return claim(&pool, pool.index_of(parse_single(*address)));
   uint64_t index = 0;
-  if (address->empty()) {
-    Outcome got = claim_any(&addresses_, &index);
-    if (got == Outcome::kOk)
-      *address = ipv4::text_of(static_cast<uint32_t>(addresses_.first + index));
-    return got;
-  }
-  auto ip = ipv4::parse_address(*address);
-  if (!ip || *ip < addresses_.first) return Outcome::kOutOfRange;
-  return claim(&addresses_, *ip - addresses_.first);
+  Outcome got = claim_any(&pool, &index);
+  if (got == Outcome::kOk) *address = ip::text_of(pool.at(index).first);
+  return got;
 }
 
 void ClusterAllocator::release_cluster_ip(std::string_view address) {
-  auto ip = ipv4::parse_address(address);
-  if (ip && *ip >= addresses_.first) release(&addresses_, *ip - addresses_.first);
+  for (auto& [family, pool] : addresses_) release(&pool, pool.index_of(parse_single(address)));
 }
 
 ClusterAllocator::Outcome ClusterAllocator::claim_node_port(int32_t* port) {
@@ -151,31 +171,27 @@ void ClusterAllocator::release_node_port(int32_t port) {
     release(&ports_, static_cast<uint64_t>(port) - ports_.first);
 }
 
-ClusterAllocator::Outcome ClusterAllocator::claim_pod_cidr(std::string* cidr) {
+ClusterAllocator::Outcome ClusterAllocator::claim_pod_cidr(ip::Family family, std::string* cidr) {
+  if (!cidrs_.contains(family)) return Outcome::kOutOfRange;
+  AddressPool& pool = cidrs_.at(family);
+  if (!cidr->empty()) return claim(&pool, pool.index_of(parse_range(*cidr)));
   uint64_t index = 0;
-  if (cidr->empty()) {
-    Outcome got = claim_any(&cidrs_, &index);
-    uint64_t first = cidrs_.first + (index << (32 - kNodeCidrBits));
-    if (got == Outcome::kOk) *cidr = ipv4::text_of(static_cast<uint32_t>(first)) + "/24";
-    return got;
-  }
-  auto asked = parse_range(*cidr);
-  if (!has_bits(asked, kNodeCidrBits, kNodeCidrBits) || asked->first < cidrs_.first)
-    return Outcome::kOutOfRange;
-  return claim(&cidrs_, (asked->first - cidrs_.first) >> (32 - kNodeCidrBits));
+  Outcome got = claim_any(&pool, &index);
+  if (got == Outcome::kOk) *cidr = ip::cidr_of(pool.at(index));
+  return got;
 }
 
 void ClusterAllocator::release_pod_cidr(std::string_view cidr) {
-  auto held = parse_range(cidr);
-  if (has_bits(held, kNodeCidrBits, kNodeCidrBits) && held->first >= cidrs_.first)
-    release(&cidrs_, (held->first - cidrs_.first) >> (32 - kNodeCidrBits));
+  for (auto& [family, pool] : cidrs_) release(&pool, pool.index_of(parse_range(cidr)));
 }
 
 void ClusterAllocator::take_service(const Object& service) {
   json::value v = codec::to_value(service.kind(), service.bytes());
   const json::object& spec = kinds::object_in(v.get_object(), "spec");
-  std::string address(kinds::text_in(spec, "clusterIP"));
-  if (!address.empty()) (void)claim_cluster_ip(&address);
+  for (const json::value& held : kinds::array_in(spec, "clusterIPs")) {
+    std::string address(kinds::text_of(held));
+    if (!address.empty()) (void)claim_cluster_ip(ip::family_of(address), &address);
+  }
   auto take_port = [this](int64_t port) {
     auto p = static_cast<int32_t>(port);
     if (p > 0) (void)claim_node_port(&p);
@@ -187,12 +203,18 @@ void ClusterAllocator::take_service(const Object& service) {
 
 void ClusterAllocator::take_node(const Object& node) {
   json::value v = codec::to_value(node.kind(), node.bytes());
-  std::string cidr(kinds::text_in(kinds::object_in(v.get_object(), "spec"), "podCIDR"));
-  if (!cidr.empty()) (void)claim_pod_cidr(&cidr);
+  const json::object& spec = kinds::object_in(v.get_object(), "spec");
+  for (const json::value& held : kinds::array_in(spec, "podCIDRs")) {
+    std::string cidr(kinds::text_of(held));
+    if (!cidr.empty()) (void)claim_pod_cidr(ip::family_of(cidr), &cidr);
+  }
 }
 
 void ClusterAllocator::rebuild(const View& view) {
-  for (Pool* pool : {&addresses_, &ports_, &cidrs_}) pool->taken.clear();
+  ports_.taken.clear();
+  for (auto* pools : {&addresses_, &cidrs_}) {
+    for (auto& [family, pool] : *pools) pool.taken.clear();
+  }
   for (const char* resource : {"services", "nodes"}) {
     const schema::KindInfo& kind = schema::builtin_kind("", resource);
     ListQuery query{.kind = &kind};

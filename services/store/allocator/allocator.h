@@ -7,30 +7,32 @@
 #include <unordered_set>
 #include <vector>
 
+#include <map>
 #include "bus/ports/ports.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/state/view.h"
 
 namespace kubus::store {
 
+// For dual stack, both CIDRs are "IPV4,IPV6".
 struct Ranges {
   std::string service_cidr = "10.96.0.0/16";
-  std::string pod_cidr = "10.244.0.0/16";  // nodes get a /24 each
+  std::string pod_cidr = "10.244.0.0/16";
   std::string node_ports = "30000-32767";
 };
 
 class ClusterAllocator final : public kinds::Allocator {
  public:
-  // kBadRequest: an invalid range (only IPv4 is supported).
+  // kBadRequest: an invalid range.
   static Result<std::unique_ptr<ClusterAllocator>> make(const Ranges& ranges, bus::Random& random);
 
-  Outcome claim_cluster_ip(std::string* address) override;
+  Outcome claim_cluster_ip(ip::Family family, std::string* address) override;
   void release_cluster_ip(std::string_view address) override;
   Outcome claim_node_port(int32_t* port) override;
   void release_node_port(int32_t port) override;
-  Outcome claim_pod_cidr(std::string* cidr) override;
+  Outcome claim_pod_cidr(ip::Family family, std::string* cidr) override;
   void release_pod_cidr(std::string_view cidr) override;
-  std::string cluster_ip_range() const override { return ranges_.service_cidr; }
+  std::string cluster_ip_range(ip::Family family) const override;
   std::string node_port_range() const override { return ranges_.node_ports; }
   // The address of Service default/kubernetes: the first of the range.
   std::string first_cluster_ip() const;
@@ -50,12 +52,21 @@ class ClusterAllocator final : public kinds::Allocator {
     std::unordered_set<uint64_t> taken;
     uint64_t next = 0;  // where the search for a free one begins, above `dynamic`
   };
+  // Addresses or networks of one size. `first` counts them from the start of the range.
+  struct AddressPool : Pool {
+    ip::Range range;
+    int host_bits = 0;  // of each
+    ip::Range at(uint64_t index) const;
+    // `count` if it isn't one of the pool.
+    uint64_t index_of(const std::optional<ip::Range>& part) const;
+  };
   struct Undo {
     Pool* pool;
     uint64_t index;
     bool claimed;
   };
   ClusterAllocator(const Ranges& ranges) : ranges_(ranges) {}
+  void add_family(const ip::Range& services, const ip::Range& pods, bus::Random& random);
   Outcome claim(Pool* pool, uint64_t index);
   Outcome claim_any(Pool* pool, uint64_t* index);
   void release(Pool* pool, uint64_t index);
@@ -63,7 +74,8 @@ class ClusterAllocator final : public kinds::Allocator {
   void take_node(const Object& node);
 
   Ranges ranges_;
-  Pool addresses_, ports_, cidrs_;
+  Pool ports_;
+  std::map<ip::Family, AddressPool> addresses_, cidrs_;
   std::vector<Undo> undo_;
 };
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
 #include "schemas/lib/schema/registry.h"
@@ -49,17 +50,18 @@ class Allocator {
  public:
   enum class Outcome : uint8_t { kOk, kTaken, kOutOfRange, kExhausted };
   virtual ~Allocator() = default;
-  // Claims `*address`, or any free address if it is empty, and stores it there.
-  virtual Outcome claim_cluster_ip(std::string* address) = 0;
+  // Claims `*address`, or any free address of the family if it is empty, and stores it there.
+  virtual Outcome claim_cluster_ip(ip::Family family, std::string* address) = 0;
   virtual void release_cluster_ip(std::string_view address) = 0;
   // Claims `*port`, or any free port if it is 0. TCP and UDP of one Service can share a number:
   // then the caller claims it once.
   virtual Outcome claim_node_port(int32_t* port) = 0;
   virtual void release_node_port(int32_t port) = 0;
-  virtual Outcome claim_pod_cidr(std::string* cidr) = 0;
+  virtual Outcome claim_pod_cidr(ip::Family family, std::string* cidr) = 0;
   virtual void release_pod_cidr(std::string_view cidr) = 0;
-  virtual std::string cluster_ip_range() const = 0;  // "10.96.0.0/16", for messages
-  virtual std::string node_port_range() const = 0;   // "30000-32767"
+  // "10.96.0.0/16"; "" if the cluster has no addresses of the family.
+  virtual std::string cluster_ip_range(ip::Family family) const = 0;
+  virtual std::string node_port_range() const = 0;  // "30000-32767"
 };
 
 struct Context {

@@ -76,22 +76,23 @@ class Node final : public KindBehaviour {
                 FieldErrors* errors) const override {
     if (before != nullptr && has(object_in(*before, "spec"), "podCIDR")) return;
     json::object& spec = make_object(object, "spec");
-    std::string network(text_in(spec, "podCIDR"));
-    bool wanted = !network.empty();
-    Allocator::Outcome outcome = ctx.allocator.claim_pod_cidr(&network);
-    if (outcome == Allocator::Outcome::kTaken) {
-      errors->invalid("spec.podCIDR", json::value(network), "another node has this range");
-    } else if (outcome == Allocator::Outcome::kOk && !wanted) {
-      spec["podCIDR"] = network;
-      spec["podCIDRs"] = json::array{json::value(network)};
+    const json::array& requested = array_in(spec, "podCIDRs");
+    if (requested.empty()) return choose_ranges(ctx.allocator, spec);
+    // The operator manages ranges outside that of the cluster.
+    for (size_t i = 0; i < requested.size(); ++i) {
+      std::string network(text_of(requested[i]));
+      if (ctx.allocator.claim_pod_cidr(ip::family_of(network), &network) !=
+          Allocator::Outcome::kTaken)
+        continue;
+      errors->invalid(i == 0 ? "spec.podCIDR" : indexed("spec.podCIDRs", i), requested[i],
+                      "another node has this range");
     }
-    // The operator manages ranges outside that of the cluster. If none is left, the node gets none
-    // and its Pods wait.
   }
 
   void release(Context& ctx, const json::object& object) const override {
-    std::string_view network = text_in(object_in(object, "spec"), "podCIDR");
-    if (!network.empty()) ctx.allocator.release_pod_cidr(network);
+    const json::object& spec = object_in(object, "spec");
+    for (const json::value& network : array_in(spec, "podCIDRs"))
+      ctx.allocator.release_pod_cidr(text_of(network));
   }
 
   // Clients expect this path for taints.
@@ -101,6 +102,23 @@ class Node final : public KindBehaviour {
   }
 
  private:
+  // One range of each of the cluster's families. If one has none left, the node gets none at all
+  // and its Pods wait.
+  static void choose_ranges(Allocator& allocator, json::object& spec) {
+    json::array chosen;
+    for (ip::Family family : ip::kFamilies) {
+      std::string network;
+      Allocator::Outcome outcome = allocator.claim_pod_cidr(family, &network);
+      if (outcome == Allocator::Outcome::kOk) chosen.emplace_back(network);
+      if (outcome != Allocator::Outcome::kExhausted) continue;
+      for (const json::value& other : chosen) allocator.release_pod_cidr(text_of(other));
+      return;
+    }
+    if (chosen.empty()) return;
+    spec["podCIDR"] = chosen[0];
+    spec["podCIDRs"] = std::move(chosen);
+  }
+
   static void check_ranges(const json::array& ranges, FieldErrors* errors) {
     for (size_t i = 0; i < ranges.size(); ++i) {
       std::string path = indexed("spec.podCIDRs", i);

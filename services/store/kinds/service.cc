@@ -99,6 +99,15 @@ void keep_allocated(const json::object& old, json::object& spec) {
   }
 }
 
+// A change to SingleStack drops the second family and address, unless the client changed them too.
+void drop_second_family(const json::object& old, json::object& spec) {
+  if (text_in(spec, "ipFamilyPolicy") != "SingleStack") return;
+  for (const char* key : {"clusterIPs", "ipFamilies"}) {
+    json::array* list = array_at(spec, key);
+    if (list != nullptr && list->size() > 1 && same(old, spec, key)) list->resize(1);
+  }
+}
+
 // Drops the fields that only the former type has, except those that the client changed too.
 void drop_fields_of_former_type(const json::object& old, json::object& spec) {
   ServiceType was = type_of(old), is = type_of(spec);
@@ -158,21 +167,35 @@ void default_families(json::object& spec) {
     families.emplace_back(families[0] == "IPv4" ? "IPv6" : "IPv4");
 }
 
-// Rejects new demands for several families: the cluster has addresses of one.
+bool has_dual_stack(const Allocator& allocator) {
+  return !allocator.cluster_ip_range(ip::Family::kV6).empty();
+}
+
+// Adds the family of a second address, or the second one that the policy asks for and the cluster
+// has.
+void complete_families(const Allocator& allocator, json::object& spec) {
+  bool both = array_in(spec, "clusterIPs").size() > 1 ||
+              (text_in(spec, "ipFamilyPolicy") != "SingleStack" && has_dual_stack(allocator));
+  json::array& families = make_array(spec, "ipFamilies");
+  if (both && families.size() == 1) families.emplace_back(families[0] == "IPv4" ? "IPv6" : "IPv4");
+}
+
+// Rejects families that the policy doesn't allow or the cluster doesn't have.
 void check_cluster_families(const Allocator& allocator, const json::object& old,
                             const json::object& spec, FieldErrors* errors) {
-  if (!type_of(spec).has_addresses() || accepts_any_family(spec)) return;
-  if (same(old, spec, "ipFamilyPolicy") && same(old, spec, "ipFamilies")) return;
   const json::array& families = array_in(spec, "ipFamilies");
   const json::value policy(text_in(spec, "ipFamilyPolicy"));
+  bool releases = array_in(old, "clusterIPs").size() > array_in(spec, "clusterIPs").size();
   if (policy == "SingleStack" && families.size() > 1) {
     errors->invalid("spec.ipFamilyPolicy", policy, "does not allow several families");
-  } else if (policy == "RequireDualStack") {
+  } else if (policy == "RequireDualStack" && !has_dual_stack(allocator)) {
     errors->invalid("spec.ipFamilyPolicy", policy, "this cluster has addresses of one family");
+  } else if (policy != "SingleStack" && releases) {
+    errors->invalid("spec.ipFamilyPolicy", policy,
+                    "must be SingleStack to release the second address");
   }
-  std::string_view own = validation::is_ipv6(allocator.cluster_ip_range()) ? "IPv6" : "IPv4";
   for (size_t i = 0; i < families.size(); ++i) {
-    if (text_of(families[i]) == own) continue;
+    if (!allocator.cluster_ip_range(ip::family_named(text_of(families[i]))).empty()) continue;
     errors->invalid(indexed("spec.ipFamilies", i), families[i],
                     "this cluster has no addresses of this family");
   }
@@ -189,6 +212,7 @@ class Service final : public KindBehaviour {
     json::object& spec = make_object(after, "spec");
     align_changed_addresses(old, spec);
     keep_allocated(old, spec);
+    drop_second_family(old, spec);
     drop_fields_of_former_type(old, spec);
   }
 
@@ -239,9 +263,14 @@ class Service final : public KindBehaviour {
     json::object& spec = make_object(object, "spec");
     static const json::object kNothing;
     const json::object& old = before == nullptr ? kNothing : object_in(*before, "spec");
-    check_cluster_families(ctx.allocator, old, spec, errors);
+    bool changed = !same(old, spec, "ipFamilyPolicy") || !same(old, spec, "ipFamilies") ||
+                   !same(old, spec, "clusterIPs");
+    if (changed && type_of(spec).has_addresses() && !accepts_any_family(spec)) {
+      complete_families(ctx.allocator, spec);
+      check_cluster_families(ctx.allocator, old, spec, errors);
+    }
     if (!errors->empty()) return;
-    allocate_address(ctx, old, spec, errors);
+    allocate_addresses(ctx, old, spec, errors);
     allocate_ports(ctx, old, spec, errors);
   }
 
@@ -256,29 +285,33 @@ class Service final : public KindBehaviour {
     if (!address.empty() && address != "None") ctx.allocator.release_cluster_ip(address);
   }
 
-  static void allocate_address(Context& ctx, const json::object& old, json::object& spec,
-                               FieldErrors* errors) {
+  static void allocate_addresses(Context& ctx, const json::object& old, json::object& spec,
+                                 FieldErrors* errors) {
     ServiceType type = type_of(spec);
-    std::string held(text_in(old, "clusterIP"));
-    if (!type.has_addresses()) {
-      release_address(ctx, held);
+    const json::array& held = array_in(old, "clusterIPs");
+    json::array addresses = array_in(spec, "clusterIPs");
+    for (size_t i = addresses.size(); i < held.size(); ++i) release_address(ctx, text_of(held[i]));
+    if (!type.has_addresses() || type.headless) return;
+    // Addresses that the Service has can't change.
+    const json::array& families = array_in(spec, "ipFamilies");
+    for (size_t i = held.size(); i < families.size(); ++i) {
+      ip::Family family = ip::family_named(text_of(families[i]));
+      bool wanted = i < addresses.size();
+      std::string address(wanted ? text_of(addresses[i]) : "");
+      Outcome outcome = ctx.allocator.claim_cluster_ip(family, &address);
+      if (outcome == Outcome::kOk) {
+        if (!wanted) addresses.emplace_back(address);
+        continue;
+      }
+      std::string range = ctx.allocator.cluster_ip_range(family);
+      std::string why = outcome == Outcome::kTaken        ? "another Service has this address"
+                        : outcome == Outcome::kOutOfRange ? "is not in the range " + range
+                                                          : "no address is left in " + range;
+      errors->invalid("spec.clusterIPs", wanted ? json::value(addresses) : json::value(), why);
       return;
     }
-    std::string address(text_in(spec, "clusterIP"));
-    if (type.headless || (!held.empty() && held == address)) return;
-    bool wanted = !address.empty();
-    Outcome outcome = ctx.allocator.claim_cluster_ip(&address);
-    if (outcome == Outcome::kOk) {
-      spec["clusterIP"] = address;
-      spec["clusterIPs"] = json::array{json::value(address)};
-      return;
-    }
-    std::string why = outcome == Outcome::kTaken ? "another Service has this address"
-                      : outcome == Outcome::kOutOfRange
-                          ? "is not in the range " + ctx.allocator.cluster_ip_range()
-                          : "no address is left in " + ctx.allocator.cluster_ip_range();
-    errors->invalid("spec.clusterIPs",
-                    wanted ? json::value(array_in(spec, "clusterIPs")) : json::value(), why);
+    spec["clusterIP"] = addresses.at(0);
+    spec["clusterIPs"] = std::move(addresses);
   }
 
   static void allocate_ports(Context& ctx, const json::object& old, json::object& spec,

@@ -192,7 +192,8 @@ void check_topology_mode(const json::object& annotations, FieldErrors* errors) {
   }
 }
 
-// Addresses and families stay the same as long as the Service has addresses.
+// Addresses and families stay the same as long as the Service has addresses. The second can be
+// added and removed.
 void check_addresses_kept(const json::object& before, const json::object& after,
                           FieldErrors* errors) {
   ServiceType was = type_of(before), is = type_of(after);
@@ -200,8 +201,11 @@ void check_addresses_kept(const json::object& before, const json::object& after,
   auto check = [&](const char* key) {
     const json::array& old = array_in(before, key);
     const json::array& now = array_in(after, key);
-    if (old.empty() || (!now.empty() && now[0] == old[0])) return;
-    errors->invalid(indexed(joined("spec", key), 0), now, "this field cannot be changed");
+    bool first = !old.empty() && (now.empty() || now[0] != old[0]);
+    bool second = old.size() > 1 && now.size() > 1 && now[1] != old[1];
+    if (first || second)
+      errors->invalid(indexed(joined("spec", key), first ? 0 : 1), now,
+                      "this field cannot be changed");
   };
   if (!was.headless || !is.headless) check("clusterIPs");
   if (!was.headless && !is.headless) check("ipFamilies");

@@ -160,5 +160,54 @@ TEST(Service, FieldsWithoutEffectAreWarnedAbout) {
             Warnings{"spec.externalName: has no effect on a Service of type ClusterIP"});
 }
 
+struct DualStack : ::testing::Test {
+  DualStack() { w.allocator.dual_stack = true; }
+  // Returns the families and addresses, or the refusal.
+  std::string take(const Result<json::object>& result) {
+    if (!result) return refusal(result);
+    last = *result;
+    std::string out;
+    for (const char* key : {"ipFamilies", "clusterIPs"}) {
+      for (const json::value& v : array_in(spec_of(last), key))
+        out += (out.empty() ? "" : " ") + std::string(text_of(v));
+    }
+    return out;
+  }
+  static json::value with_fields(const std::string& fields) {
+    return service(R"({"ports":[{"port":80}],"selector":{"a":"b"},)" + fields + "}");
+  }
+  std::string create(const std::string& fields) {
+    return take(w.create(service_kind(), with_fields(fields)));
+  }
+  std::string change(const std::string& field, const char* to) {
+    return take(w.update(service_kind(), last, with(last, "/spec/" + field, json::parse(to))));
+  }
+  World w;
+  json::object last;
+};
+
+TEST_F(DualStack, AddressesFollowThePolicyAndTheFamilies) {
+  EXPECT_EQ(create(R"("type":"ClusterIP")"), "IPv4 10.96.0.10");
+  EXPECT_EQ(create(R"("ipFamilies":["IPv6"])"), "IPv6 fd96::11");
+  EXPECT_EQ(create(R"("ipFamilyPolicy":"PreferDualStack")"), "IPv4 IPv6 10.96.0.12 fd96::13");
+  EXPECT_EQ(create(R"("ipFamilyPolicy":"RequireDualStack","clusterIP":"fd96::1")"),
+            "IPv6 IPv4 fd96::1 10.96.0.14");
+  EXPECT_EQ(create(R"("ipFamilyPolicy":"PreferDualStack","clusterIP":"None")"), "IPv4 IPv6 None");
+  EXPECT_EQ(create(R"("clusterIPs":["10.96.0.2","fd96::2"])"), "spec.ipFamilyPolicy Invalid");
+  EXPECT_EQ(create(R"("ipFamilyPolicy":"PreferDualStack","clusterIPs":["10.96.0.2","fd96::1"])"),
+            "spec.clusterIPs Invalid");
+}
+
+TEST_F(DualStack, TheSecondAddressCanBeAddedAndRemovedButNotChanged) {
+  const std::string both = "IPv4 IPv6 10.96.0.10 fd96::11";
+  create(R"("type":"ClusterIP")");
+  EXPECT_EQ(change("ipFamilyPolicy", R"("PreferDualStack")"), both);
+  EXPECT_EQ(take(w.update(service_kind(), last, with_fields(R"("type":"NodePort")"))), both);
+  EXPECT_EQ(change("clusterIPs", R"(["10.96.0.10","fd96::2"])"), "spec.clusterIPs[1] Invalid");
+  EXPECT_EQ(change("clusterIPs", R"(["10.96.0.10"])"), "spec.ipFamilyPolicy Invalid");
+  EXPECT_EQ(change("ipFamilyPolicy", R"("SingleStack")"), "IPv4 10.96.0.10");
+  EXPECT_EQ(w.allocator.addresses, std::set<std::string>{"10.96.0.10"});
+}
+
 }  // namespace
 }  // namespace kubus::store::kinds

@@ -1,4 +1,4 @@
-// ServiceCIDR and IPAddress: the networks and addresses of Services.
+// ServiceCIDR, IPAddress and LoadBalancerAddress: the networks and addresses of Services.
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/object_reference.h"
 
@@ -65,9 +65,18 @@ class IPAddress final : public KindBehaviour {
   }
 };
 
+class LoadBalancerAddress final : public KindBehaviour {
+ public:
+  std::string check_name(std::string_view name) const override {
+    return ip::family_of(name) == ip::Family::kV6 ? check_usual_ip(name)
+                                                  : KindBehaviour::check_name(name);
+  }
+};
+
 }  // namespace
 
 KUBUS_KIND("networking.k8s.io", ServiceCIDR, ServiceCIDR);
 KUBUS_KIND("networking.k8s.io", IPAddress, IPAddress);
+KUBUS_KIND("kubus.io", LoadBalancerAddress, LoadBalancerAddress);
 
 }  // namespace kubus::store::kinds

@@ -64,9 +64,10 @@ class TestLookup final : public Lookup {
 
 class TestAllocator final : public Allocator {
  public:
-  Outcome claim_cluster_ip(std::string* address) override {
-    if (address->empty()) *address = "10.96.0." + std::to_string(next_ip_++);
-    if (address->substr(0, 6) != "10.96.") return Outcome::kOutOfRange;
+  Outcome claim_cluster_ip(ip::Family family, std::string* address) override {
+    bool six = family == ip::Family::kV6;
+    if (address->empty()) *address = (six ? "fd96::" : "10.96.0.") + std::to_string(next_ip_++);
+    if (!address->starts_with(six ? "fd96::" : "10.96.")) return Outcome::kOutOfRange;
     return addresses.insert(*address).second ? Outcome::kOk : Outcome::kTaken;
   }
   void release_cluster_ip(std::string_view address) override {
@@ -78,15 +79,19 @@ class TestAllocator final : public Allocator {
     return ports.insert(*port).second ? Outcome::kOk : Outcome::kTaken;
   }
   void release_node_port(int32_t port) override { ports.erase(port); }
-  Outcome claim_pod_cidr(std::string* cidr) override {
+  Outcome claim_pod_cidr(ip::Family family, std::string* cidr) override {
+    if (family == ip::Family::kV6) return Outcome::kOutOfRange;
     if (cidr->empty()) *cidr = "10.244." + std::to_string(next_cidr_++) + ".0/24";
     if (cidr->substr(0, 7) != "10.244.") return Outcome::kOutOfRange;
     return cidrs.insert(*cidr).second ? Outcome::kOk : Outcome::kTaken;
   }
   void release_pod_cidr(std::string_view cidr) override { cidrs.erase(std::string(cidr)); }
-  std::string cluster_ip_range() const override { return "10.96.0.0/16"; }
+  std::string cluster_ip_range(ip::Family family) const override {
+    return family == ip::Family::kV4 ? "10.96.0.0/16" : dual_stack ? "fd96::/112" : "";
+  }
   std::string node_port_range() const override { return "30000-32767"; }
 
+  bool dual_stack = false;  // for Services
   std::set<std::string> addresses, cidrs;
   std::set<int32_t> ports;
 

@@ -398,6 +398,32 @@ TEST(Allocation, GivesNodesTheirCidr) {
   EXPECT_EQ(b.text("spec.podCIDR"), "10.244.1.0/24");
 }
 
+TEST(Allocation, KeepsBothFamiliesAcrossARestart) {
+  StoreOptions options;
+  options.ranges = {.service_cidr = "10.96.0.0/16,fd96::/64",
+                    .pod_cidr = "10.244.0.0/16,fd44::/63"};
+  StoreWorld w(1, options);
+  auto service_at = [&](const std::string& address) {
+    return w.create("services", "default",
+                    R"({"metadata":{"generateName":"s"},"spec":{"ports":[{"port":80}],
+        "ipFamilyPolicy":"RequireDualStack","clusterIP":")" +
+                        address + R"("}})");
+  };
+  Got first = service_at("10.96.0.77");
+  ASSERT_TRUE(first) << first.message();
+  ASSERT_TRUE(w.create_node("n1"));
+  w.restart();
+  std::string taken(first.at("spec.clusterIPs").at(1).as_string());
+  for (const char* bad : {taken.c_str(), "fd96::", "fd96:0:0:1::1"})
+    EXPECT_EQ(service_at(bad).code(), Code::kInvalid) << bad;
+  EXPECT_TRUE(service_at("fd96::ffff:ffff:ffff:ffff"));
+  ASSERT_TRUE(w.remove("services", "default", first.text("metadata.name")));
+  EXPECT_TRUE(service_at(taken));
+  EXPECT_EQ(w.create_node("n2").at("spec.podCIDRs"),
+            parse(R"(["10.244.1.0/24","fd44:0:0:1::/64"])"));
+  EXPECT_TRUE(w.create_node("n3").at("spec.podCIDRs").is_null()) << "no IPv6 range is left";
+}
+
 wire::RequestT two_creates(bool atomic) {
   wire::RequestT r = StoreWorld::request(wire::Verb::Create, "configmaps", "default", "a");
   r.atomic = atomic;
