@@ -105,7 +105,8 @@ void TokenCache::on_token(const std::string& uid, const TokenKey& key,
   }
   token.error.clear();
   token.text = body->status()->token()->str();
-  token.ends = body->status()->expiration_timestamp().value_or(0) * kSecond;
+  // The store grants the requested time. Its timestamp is of no use here if the clocks differ.
+  token.ends = now + key.seconds * kSecond;
   token.due = now + (token.ends - now) / 5 * 4;
 }
 

@@ -41,7 +41,7 @@ class TokenStore {
       outcome->failure->reason = "Forbidden";
       outcome->failure->message = "not yours";
     } else {
-      int64_t ends = ports_.clock.wall_seconds() + 1000;
+      int64_t ends = ports_.clock.wall_seconds() + 900 - 7200;  // its clock is behind
       json::object status{{"token", "t" + std::to_string(++asked)},
                           {"expirationTimestamp", codec::format_time(ends)}};
       outcome->object =
@@ -97,8 +97,8 @@ TEST_F(TokensTest, AreBoundToThePodAndRequestedOnce) {
 TEST_F(TokensTest, AreRenewedAfterFourFifthsOfTheirLifetime) {
   fetch();
   int64_t left = tokens_.due("u1") - host_.ports().clock.wall_ns();
-  EXPECT_NEAR(static_cast<double>(left) / 1e9, 800, 2);
-  world_.run_for(seconds(790));
+  EXPECT_NEAR(static_cast<double>(left) / 1e9, 720, 2);
+  world_.run_for(seconds(710));
   fetch();
   EXPECT_EQ(*token(), "t1");
   world_.run_for(seconds(20));

@@ -6,7 +6,8 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr uint16_t kVersion = 1;
-constexpr bus::Duration kMaxTicket = std::chrono::minutes(1);
+// From a command's arrival. Its expires_ms refers to the store's clock, which may differ from ours.
+constexpr bus::Duration kTicketTime = std::chrono::seconds(30);
 
 const wire::StreamCommand* verified(ByteView bytes) {
   flatbuffers::Verifier verifier(bytes.data(), bytes.size());
@@ -53,9 +54,7 @@ void StreamService::on_command(const bus::Message& message) {
   auto owned = std::make_shared<wire::StreamCommandT>();
   read->UnPackTo(owned.get());
   Command command = owned;
-  bus::Duration valid = std::chrono::milliseconds(command->expires_ms) -
-                        std::chrono::nanoseconds(ports_.clock.wall_ns());
-  Status s = host_.expect({command->ticket, command->client_key}, std::min(valid, kMaxTicket),
+  Status s = host_.expect({command->ticket, command->client_key}, kTicketTime,
                           [this, command](Opened opened) { serve(command, std::move(opened)); });
   if (!s) ports_.log.warn(command->operation + " for " + command->user + ": " + s.error().message);
 }
