@@ -106,8 +106,11 @@ void Store::note_purge(const PurgeQuery& query, const PurgeProgress& progress) {
 void Store::serve() {
   FirstObjects first{allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
                      allocator_->dns_cluster_ip(), options_.ingress};
-  if (auto request = first_objects(state_->latest(), first, ports_.random.uuid()))
+  std::string id = ports_.random.uuid();
+  if (auto request = first_objects(state_->latest(), first, id))
     intake_->push_own(*std::move(request));
+  for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
+    intake_->push_own(std::move(request));
   intake_->listen();
   heads_->start();
   maintenance_->start();

@@ -6,6 +6,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/store/auth/default_roles.h"
+#include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"
 
 namespace kubus::store {
@@ -204,6 +205,28 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
   }
   if (request.operations.empty()) return std::nullopt;
   return packed(request, id);
+}
+
+std::vector<Payload> republish_authority(const View& view, const std::string& ca,
+                                         const std::string& id) {
+  std::vector<Payload> out;
+  const schema::KindInfo& maps = core("configmaps");
+  const json::object wanted{{"data", {{"ca.crt", ca}}}};
+  ListQuery query{.kind = &core("namespaces")};
+  do {
+    ListPage page;
+    if (ca.empty() || !view.list(query, &page)) break;
+    for (const Stored& item : page.items) {
+      std::string ns(item.object(*query.kind).name());
+      Stored known = view.find(maps, ns, kinds::kAuthorityMap);
+      if (!known || contains(codec::to_value(maps, known.bytes.view()), wanted)) continue;
+      wire::RequestT request;
+      add_merge_patch(maps, ns, std::string(kinds::kAuthorityMap), wanted, &request);
+      out.push_back(packed(request, id + "-" + std::to_string(out.size())));
+    }
+    query.token = page.token;
+  } while (!query.token.empty());
+  return out;
 }
 
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id) {

@@ -24,6 +24,10 @@ struct FirstObjects {
 // there.
 std::optional<Payload> first_objects(const View& view, const FirstObjects& options,
                                      const std::string& id);
+// Returns a request for each namespace that publishes another certificate of the CA than `ca`, as
+// all do after its renewal. The requests' ids begin with `id`.
+std::vector<Payload> republish_authority(const View& view, const std::string& ca,
+                                         const std::string& id);
 // Returns a request that deletes these Events, each on its own.
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id);
 
