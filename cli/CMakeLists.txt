@@ -8,5 +8,5 @@ list(TRANSFORM verbs REPLACE "(.*)\\.cc" "KUBUS_VERB(verb_\\1)\n")
 list(JOIN verbs "" verbs)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/cli/verbs.inc CONTENT "${verbs}")
 component(cli PROGRAM kubus SEPARATE EXCEPT cluster supervisor
-  DEPS kubus_token OpenSSL::SSL kubus_history_fetch kubus_history_file kubus_cloudevents kubus_cli_cluster kubus_image kubus_bus_host kubus_bus_kit kubus_usage kubus_replay kubus_bytestream kubus_table kubus_codec kubus_versions kubus_options kubus_quantity PkgConfig::YAML_CPP Boost::json)
+  DEPS kubus_token kubus_http kubus_history_fetch kubus_history_file kubus_cloudevents kubus_cli_cluster kubus_image kubus_bus_host kubus_bus_kit kubus_usage kubus_replay kubus_bytestream kubus_table kubus_codec kubus_versions kubus_options kubus_quantity PkgConfig::YAML_CPP Boost::json)
 target_compile_definitions(kubus_cli_test PRIVATE "KUBUS_SOURCE=\"${CMAKE_SOURCE_DIR}\"")

@@ -34,7 +34,7 @@ BANS = [
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["tests", "bus/nats/test_server.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
-     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "cli/cluster/claims.cc", "cli/cluster/preflight.cc", "cli/forward", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "cli/joining", "tests"]),
+     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "cli/cluster/claims.cc", "cli/cluster/preflight.cc", "cli/forward", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "tests"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("gRPC", r"""#include [<"]grpc""", ["agents/kubelet/cri", "tests/bench"]),

@@ -1,5 +1,6 @@
 #include "services/common/http/download.h"
 
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 #include <array>
@@ -26,6 +27,7 @@ using tcp = asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr size_t kPieceBytes = 256 << 10;
+constexpr unsigned kHttp11 = 11;
 
 Result<tcp::endpoint> endpoint_of(const std::string& server) {
   size_t colon = server.rfind(':');
@@ -39,6 +41,20 @@ Result<tcp::endpoint> endpoint_of(const std::string& server) {
   return tcp::endpoint(address, port);
 }
 
+// Returns whether the only fault is an unknown authority that `trusts` accepts.
+bool accept_authority(X509_STORE_CTX* chain,
+                      const std::function<bool(const std::string&)>& trusts) {
+  if (!trusts || X509_STORE_CTX_get_error(chain) != X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN)
+    return false;
+  std::unique_ptr<BIO, decltype(&BIO_free_all)> pem(BIO_new(BIO_s_mem()), BIO_free_all);
+  PEM_write_bio_X509(pem.get(), X509_STORE_CTX_get_current_cert(chain));
+  char* data = nullptr;
+  long size = BIO_get_mem_data(pem.get(), &data);
+  if (!trusts(std::string(data, static_cast<size_t>(size)))) return false;
+  X509_STORE_CTX_set_error(chain, X509_V_OK);
+  return true;
+}
+
 }  // namespace
 
 struct Downloader::Impl {
@@ -50,14 +66,25 @@ struct Downloader::Impl {
     auto failed = [&](const std::string& file) {
       return Error(Code::kUnavailable, file + ": " + code.message());
     };
-    SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
-    if (tls.load_verify_file(options.ca_file, code)) return failed(options.ca_file);
-    if (tls.use_certificate_chain_file(options.certificate_file, code))
-      return failed(options.certificate_file);
-    if (tls.use_private_key_file(options.key_file, asio::ssl::context::pem, code))
-      return failed(options.key_file);
-    tls.set_verify_mode(asio::ssl::verify_peer, code);
+    asio::ssl::context fresh(asio::ssl::context::tls_client);
+    SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
+    if (!options.trusts && fresh.load_verify_file(options.ca_file, code))
+      return failed(options.ca_file);
+    if (!options.certificate_file.empty()) {
+      if (fresh.use_certificate_chain_file(options.certificate_file, code))
+        return failed(options.certificate_file);
+      if (fresh.use_private_key_file(options.key_file, asio::ssl::context::pem, code))
+        return failed(options.key_file);
+    }
+    fresh.set_verify_mode(asio::ssl::verify_peer, code);
+    tls = std::move(fresh);
     return {};
+  }
+
+  // Keeps the previous files while they are being replaced.
+  asio::ssl::context& current_tls() {
+    (void)set_tls();
+    return tls;
   }
 
   asio::io_context& loop;
@@ -70,13 +97,15 @@ namespace {
 class Transfer : public std::enable_shared_from_this<Transfer> {
  public:
   Transfer(Downloader::Impl& owner, Downloader::Handlers handlers)
-      : stream_(owner.loop, owner.tls),
+      : stream_(owner.loop, owner.current_tls()),
         max_silence_(owner.options.max_silence),
+        trusts_(owner.options.trusts),
         handlers_(std::move(handlers)) {
     parser_.body_limit(std::numeric_limits<uint64_t>::max());
   }
 
-  void start(const std::string& server, const std::string& target, const Headers& headers);
+  using Message = beast::http::request<beast::http::string_body>;
+  void start(const std::string& server, Message request, const Headers& headers);
   void pause(bool on) {
     paused_ = on;
     if (!on && waiting_) read();
@@ -91,9 +120,17 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   auto then(const char* step, void (Transfer::*next)()) {
     return [self = shared_from_this(), step, next](error_code code, auto&&...) {
       if (!self->handlers_.end) return;
-      if (code) return self->finish(Error(Code::kUnavailable, step + (": " + code.message())));
+      if (code)
+        return self->finish(Error(Code::kUnavailable, step + (": " + self->describe(code))));
       (self.get()->*next)();
     };
+  }
+  std::string describe(const error_code& code) {
+    long fault = SSL_get_verify_result(stream_.native_handle());
+    if (fault == X509_V_OK) return code.message();
+    bool time = fault == X509_V_ERR_CERT_NOT_YET_VALID || fault == X509_V_ERR_CERT_HAS_EXPIRED;
+    return code.message() + ": " + X509_verify_cert_error_string(fault) +
+           (time ? "; check the clocks of both machines" : "");
   }
   void limit_silence() { beast::get_lowest_layer(stream_).expires_after(max_silence_); }
   void shake_hands();
@@ -106,16 +143,18 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
 
   beast::ssl_stream<beast::tcp_stream> stream_;
   std::chrono::milliseconds max_silence_;
+  std::function<bool(const std::string&)> trusts_;
   Downloader::Handlers handlers_;
-  beast::http::request<beast::http::empty_body> request_;
+  Message request_;
   beast::http::response_parser<beast::http::buffer_body> parser_;
   beast::flat_buffer buffer_;
   std::array<char, kPieceBytes> piece_;
   bool paused_ = false, waiting_ = false;
 };
 
-void Transfer::start(const std::string& server, const std::string& target, const Headers& headers) {
-  request_ = {beast::http::verb::get, target, 11};
+void Transfer::start(const std::string& server, Message request, const Headers& headers) {
+  request_ = std::move(request);
+  request_.prepare_payload();
   request_.set(beast::http::field::host, server);
   request_.set(beast::http::field::connection, "close");
   for (const auto& [name, value] : headers) request_.set(name, value);
@@ -126,7 +165,10 @@ void Transfer::start(const std::string& server, const std::string& target, const
     });
     return;
   }
-  stream_.set_verify_callback(asio::ssl::host_name_verification(endpoint->address().to_string()));
+  asio::ssl::host_name_verification named(endpoint->address().to_string());
+  stream_.set_verify_callback([this, named](bool good, asio::ssl::verify_context& chain) {
+    return named(good || accept_authority(chain.native_handle(), trusts_), chain);
+  });
   limit_silence();
   beast::get_lowest_layer(stream_).async_connect(*endpoint,
                                                  then("connecting", &Transfer::shake_hands));
@@ -217,7 +259,15 @@ Result<std::unique_ptr<Downloader>> Downloader::create(asio::io_context& loop,
 std::unique_ptr<Download> Downloader::get(const std::string& server, const std::string& target,
                                           const Headers& headers, Handlers handlers) {
   auto transfer = std::make_shared<Transfer>(*impl_, std::move(handlers));
-  transfer->start(server, target, headers);
+  transfer->start(server, {beast::http::verb::get, target, kHttp11}, headers);
+  return std::make_unique<DownloadHandle>(std::move(transfer));
+}
+
+std::unique_ptr<Download> Downloader::post(const std::string& server, const std::string& target,
+                                           const Headers& headers, std::string body,
+                                           Handlers handlers) {
+  auto transfer = std::make_shared<Transfer>(*impl_, std::move(handlers));
+  transfer->start(server, {beast::http::verb::post, target, kHttp11, std::move(body)}, headers);
   return std::make_unique<DownloadHandle>(std::move(transfer));
 }
 

@@ -1,4 +1,4 @@
-// GET requests over HTTPS whose answers arrive in parts. Loop thread only.
+// Requests over HTTPS whose answers arrive in parts. Loop thread only.
 #pragma once
 
 #include <chrono>
@@ -12,11 +12,14 @@
 
 namespace kubus::http {
 
+// The files are read for each request, because certificates are renewed.
 struct DownloadOptions {
   std::string ca_file;                     // of the servers' authority
-  std::string certificate_file, key_file;  // shown to the servers
+  std::string certificate_file, key_file;  // shown to the servers; "" : none
   // A server that neither connects nor sends anything for this long has failed.
   std::chrono::milliseconds max_silence = std::chrono::seconds(10);
+  // Instead of ca_file: decides about the authority, PEM, that a server sends with its certificate.
+  std::function<bool(const std::string&)> trusts = {};
 };
 
 // An answer on its way. Destroying it ends the connection, without a callback.
@@ -43,6 +46,8 @@ class Downloader {
   // before this has returned.
   std::unique_ptr<Download> get(const std::string& server, const std::string& target,
                                 const Headers& headers, Handlers handlers);
+  std::unique_ptr<Download> post(const std::string& server, const std::string& target,
+                                 const Headers& headers, std::string body, Handlers handlers);
 
   struct Impl;
 
