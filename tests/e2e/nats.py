@@ -3,6 +3,7 @@
 usage: nats.py CREDENTIALS [SUBJECT…]     subscribes, prints "ready", then a line for each message:
            "message SUBJECT BYTES" or "error TEXT"; prints "closed" when the server closes the connection
        nats.py CREDENTIALS --publish SUBJECT TEXT   publishes once, and prints the same until the server has processed it
+       nats.py CREDENTIALS --try SUBJECT            the same for a subscription
 """
 import json
 import socket
@@ -27,8 +28,10 @@ def connect(credentials, then):
 
 
 def main():
-    once = sys.argv[2:3] == ["--publish"]
-    if once:
+    once = sys.argv[2:3] in (["--publish"], ["--try"])
+    if sys.argv[2:3] == ["--try"]:
+        then = f"SUB {sys.argv[3]} 1\r\n".encode()
+    elif once:
         body = sys.argv[4].encode()
         then = f"PUB {sys.argv[3]} {len(body)}\r\n".encode() + body + b"\r\n"
     else:

@@ -48,7 +48,7 @@ say "subjects"
 credentials=$work/b/credentials/kubelet:b.json
 for subject in '>' 'kubus.>' 'kubus.default.event.>' 'kubus.default.node.a.>' 'kubus.default.head.>' 'kubus.default.api.>' \
   'kubus.default.reply.admin.>' 'kubus.default.reply.kubelet:a.>' 'kubus.default.heartbeat.>' 'kubus.default.stats.kubelet.a' '_INBOX.>' '$SYS.>'; do
-  answer=$(timeout 1 nsenter --net="$lab/b.net" python3 "$(dirname "$0")/../nats.py" "$credentials" "$subject" || true)
+  answer=$(nsenter --net="$lab/b.net" python3 "$(dirname "$0")/../nats.py" "$credentials" --try "$subject")
   grep -q "Permissions Violation" <<<"$answer" || { say "FAILED: subscribed to $subject: $answer"; exit 1; }
 done
 for subject in kubus.default.event._.pods.default.web kubus.default.api.admin.get._.secrets kubus.default.api.kubelet:a.get._.pods \
