@@ -10,6 +10,7 @@
 
 #include "cli/cluster/files.h"
 #include "cli/cluster/preflight.h"
+#include "services/common/containerd/containerd.h"
 
 namespace kubus::cli {
 namespace {
@@ -31,8 +32,6 @@ Status run_program(const std::string& name, std::vector<std::string> words, cons
   return Error(Code::kInternal, std::string("cannot ") + doing + "; see above");
 }
 
-}  // namespace
-
 Status remove_network(const ClusterConfig& config, const Layout& layout) {
   Status rules = run_program("kubus-proxy", {"--remove", config.name, "--id", layout.id()},
                              "remove the nftables rules of Services");
@@ -44,6 +43,18 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
       "remove the routes to other machines' Pods");
   if (!rules) return rules;
   return address ? routes : address;
+}
+
+}  // namespace
+
+Status stop_node(const ClusterConfig& config, const Layout& layout) {
+  if (config.node.empty()) return {};
+  if (Status s = remove_network(config, layout); !s) return s;
+  if (Status s = stop_haproxy(layout); !s) return s;
+  if (!config.runtime_endpoint.empty()) return {};
+  if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
+  // Volumes in memory, which no container uses any more.
+  return agents::unmount_below(layout.kubelet());
 }
 
 Status stop_haproxy(const Layout& layout) {

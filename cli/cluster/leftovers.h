@@ -9,8 +9,8 @@
 
 namespace kubus::cli {
 
-// Removes the nftables rules of Services and the address of the cluster's DNS.
-Status remove_network(const ClusterConfig& config, const Layout& layout);
+// Ends the Pods of a private containerd and haproxy, and removes rules, routes and interfaces.
+Status stop_node(const ClusterConfig& config, const Layout& layout);
 // Stops the haproxy that serves Ingresses, if it runs.
 Status stop_haproxy(const Layout& layout);
 

@@ -4,7 +4,6 @@
 #include "cli/cluster/leftovers.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/verb.h"
-#include "services/common/containerd/containerd.h"
 
 namespace kubus::cli::verb_down {
 namespace {
@@ -17,15 +16,7 @@ Status run(const Invocation& call) {
   if (pid != 0) {
     if (Status s = stop_supervisor(pid); !s) return s;
   }
-  if (!config->node.empty()) {
-    if (Status s = remove_network(*config, layout); !s) return s;
-    if (Status s = stop_haproxy(layout); !s) return s;
-  }
-  if (!config->node.empty() && config->runtime_endpoint.empty()) {
-    if (Status s = agents::remove_leftovers(layout.containerd(), config->name); !s) return s;
-    // Volumes in memory, which no container uses any more.
-    if (Status s = agents::unmount_below(layout.kubelet()); !s) return s;
-  }
+  if (Status s = stop_node(*config, layout); !s) return s;
   std::printf(pid ? "stopped; `kubus up` starts it again with all its data\n"
                   : "was not running\n");
   return {};

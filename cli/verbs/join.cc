@@ -1,6 +1,8 @@
 #include <cstdio>
+#include <filesystem>
 
 #include "cli/cluster/files.h"
+#include "cli/cluster/leftovers.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/prepare.h"
 #include "cli/joining/joining.h"
@@ -32,6 +34,29 @@ Status check_new(const Layout& layout) {
                layout.dir + " has a cluster of its own; choose another directory with --state");
 }
 
+// The new Node may get another range for its Pods, and the old one may belong to another machine.
+Status end_previous_node(const Layout& layout) {
+  auto previous = read_config(layout);
+  if (!previous) return {};
+  if (Status s = stop_supervisor(lock_owner(layout.lock())); !s) return s;
+  if (Status s = stop_node(*previous, layout); !s) return s;
+  std::string network = layout.containerd() + "/cni";
+  std::error_code code;
+  std::filesystem::remove_all(network, code);
+  return code ? Error(Code::kInternal, "cannot remove " + network + ": " + code.message())
+              : Status();
+}
+
+// Returns whether the previous node serves Ingresses. Its ports are in use until it ends.
+bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
+  auto previous = read_config(layout);
+  if (!previous || !previous->ingress) return false;
+  config->ingress = true;
+  config->ingress_http_port = previous->ingress_http_port;
+  config->ingress_https_port = previous->ingress_https_port;
+  return true;
+}
+
 Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& server) {
   ClusterConfig out;
   out.node = call.options.text("node").empty() ? host_name() : call.options.text("node");
@@ -59,15 +84,19 @@ Status run(const Invocation& call) {
   auto config = config_of(call, *server);
   if (!config) return config.error();
   Claims claims;
-  auto note = choose_ingress(requested_ingress(call), &*config, &claims);
+  RequestedIngress ingress = requested_ingress(call);
+  bool inherited = ingress.on.value_or(true) && inherit_ingress(layout, &*config);
+  auto note = inherited ? std::string() : choose_ingress(ingress, &*config, &claims);
   if (!note) return note.error();
   if (!note->empty()) std::printf("  note       %s\n", note->c_str());
   if (Status s = check_ready(*config, layout); !s) return s;
   JoinRequest request{*server, call.options.text("token"), call.options.text("ca-hash")};
   if (Status s = join_cluster(request, layout, &*config); !s) return s;
-  if (Status s = stop_supervisor(lock_owner(layout.lock())); !s) return s;
+  if (Status s = end_previous_node(layout); !s) return s;
   std::printf("node %s of the cluster %s\n", config->node.c_str(), config->name.c_str());
   std::fflush(stdout);
+  std::string taken = inherited ? keep_ingress(ingress, &*config, &claims) : "";
+  if (!taken.empty()) std::printf("  note       %s\n", taken.c_str());
   auto shared = keep_places({}, &*config, &claims);
   if (!shared) return shared.error();
   if (!shared->empty()) std::printf("  note       %s\n", shared->c_str());

@@ -62,4 +62,5 @@ eventually 10 "Authentication Violation" tail -n 3 "$work/c/logs/kubelet.log"
 refuse "not found" on a kubus get node second
 command=$(on a kubus token create)
 expect "second is Ready" on c $command --node second
+expect ingress on c kubus status
 say "ok"
