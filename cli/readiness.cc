@@ -6,6 +6,7 @@
 
 #include "cli/cluster/files.h"
 #include "cli/cluster/places.h"
+#include "cli/joining/membership.h"
 #include "cli/session.h"
 #include "cli/supervisor/supervisor.h"
 #include "schemas/lib/codec/codec.h"
@@ -122,9 +123,13 @@ class Readiness {
 
 Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds) {
   if (seconds == 0) return {};
-  auto session = Session::open(layout, config.joined() ? "kubelet:" + config.node : "admin");
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   if (!session) return session.error();
-  return Readiness(**session, config, seconds).wait();
+  Status ready = Readiness(**session, config, seconds).wait();
+  if (!config.joined() || (!ready && ready.error().code == Code::kTimeout)) return ready;
+  // Agents of a release that the control plane refuses stop, while their Node may still be Ready.
+  Status accepted = report_release(**session, config.node);
+  return accepted ? ready : accepted;
 }
 
 }  // namespace kubus::cli

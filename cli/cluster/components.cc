@@ -160,6 +160,10 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   std::vector<ChildSpec> out;
   if (c.joined()) {
     add_node(c, layout, &out);
+    // After an upgrade containerd inherits its proxies from this one.
+    out.push_back({.name = "machine",
+                   .argv = {find_program("kubus"), "keep-machine", "--state", layout.dir},
+                   .uses_proxies = true});
     return out;
   }
   // Its heap is small and its garbage grows with each message: collecting less often saves a third

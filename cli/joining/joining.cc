@@ -6,6 +6,8 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/node_users.h"
 #include "cli/cluster/passwords.h"
+#include "schemas/lib/options/program.h"
+#include "schemas/lib/token/machine.h"
 #include "services/common/pki/pki.h"
 
 namespace kubus::cli {
@@ -21,12 +23,12 @@ struct Access {
   json::array bus;
 };
 
-std::string text_in(const json::object& from, const char* field) {
+std::string text_field(const json::object& from, const char* field) {
   const json::value* v = from.if_contains(field);
   return v && v->is_string() ? std::string(v->get_string()) : "";
 }
 
-json::object object_in(const json::object& from, const char* field) {
+json::object object_field(const json::object& from, const char* field) {
   const json::value* v = from.if_contains(field);
   return v && v->is_object() ? v->get_object() : json::object();
 }
@@ -35,7 +37,8 @@ json::object credential(const ClusterConfig& config, const std::string& hash,
                         const std::string& request) {
   return {{"apiVersion", "kubus.io/v1"},
           {"kind", "NodeCredential"},
-          {"metadata", {{"name", config.node}}},
+          {"metadata",
+           {{"name", config.node}, {"annotations", {{token::kReleaseAnnotation, version()}}}}},
           {"spec",
            {{"address", config.address},
             {"passwordHash", hash},
@@ -53,8 +56,8 @@ Error explain(const Error& error, const ClusterConfig& config) {
 }
 
 Status take_facts(const json::object& status, ClusterConfig* config, Access* access) {
-  json::object facts = object_in(status, "cluster");
-  access->certificate = text_in(status, "certificate");
+  json::object facts = object_field(status, "cluster");
+  access->certificate = text_field(status, "certificate");
   const json::value* bus = facts.if_contains("bus");
   if (access->certificate.empty() || !bus || !bus->is_array() || bus->get_array().empty()) {
     return Error(Code::kInternal,
@@ -62,9 +65,9 @@ Status take_facts(const json::object& status, ClusterConfig* config, Access* acc
                  "`kubus token create` there");
   }
   access->bus = bus->get_array();
-  config->name = text_in(facts, "name");
-  config->pod_cidr = text_in(facts, "podCIDR");
-  config->service_cidr = text_in(facts, "serviceCIDR");
+  config->name = text_field(facts, "name");
+  config->pod_cidr = text_field(facts, "podCIDR");
+  config->service_cidr = text_field(facts, "serviceCIDR");
   std::string first(access->bus[0].as_string());
   size_t colon = first.rfind(':');
   std::from_chars(first.data() + colon + 1, first.data() + first.size(), config->bus_port);
@@ -103,7 +106,7 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   auto answer = post_first(request.server, request.ca_hash, request.token, kPath,
                            credential(*config, *hash, access.request.certificate_pem));
   if (!answer) return explain(answer.error(), *config);
-  if (Status s = take_facts(object_in(answer->object, "status"), config, &access); !s) return s;
+  if (Status s = take_facts(object_field(answer->object, "status"), config, &access); !s) return s;
   config->server = request.server.str();
   config->api_port = request.server.port;
   return write_access(layout, *config, access, answer->ca_pem);

@@ -6,6 +6,7 @@
 #include "cli/cluster/certificates.h"
 #include "cli/cluster/config.h"
 #include "cli/cluster/files.h"
+#include "cli/joining/membership.h"
 #include "cli/stats.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/verb.h"
@@ -70,6 +71,8 @@ Status run(const Invocation& call) {
   auto config = read_config(layout);
   if (!config) return config.error();
   pid_t pid = lock_owner(layout.lock());
+  Status member = config->joined() ? check_membership(layout, *config, ::time(nullptr)) : Status();
+  if (pid == 0 && !member) return member;
   if (pid == 0)
     return Error(Code::kUnavailable,
                  "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
@@ -82,7 +85,8 @@ Status run(const Invocation& call) {
               layout.dir.c_str(), pid);
   if (config->joined()) {
     std::printf("  API        https://%s\n", config->server.c_str());
-    return print_components(status, layout);
+    Status running = print_components(status, layout);
+    return member ? running : member;
   }
   std::printf("  API        https://%s:%d   kubeconfig %s\n", config->listen.c_str(),
               config->api_port, layout.kubeconfig().c_str());

@@ -13,6 +13,7 @@
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/prepare.h"
 #include "cli/fixed_settings.h"
+#include "cli/joining/membership.h"
 #include "cli/node_options.h"
 #include "cli/readiness.h"
 #include "cli/starting.h"
@@ -343,6 +344,11 @@ Status run(const Invocation& call) {
   if (config) {
     if (Status s = check_fixed_settings(call.options, *config); !s) return s;
     if (Status s = check_ingress(call, !config->node.empty()); !s) return s;
+  }
+  if (config && config->joined()) {
+    ClusterConfig requested = *config;
+    requested.address = text_given(call, "address").value_or(config->address);
+    if (Status s = check_membership(layout, requested, ::time(nullptr)); !s) return s;
   }
   pid_t pid = config ? lock_owner(layout.lock()) : 0;
   if (pid != 0 && is_stopping(layout.status())) {

@@ -5,6 +5,7 @@
 
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/token/machine.h"
 #include "services/common/queues/names.h"
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/outside.h"
@@ -240,6 +241,10 @@ class FixedRoles final : public Authorizer {
              !needs(a, Permission::kHistory);
     }
     if (r == "leases") return a.ns == "kube-node-lease" && a.name == node;
+    // To renew the machine's certificate. The kind's rules limit what it can change.
+    if (r == "nodecredentials") return a.name == node && a.verb == Verb::Patch;
+    if (r == "configmaps" && a.ns == token::kAuthorityNamespace && a.name == "kube-root-ca.crt")
+      return a.verb == Verb::Get;
     if (r == "events") return one_of(a.verb, kEventWrites);
     if (r == "services") return follows(a);
     if (r == "namespaces" || r == "runtimeclasses" || is_image(a)) return a.verb == Verb::Get;

@@ -1,5 +1,5 @@
 // NodeCredential: created by a machine that joins with a token, which limits how many can. The
-// machine gets its certificate in the same step.
+// machine gets its certificate in the same step, and renews it by replacing spec.request.
 #include <arpa/inet.h>
 
 #include <boost/json/parse.hpp>
@@ -7,7 +7,9 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/options/program.h"
 #include "schemas/lib/token/join.h"
+#include "schemas/lib/token/machine.h"
 #include "services/common/pki/pki.h"
 #include "services/store/kinds/bcrypt.h"
 #include "services/store/kinds/kinds.h"
@@ -15,6 +17,8 @@
 
 namespace kubus::store::kinds {
 namespace {
+
+constexpr int kNodeCertificateDays = 365;
 
 const KindInfo& nodes() {
   static const KindInfo& kNodes = schema::builtin_kind("", "nodes");
@@ -56,6 +60,26 @@ std::string owner_of_address(const Context& ctx, std::string_view address, std::
   return "";
 }
 
+Status check_machine_release(const json::object& credential) {
+  const json::object& annotations = object_in(object_in(credential, "metadata"), "annotations");
+  std::string why =
+      token::check_release(text_in(annotations, token::kReleaseAnnotation), version());
+  if (why.empty()) return {};
+  return Error(Code::kInvalid,
+               why + "; install " + version() + " on node " + std::string(name_of(credential)));
+}
+
+// Returns the parts of a NodeCredential that its machine can't change.
+json::object fixed_for_machine(const json::object& credential) {
+  json::object out = object_in(credential, "spec");
+  out.erase("request");
+  for (const char* field : {"labels", "annotations", "finalizers", "ownerReferences"})
+    carry(object_in(credential, "metadata"), out, field);
+  for (const char* key : {token::kReleaseAnnotation, token::kProgramsAnnotation})
+    make_object(out, "annotations").erase(key);
+  return out;
+}
+
 class NodeCredential final : public KindBehaviour {
  public:
   void prepare_create(Context&, json::object& object) const override {
@@ -83,7 +107,24 @@ class NodeCredential final : public KindBehaviour {
     std::optional<token::JoinToken> token = token_of(ctx);
     if (!token || token->expired(ctx.now_unix_seconds))
       return forbidden(ctx.kind, name, "the token has expired or was deleted");
+    if (Status s = check_machine_release(object); !s) return s;
     return use(ctx, *token, object);
+  }
+
+  Status admit_change(Context& ctx, const json::object& before,
+                      json::object& after) const override {
+    if (!ctx.actor.starts_with("kubelet:")) return {};
+    if (fixed_for_machine(before) != fixed_for_machine(after))
+      return forbidden(ctx.kind, before, "a machine can change only spec.request and its release");
+    if (same(object_in(before, "spec"), object_in(after, "spec"), "request"))
+      return check_machine_release(after);
+    if (ctx.cluster_ca_key.empty())
+      return forbidden(ctx.kind, before, "the first machine needs pki/ca.key to sign certificates");
+    std::string certificate(text_in(object_in(before, "status"), "certificate"));
+    if (pki::end_of(certificate) < ctx.now_unix_seconds)
+      return forbidden(ctx.kind, before,
+                       "its certificate has expired; the machine must join again");
+    return {};
   }
 
   void validate(const json::object*, const json::object& object,
@@ -115,7 +156,8 @@ class NodeCredential final : public KindBehaviour {
                                      .ip_addresses = {std::string(text_in(spec, "address"))},
                                      .server = true,
                                      .client = true,
-                                     .now_unix_seconds = ctx.now_unix_seconds});
+                                     .now_unix_seconds = ctx.now_unix_seconds,
+                                     .days = kNodeCertificateDays});
     if (!certificate) return errors->invalid("spec.request", "", certificate.error().message);
     make_object(object, "status")["certificate"] = *certificate;
   }

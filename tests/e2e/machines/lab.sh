@@ -40,7 +40,72 @@ plug_cable() { nsenter --net="$lab/$3.net" ip link set "$1-$2" up; }
 on() {
   local host=$1
   shift
-  KUBUS_STATE=$work/$host PATH=$bin:$PATH nsenter --net="$lab/$host.net" --uts="$lab/$host.uts" --mount="$lab/$host.mnt" "$@"
+  KUBUS_STATE=$work/$host PATH=$work/$host.kubus/bin:$bin:$PATH nsenter --net="$lab/$host.net" --uts="$lab/$host.uts" --mount="$lab/$host.mnt" "$@"
+}
+# make_lan HOST…: a lab with these machines in the network "lan", at 10.77.0.1, 10.77.0.2, ….
+make_lan() {
+  local host number=0
+  make_lab
+  make_network lan
+  for host; do
+    make_host "$host"
+    connect "$host" eth0 lan "10.77.0.$((++number))/24"
+  done
+}
+# install_on HOST [VERSION]: gives it programs of its own in $work/HOST.kubus, which report that version.
+install_on() {
+  local to=$work/$1.kubus built
+  mkdir -p "$to/bin" "$to/images"
+  cp "$bin/../images/pause.tar" "$to/images"
+  (cd "$bin" && xargs cp -P --remove-destination -t "$to/bin" <../programs.txt)
+  built=$(kubus --version | cut -d ' ' -f 2)
+  [[ -z ${2:-} ]] || replace_text "$built" "$2" "$to"/bin/kubus{,-components,-store}
+}
+# replace_text OLD NEW PROGRAM…: replaces a string constant with one of the same length.
+replace_text() {
+  python3 - "$@" <<'PY'
+import pathlib, sys
+old, new = (text.encode() + b"\0" for text in sys.argv[1:3])
+for program in map(pathlib.Path, sys.argv[3:]):
+    content = program.read_bytes()
+    assert len(old) == len(new) and old in content, program
+    program.write_bytes(content.replace(old, new))
+PY
+}
+# shifted OFFSET HOST COMMAND…: runs it there with a clock that differs, such as by -7d or +2h. Go programs keep the real time.
+shifted() {
+  local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
+  on "$2" env LD_PRELOAD="${library[0]}" FAKETIME="$1" FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1 "${@:3}"
+}
+# processes_of HOST: the ids of those in its network, and of their descendants, which are the containers.
+processes_of() {
+  ps -eH -o pid=,ppid=,netns= | awk -v net="$(stat -c %i "$lab/$1.net")" '$3 == net || $2 in found { found[$1]; print $1 }'
+}
+# web_servers HOST…: the ids of the containers' httpd processes.
+web_servers() {
+  local host
+  for host; do processes_of "$host"; done | xargs ps -o pid=,ppid=,comm= -p |
+    awk '$3 == "httpd" { parent[$1] = $2 } END { for (p in parent) if (!(parent[p] in parent)) print p }' | sort -n
+}
+# kill_host HOST INTERFACE NETWORK: a power failure. Only the disk remains; make_host and connect switch it on again.
+kill_host() {
+  nsenter --net="$lab/$3.net" ip link delete "$1-$2"
+  processes_of "$1" | xargs kill -KILL 2>/dev/null || true
+  umount "$lab/$1".{net,uts,mnt}
+}
+# start_load HOST URL, stop_load: requests from that machine. The latter sets $verdict to "N answered, M failed".
+start_load() {
+  # shellcheck disable=SC2016
+  on "$1" bash -c 'while [[ -d $0 && ! -e $0/load.stop ]]; do sleep 0.1; done | "$@"' "$work" \
+    "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../http_load.py")" "$2" 1 >"$work/load" &
+  load_pid=$!
+}
+stop_load() {
+  touch "$work/load.stop"
+  wait "$load_pid"
+  rm "$work/load.stop"
+  verdict=$(cat "$work/load")
+  say "load: $verdict"
 }
 # stop_lab: stops the clusters' parts on all hosts and removes the machines.
 stop_lab() {

@@ -1,0 +1,212 @@
+#include <algorithm>
+#include <cstdio>
+
+#include "bus/kit/informer.h"
+#include "cli/conditions.h"
+#include "cli/joining/membership.h"
+#include "cli/supervisor/supervisor.h"
+#include "cli/upgrade/order.h"
+#include "cli/upgrade/programs.h"
+#include "cli/upgrade/restart.h"
+#include "cli/waiting.h"
+#include "schemas/lib/options/program.h"
+#include "schemas/lib/token/machine.h"
+#include "services/common/http/http.h"
+
+namespace kubus::cli::verb_upgrade {
+namespace {
+
+constexpr uint16_t kProgramsPort = 4225;
+
+struct Machine {
+  std::string name, release, digest;
+};
+
+void declare(Options* options) {
+  options->flag("dry-run", "Only show which machines run other programs");
+  options
+      ->number("port", "PORT", "Port from which the other machines fetch the programs",
+               kProgramsPort)
+      .range(0, UINT16_MAX);
+  add_timeout_option(options, "5m");
+}
+
+void show(const std::string& machine, const std::string& text) {
+  std::printf("  %-14s %s\n", machine.c_str(), text.c_str());
+  std::fflush(stdout);
+}
+
+Result<std::vector<Machine>> joined_machines(Session& session, const ClusterConfig& config) {
+  std::vector<Machine> out;
+  if (config.nodes_port == 0) return out;  // the store may be older than NodeCredentials
+  auto page = session.list_all(*credential_key("").kind, "", "", "");
+  if (!page) return page.error();
+  for (const Object& o : page->items) {
+    out.push_back({std::string(o.name()),
+                   std::string(o.annotation(token::kReleaseAnnotation).value_or("")),
+                   std::string(o.annotation(token::kProgramsAnnotation).value_or(""))});
+  }
+  return out;
+}
+
+// Returns the named machines in that order, or all. The first machine's name selects no other.
+Result<std::vector<Machine>> select_machines(const std::vector<Machine>& all,
+                                             const std::vector<std::string>& names,
+                                             const std::string& first) {
+  if (names.empty()) return all;
+  std::vector<Machine> out;
+  for (const std::string& name : names) {
+    if (name == first || std::ranges::count(out, name, &Machine::name) > 0) continue;
+    auto found = std::ranges::find(all, name, &Machine::name);
+    if (found == all.end()) return Error(Code::kNotFound, "no machine has joined as " + name);
+    out.push_back(*found);
+  }
+  return out;
+}
+
+Status upgrade_first(Session& session, const std::vector<Machine>& others, bool dry_run) {
+  constexpr const char* kName = "control plane";
+  if (runs_installation(session.layout(), own_installation())) {
+    show(kName, "up to date");
+    return {};
+  }
+  for (const Machine& m : others) {
+    std::string why = token::check_release(m.release, version());
+    if (why.empty()) continue;
+    return Error(Code::kConflict, "nothing was changed, because of node " + m.name + ": " + why +
+                                      "; choose a release that works with all nodes");
+  }
+  if (!dry_run) {
+    Status s = restart_components(session, own_installation(), runs_as_service(session.layout()));
+    if (!s) return Error(s.error().code, "stopped at the control plane: " + s.error().message);
+  }
+  show(kName, dry_run ? "would be upgraded" : "upgraded");
+  return {};
+}
+
+// Serves this machine's programs to the cluster's nodes while the session's loop runs.
+Result<std::unique_ptr<http::HttpServer>> offer(Session& session, const std::string& address,
+                                                const UpgradeOrder& order) {
+  const Layout& layout = session.layout();
+  auto packed = pack_programs(own_installation(), layout);
+  if (!packed) return packed.error();
+  auto answer = [path = kProgramsPath + order.digest,
+                 archive = *std::move(packed)](const std::shared_ptr<http::Exchange>& exchange) {
+    const http::HttpRequest& request = exchange->request();
+    if (std::ranges::count(request.peer.groups, "system:nodes") == 0)
+      return exchange->respond(403, "text/plain", "only nodes can fetch the programs\n");
+    if (request.path != path) return exchange->respond(404, "text/plain", "no such programs\n");
+    exchange->respond(200, "application/x-tar", archive);
+  };
+  auto server = std::make_unique<http::HttpServer>(
+      session.host().loop(), session.host().ports().log,
+      http::HttpOptions{.addresses = {address},
+                        .port = order.port,
+                        .certificate_file = layout.pki("node.crt"),
+                        .key_file = layout.pki("node.key"),
+                        .client_ca_file = layout.pki("ca.crt")},
+      std::move(answer));
+  if (Status s = server->start(); !s)
+    return Error(s.error().code, s.error().message + "; choose another port with --port");
+  return server;
+}
+
+// The new agents report their digest by themselves, which shows that they reach the cluster.
+// await_object() wouldn't see it: events of NodeCredentials have no content.
+Status await_report(Session& session, const std::string& name, const std::string& digest,
+                    const Deadline& deadline) {
+  kit::Informer credentials(
+      session.host().ports(), session.client(),
+      {.kind = credential_key(name).kind, .field_selector = "metadata.name=" + name});
+  credentials.start();
+  auto reported = [&] {
+    Object own = credentials.find("", name);
+    return own && own.annotation(token::kProgramsAnnotation) == digest;
+  };
+  session.run_until([&] { return reported() || deadline.passed(); });
+  return reported() ? Status() : Error(Code::kTimeout, "it doesn't report the new programs");
+}
+
+Status upgrade_joined(Session& session, const std::string& name, const UpgradeOrder& order,
+                      const Deadline& deadline) {
+  auto node = session.get(node_key(name));
+  if (!node) return node.error();
+  if (!(*parse_condition("condition=Ready"))(*node))
+    return Error(Code::kUnavailable, "it isn't Ready; to leave it out, name the other nodes");
+  if (Status s = annotate_upgrade(session, name, order.str(), ""); !s) return s;
+  std::string error;
+  Status finished = await_object(session, node_key(name), deadline, [&](const Object& now) {
+    error = now ? now.annotation(kUpgradeError).value_or("") : "it was removed";
+    return !now || !now.annotation(kUpgradeOrder);
+  });
+  if (!finished) {
+    if (!session.interrupted()) (void)annotate_upgrade(session, name, "", "");
+    return Error(Code::kTimeout, finished.error().message + "; see logs/upgrade.log there");
+  }
+  if (!error.empty()) return Error(Code::kUnavailable, error);
+  return await_report(session, name, order.digest, deadline);
+}
+
+Status upgrade_others(Session& session, const Invocation& call, const std::string& address,
+                      const std::vector<Machine>& machines) {
+  auto digest = digest_of_file(own_installation() + kComponentsFile);
+  if (!digest) return digest.error();
+  std::unique_ptr<http::HttpServer> server;
+  for (const Machine& m : machines) {
+    if (m.digest == *digest || call.options.flag("dry-run")) {
+      show(m.name, m.digest == *digest ? "up to date" : "would be upgraded from " + m.release);
+      continue;
+    }
+    if (!server) {
+      auto port = static_cast<uint16_t>(call.options.number("port"));
+      auto started = offer(session, address, {port, *digest});
+      if (!started) return started.error();
+      server = *std::move(started);
+    }
+    Deadline deadline(session, *timeout_of(call));
+    if (Status s = upgrade_joined(session, m.name, {server->port(), *digest}, deadline); !s)
+      return Error(s.error().code, "stopped at node " + m.name + ": " + s.error().message);
+    show(m.name, "upgraded from " + m.release);
+  }
+  return {};
+}
+
+Status run(const Invocation& call) {
+  if (auto timeout = timeout_of(call); !timeout) return timeout.error();
+  auto opened = Session::open(call);
+  if (!opened) return opened.error();
+  Session& session = **opened;
+  auto config = read_config(session.layout());
+  if (!config) return config.error();
+  if (Status s = take_lock(upgrade_lock(session.layout())); !s)
+    return s.error().code != Code::kConflict ? s
+                                             : Error(Code::kConflict, "another upgrade is running");
+  auto all = joined_machines(session, *config);
+  if (!all) return all.error();
+  auto selected = select_machines(*all, call.words, config->node);
+  if (!selected) return selected.error();
+  std::printf("Kubus %s in %s\n", version(), own_installation().c_str());
+  std::fflush(stdout);
+  if (Status s = upgrade_first(session, *all, call.options.flag("dry-run")); !s) return s;
+  return upgrade_others(session, call, config->address, *selected);
+}
+
+}  // namespace
+
+extern const Verb kVerb{
+    .name = "upgrade",
+    .group = VerbGroup::kCluster,
+    .summary = "Bring all machines to the programs that are installed on this one",
+    .usage = {"upgrade [NODE…] [options]"},
+    .details =
+        "Restarts the control plane if it runs other programs, then replaces those of the named "
+        "nodes, or of all, one machine at a time. Containers keep running. It stops at the first "
+        "machine that fails; run it again to continue. `--timeout` applies to each node.",
+    .examples = {{"kubus upgrade --dry-run"},
+                 {"kubus upgrade n2", "the control plane and one node"},
+                 {"kubus upgrade"}},
+    .declare = declare,
+    .run = run,
+};
+
+}  // namespace kubus::cli::verb_upgrade

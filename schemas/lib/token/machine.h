@@ -1,0 +1,19 @@
+// What a machine that has joined reports about its programs, and which releases work together.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace kubus::token {
+
+// Annotations of a NodeCredential: the version of the machine's programs, and their SHA-256.
+inline constexpr const char* kReleaseAnnotation = "kubus.io/release";
+inline constexpr const char* kProgramsAnnotation = "kubus.io/programs";
+// The namespace whose ConfigMap kube-root-ca.crt every node can read.
+inline constexpr const char* kAuthorityNamespace = "kube-public";
+
+// Returns why a node of one version, such as "0.1.2", can't work with a control plane of another;
+// "" if it can. Versions that differ only in their last number are the same release.
+std::string check_release(std::string_view node, std::string_view control_plane);
+
+}  // namespace kubus::token

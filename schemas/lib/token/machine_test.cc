@@ -1,0 +1,24 @@
+#include "schemas/lib/token/machine.h"
+
+#include <gmock/gmock.h>
+
+namespace kubus::token {
+namespace {
+
+using testing::HasSubstr;
+
+TEST(CheckRelease, AcceptsNodesUpToTwoReleasesBehind) {
+  for (const char* node : {"0.9.0", "0.10.4", "0.11.0", "0.11.9"})
+    EXPECT_EQ(check_release(node, "0.11.1"), "");
+  EXPECT_THAT(check_release("0.8.9", "0.11.1"), HasSubstr("more than two releases behind"));
+  EXPECT_THAT(check_release("0.1.0", "2.1.0"), HasSubstr("more than two releases behind"));
+  EXPECT_THAT(check_release("0.12.0", "0.11.1"), HasSubstr("newer"));
+}
+
+TEST(CheckRelease, RejectsMalformedVersions) {
+  for (const char* node : {"", "1", "0.1", "v0.1.0", "0.-1.0", "0.99999999999.0"})
+    EXPECT_THAT(check_release(node, "0.1.0"), HasSubstr("isn't a version"));
+}
+
+}  // namespace
+}  // namespace kubus::token

@@ -1,0 +1,64 @@
+#include <gmock/gmock.h>
+
+#include "schemas/lib/options/program.h"
+#include "services/common/pki/pki.h"
+#include "services/store/kinds/testing.h"
+
+namespace kubus::store::kinds {
+namespace {
+
+using testing::HasSubstr;
+
+constexpr int64_t kDay = 86400;
+
+class OwnCredential : public testing::Test {
+ protected:
+  void SetUp() override {
+    ctx_.cluster_ca = ca_.certificate_pem;
+    ctx_.cluster_ca_key = ca_.key_pem;
+    stored_ = {{"metadata", {{"name", "b"}, {"annotations", {{"kubus.io/release", version()}}}}},
+               {"spec",
+                {{"address", "10.0.0.2"},
+                 {"passwordHash", "$2b$04$KBCwKxOzLha2MUDgW0PjXe/hE/UCO9qF89dOydoHjSwxcHev5LRn."},
+                 {"request", new_request()}}}};
+    ASSERT_TRUE(admit_create(ctx_, stored_));
+    ctx_.actor = "kubelet:b";
+  }
+  static json::value new_request() { return json::value(pki::make_request("b")->certificate_pem); }
+  // Returns the error's message.
+  std::string change(std::string_view pointer, json::value to) {
+    json::object after = with(stored_, pointer, std::move(to)).as_object();
+    if (Status s = admit_update(ctx_, stored_, after); !s) return s.error().message;
+    stored_ = after;
+    return "";
+  }
+
+  World world_;
+  Context ctx_ = world_.context(World::kind("kubus.io", "NodeCredential"));
+  pki::KeyPair ca_ = *pki::make_authority("ca", ctx_.now_unix_seconds);
+  json::object stored_;
+};
+
+TEST_F(OwnCredential, IsRenewedForAYearUnlessItHasExpired) {
+  ctx_.now_unix_seconds += 364 * kDay;
+  EXPECT_EQ(change("/spec/request", new_request()), "");
+  EXPECT_EQ(pki::end_of(std::string(text_in(object_in(stored_, "status"), "certificate"))),
+            ctx_.now_unix_seconds + 365 * kDay);
+  ctx_.now_unix_seconds += 366 * kDay;
+  EXPECT_THAT(change("/spec/request", new_request()), HasSubstr("has expired"));
+}
+
+TEST_F(OwnCredential, IsNotRenewedWithoutTheKeyOfTheCa) {
+  ctx_.cluster_ca_key = "";
+  EXPECT_THAT(change("/spec/request", new_request()), HasSubstr("pki/ca.key"));
+}
+
+TEST_F(OwnCredential, GivesNoFurtherRights) {
+  auto refused = HasSubstr("can change only");
+  EXPECT_THAT(change("/spec/address", "10.0.0.1"), refused);
+  EXPECT_THAT(change("/spec/ingress", true), refused);
+  EXPECT_THAT(change("/metadata/finalizers", json::array{"example.com/stay"}), refused);
+}
+
+}  // namespace
+}  // namespace kubus::store::kinds
