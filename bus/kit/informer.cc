@@ -165,7 +165,7 @@ struct Informer::Impl {
     }
     Key key(text(event->namespace_()), text(event->name()));
     if (event->type() == wire::EventType::Deleted) return erase(key, &event);
-    if (reads()) return read(key);
+    if (reads()) return has_other_labels(event) ? erase(key, &event) : read(key);
     if (bus::is_pruned(event.event())) return list_again();
     auto object = object_in(event);
     if (!object) return ports.log.warn("event without a well-formed object: " + key.second);
@@ -176,9 +176,19 @@ struct Informer::Impl {
   // Returns whether events lack the content that this informer needs.
   bool reads() const { return options.kind->confidential && !options.trim; }
 
+  bool has_labels(const Object& o) const {
+    return labels.everything() ||
+           labels.matches([&](std::string_view key) { return o.label(key); });
+  }
+
+  // Such objects aren't read: the actor may have permission for the selected ones only.
+  bool has_other_labels(const EventView& event) const {
+    auto object = labels.everything() ? std::nullopt : object_in(event);
+    return object && !has_labels(*object);
+  }
+
   bool selected(const Object& o) const {
-    if (!labels.everything() && !labels.matches([&](std::string_view key) { return o.label(key); }))
-      return false;
+    if (!has_labels(o)) return false;
     std::string value;
     return selector.matches([&](std::string_view path) -> std::optional<std::string_view> {
       auto found = o.field(path);
@@ -199,6 +209,7 @@ struct Informer::Impl {
   }
 
   void erase(const Key& key, const EventView* event) {
+    rereads.erase(key);
     auto found = objects.find(key);
     if (found == objects.end()) return;
     Object before = std::move(found->second);

@@ -29,7 +29,7 @@ std::string admin_account(const std::string& password, const std::vector<QueueAc
 // Applications use their stream, but can't change its settings or create others.
 std::string queue_account(const QueueAccount& a) {
   std::vector<std::string> denied;
-  for (const char* operation : {"CREATE", "UPDATE", "DELETE", "RESTORE"})
+  for (const char* operation : {"CREATE", "UPDATE", "DELETE", "RESTORE", "TEMPLATE"})
     denied.push_back(std::string("$JS.API.STREAM.") + operation + ".>");
   return "  " + in_quotes(a.id) +
          " {\n    jetstream: enabled\n    users: [ { user: " + in_quotes(a.user) +
@@ -62,6 +62,10 @@ std::string render_queue_accounts(const std::string& admin_password,
       ", accounts: [" + kAdminAccount + "] } ] }\n" + admin_account(admin_password, accounts);
   for (const QueueAccount& a : accounts) out += queue_account(a);
   return out + "}\n";
+}
+
+bool are_queue_accounts(std::string_view text, const std::string& admin_password) {
+  return text.ends_with("\n}\n") && text.find(in_quotes(admin_password)) != std::string_view::npos;
 }
 
 std::string queue_files(const std::string& dir, const std::string& account) {

@@ -25,6 +25,8 @@ std::string render_queue_server_config(const std::string& dir, const std::string
 // The administrator manages the streams of all accounts, and the server, by the subjects below.
 std::string render_queue_accounts(const std::string& admin_password,
                                   const std::vector<QueueAccount>& accounts);
+// Whether the text is all of such a file, with this administrator.
+bool are_queue_accounts(std::string_view text, const std::string& admin_password);
 
 inline constexpr const char* kQueueAdmin = "queues";
 

@@ -40,7 +40,9 @@ Status set_has_queues(const Layout& layout, bool any) {
 Status write_queue_server_config(const ClusterConfig& config, const Layout& layout,
                                  const std::string& admin_password) {
   std::string accounts = layout.queues() + "/" + bus::kQueueAccountsFile;
-  if (!exists(accounts)) {
+  // A power failure can leave the file empty, and a server without accounts admits everybody.
+  auto present = read_file(accounts);
+  if (!present || !bus::are_queue_accounts(*present, admin_password)) {
     std::string none = bus::render_queue_accounts(admin_password, {});
     if (Status s = write_file(accounts, none, kSecretMode); !s) return s;
   }

@@ -12,6 +12,7 @@
 #include "cli/cluster/places.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/prepare.h"
+#include "cli/cluster/queue_server.h"
 #include "cli/fixed_settings.h"
 #include "cli/node_options.h"
 #include "cli/readiness.h"
@@ -137,6 +138,13 @@ std::string queues_server(const Invocation& call, const ClusterConfig& config) {
   auto requested = text_given(call, "queues-server");
   if (!requested) return config.queues_server;
   return requested->empty() ? "" : std::filesystem::absolute(*requested).string();
+}
+
+Status check_queues_server(const Invocation& call) {
+  ClusterConfig c;
+  c.queues_server = queues_server(call, c);
+  std::string problem = c.queues_server.empty() ? "" : queue_server_problem(c);
+  return problem.empty() ? Status() : Error(Code::kBadRequest, problem);
 }
 
 Status choose_queues_server(const Invocation& call, ClusterConfig* c, Claims* claims) {
@@ -331,6 +339,7 @@ double now_seconds() {
 }
 
 Status run(const Invocation& call) {
+  if (Status s = check_queues_server(call); !s) return s;
   double began = now_seconds();
   if (Status s = check_proxy_mode(call.options.text("proxy-mode")); !s)
     return Error(Code::kBadRequest, "--proxy-mode " + s.error().message);

@@ -123,10 +123,11 @@ std::string status_patch(const Object& queue, const Readiness& readiness, int64_
   if (list && list->is_array() && !list->get_array().empty())
     before = list->get_array().front().as_object();
   const char* state = readiness.ready() ? "True" : "False";
-  bool same = before.contains("status") && before.at("status") == state;
+  bool same = before.contains("status") && before.at("status") == state &&
+              before.contains("lastTransitionTime");
   json::object condition{{"type", "Ready"},
                          {"status", state},
-                         {"observedGeneration", part_of(queue, "metadata").at("generation")},
+                         {"observedGeneration", queue.meta().generation().value_or(1)},
                          {"lastTransitionTime", same ? before.at("lastTransitionTime")
                                                      : json::value(codec::format_time(now))},
                          {"reason", readiness.reason},

@@ -16,7 +16,13 @@ constexpr const char* kFinalizerOfQueue = "kubus.io/queue";
 // The key under which the Service of all Queues is reconciled.
 constexpr const char* kServiceKey = "";
 constexpr size_t kPasswordLength = 32;
-constexpr bus::Duration kRetry = std::chrono::seconds(5), kRetrySecret = std::chrono::seconds(30);
+constexpr bus::Duration kRetry = std::chrono::seconds(5);
+
+Readiness without_secret(const Object& queue, const Error& error) {
+  if (error.code != Code::kAlreadyExists) return {"SecretFailed", error.message};
+  return {"SecretExists", "the Secret " + secret_name_of(queue) +
+                              " exists and isn't this queue's; delete it, or rename the queue"};
+}
 
 }  // namespace
 
@@ -37,11 +43,13 @@ Queues::Queues(Shared& shared, QueueOptions options)
   queues_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
     if (!any) return;
+    wanted_accounts_.clear();
     reconciler_.add(key_of(any), revision_of(c));
     reconciler_.add(kServiceKey, revision_of(c));
   });
   secrets_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
+    wanted_accounts_.clear();
     auto queue = any ? any.label(queues::kSecretLabel) : std::nullopt;
     if (queue) reconciler_.add(std::string(any.ns()) + "/" + std::string(*queue), revision_of(c));
   });
@@ -51,15 +59,17 @@ Queues::Queues(Shared& shared, QueueOptions options)
     });
   }
   for (kit::Informer* informer : {&queues_, &secrets_, &slices_}) informer->start();
-  state_ = options_.server->watch_state([this](bus::BusState state) { on_state(state); });
+  state_ = options_.server->watch_state([this](bus::BusState) { on_state(); });
+  on_state();
 }
 
 // The server has started again, perhaps without some streams; or it may be away for long.
-void Queues::on_state(bus::BusState state) {
-  bool away = state != bus::BusState::kConnected;
+void Queues::on_state() {
+  bool away = !options_.server->connected();
   if (!away) away_since_.reset();
   if (away && !away_since_) away_since_ = shared_.ports.clock.now();
   accounts_.clear();
+  reload_error_.clear();
   for (auto& [key, work] : work_) work.settings.clear();
   retry_all(away ? kRetry : bus::Duration());
 }
@@ -91,7 +101,7 @@ void Queues::reconcile(kit::Pass& pass) {
 }
 
 void Queues::serve(kit::Pass& pass, const Object& queue, Work& work) {
-  if (password_of(queue).empty()) work.password = shared_.ports.random.suffix(kPasswordLength);
+  ensure_password(queue, work);
   if (!apply_accounts()) {
     // It may be starting.
     bool soon = away_since_ && shared_.ports.clock.now() - *away_since_ < kRetry;
@@ -117,32 +127,30 @@ void Queues::ensure_secret(kit::Pass& pass, const Object& queue, Work& work) {
   Object secret = secret_of(queue);
   json::object wanted = secret_for(queue, url_of(options_.address), password_of(queue));
   if (secret) {
-    work.password.clear();
+    if (!password_in(secret).empty()) work.password.clear();
+    work.secret_error.reset();
     std::string repair = repair_of(secret, wanted);
     if (!repair.empty()) pass.merge_patch(secret.key(), repair, "", secret.uid());
     return report(pass, queue, {});
   }
-  if (std::exchange(work.secret_exists, false)) {
-    report(pass, queue,
-           {"SecretExists", "the Secret " + secret_name_of(queue) +
-                                " exists and isn't this queue's; delete it, or rename the queue"});
-    return pass.again_after(kRetrySecret);
+  if (auto error = std::exchange(work.secret_error, std::nullopt)) {
+    report(pass, queue, without_secret(queue, *error));
+    return pass.again_after(kRetry);
   }
   auto request = kit::create_request(*secrets_.options().kind, queue.ns(), wanted, {});
   if (!request) return shared_.ports.log.error(pass.key() + ": " + request.error().message);
   pass.send(*std::move(request), [this, key = pass.key()](const Result<kit::Answer>& answer) {
-    Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+    if (!answer) return;
+    Status s = kit::status_of(answer->outcome());
     auto at = work_.find(key);
-    if (at != work_.end() && !s && s.error().code == Code::kAlreadyExists)
-      at->second.secret_exists = true;
+    if (at != work_.end() && !s) at->second.secret_error = s.error();
   });
 }
 
 void Queues::remove(kit::Pass& pass, const Object& queue, Work& work) {
   if (!storage::has_finalizer(queue, kFinalizerOfQueue)) return;
   if (options_.problem.empty()) {
-    if (!work.removed && password_of(queue).empty())
-      work.password = shared_.ports.random.suffix(kPasswordLength);
+    ensure_password(queue, work);
     if (!apply_accounts()) return;
     if (!work.removed) {
       if (!work.error.empty()) {
@@ -151,7 +159,8 @@ void Queues::remove(kit::Pass& pass, const Object& queue, Work& work) {
       }
       work.busy = true;
       return server_.remove_stream(work.uid, std::string(queue.name()),
-                                   then(queue, [](Work& w, const Status& s) {
+                                   then(queue, [this](Work& w, const Status& s) {
+                                     wanted_accounts_.clear();
                                      w.removed = s.ok();
                                      if (!s) w.error = s.error().message;
                                    }));
@@ -193,9 +202,13 @@ std::string Queues::password_of(const Object& queue) const {
   return password.empty() && known ? at->second.password : password;
 }
 
-// Returns whether the server has the accounts of all Queues. If not, it continues with all Queues
-// once it does.
-bool Queues::apply_accounts() {
+void Queues::ensure_password(const Object& queue, Work& work) {
+  if (!password_of(queue).empty()) return;
+  work.password = shared_.ports.random.suffix(kPasswordLength);
+  wanted_accounts_.clear();
+}
+
+std::string Queues::render_accounts() const {
   std::vector<bus::QueueAccount> accounts;
   for (const auto& [key, queue] : queues_.all()) {
     auto at = work_.find(key_of(queue));
@@ -204,7 +217,14 @@ bool Queues::apply_accounts() {
     if (!removed && !password.empty())
       accounts.push_back({std::string(queue.uid()), user_of(queue), std::move(password)});
   }
-  std::string text = bus::render_queue_accounts(options_.password, accounts);
+  return bus::render_queue_accounts(options_.password, accounts);
+}
+
+// Returns whether the server has the accounts of all Queues. If not, it continues with all Queues
+// once it does.
+bool Queues::apply_accounts() {
+  if (wanted_accounts_.empty()) wanted_accounts_ = render_accounts();
+  const std::string& text = wanted_accounts_;
   if (text == accounts_) return true;
   if (std::exchange(reloading_, true)) return false;
   auto finish = [this, text](const Status& s) {

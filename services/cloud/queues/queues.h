@@ -42,7 +42,7 @@ class Queues {
     std::string settings;  // that the stream has
     std::string error;     // why it doesn't have others
     bool removed = false;
-    bool secret_exists = false;  // and isn't the Queue's
+    std::optional<Error> secret_error;  // why the store didn't create the Secret
   };
 
   void reconcile(kit::Pass& pass);
@@ -50,20 +50,23 @@ class Queues {
   void ensure_secret(kit::Pass& pass, const Object& queue, Work& work);
   void remove(kit::Pass& pass, const Object& queue, Work& work);
   void report(kit::Pass& pass, const Object& queue, const Readiness& readiness);
+  void ensure_password(const Object& queue, Work& work);
+  std::string render_accounts() const;
   bool apply_accounts();
   std::string password_of(const Object& queue) const;
   Object secret_of(const Object& queue) const;
   // Calls `act` with the Queue's state, if it still exists, and continues.
   QueueServer::Done then(const Object& queue, std::function<void(Work&, const Status&)> act);
   void retry_all(bus::Duration delay);
-  void on_state(bus::BusState state);
+  void on_state();
 
   Shared& shared_;
   QueueOptions options_;
   QueueServer server_;
   kit::Informer queues_, secrets_, slices_;
   std::map<std::string, Work> work_;
-  std::string accounts_;  // that the server has; "" : unknown
+  std::string accounts_;         // that the server has; "" : unknown
+  std::string wanted_accounts_;  // "" : to be rendered again
   std::string reload_error_;
   bool reloading_ = false;
   std::optional<bus::Instant> away_since_;  // the server

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/json.hpp>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -18,7 +19,10 @@ namespace json = boost::json;
 
 class World {
  public:
-  explicit World(Options options) : options_(std::move(options)) {
+  // `complete` sets options that refer to the simulated cluster.
+  explicit World(Options options, const std::function<void(World&, Options*)>& complete = {})
+      : options_(std::move(options)) {
+    if (complete) complete(*this, &options_);
     options_.client = c.client_options("cloud");
     options_.identity = "cloud";
     start();

@@ -166,7 +166,8 @@ class FixedRoles final : public Authorizer {
     if (needs(a, Permission::kFollow) || a.verb == Verb::Create) return true;
     if (a.verb == Verb::List) return a.label_selector == queues::kSecretLabel;
     Stored secret = view.find(*a.kind, a.ns, a.name);
-    return secret && (a.verb == Verb::Get || writes) &&
+    if (!secret) return a.verb == Verb::Get;
+    return (a.verb == Verb::Get || writes) &&
            secret.object(*a.kind).label(queues::kSecretLabel).has_value();
   }
 

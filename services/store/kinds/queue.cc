@@ -9,6 +9,9 @@ namespace kubus::store::kinds {
 namespace {
 
 constexpr size_t kMaxSubjectBytes = 255, kMaxSubjects = 100;
+// The server counts nanoseconds in 64 bits, and reserves each queue's size from a common limit.
+constexpr int64_t kMaxQueueAge = int64_t{100} * 365 * 24 * 3600,
+                  kMaxQueueBytes = int64_t{100} << 40;
 
 bool is_token(std::string_view token) {
   bool wildcard = token == "*" || token == ">";
@@ -22,6 +25,8 @@ std::string check_subject(std::string_view subject) {
   if (subject.size() > kMaxSubjectBytes) return "must have at most 255 bytes";
   if (subject.starts_with('$') || subject.starts_with("_INBOX"))
     return "must not begin with $ or _INBOX, which NATS uses itself";
+  if (subject.starts_with('*') || subject.starts_with('>'))
+    return "must not begin with a wildcard, which would include the subjects of NATS itself";
   for (size_t start = 0;;) {
     size_t dot = std::min(subject.find('.', start), subject.size());
     std::string_view token = subject.substr(start, dot - start);
@@ -49,6 +54,10 @@ class Queue final : public KindBehaviour {
     spec.match_each("subjects", check_subject);
     auto size = Quantity::parse(spec.text("maxBytes"));
     if (size && size->sign() <= 0) spec.invalid("maxBytes", "must be greater than 0");
+    if (size && *size > Quantity::of(kMaxQueueBytes))
+      spec.invalid("maxBytes", "must be at most 100Ti");
+    if (spec.number("maxAgeSeconds") > kMaxQueueAge)
+      spec.invalid("maxAgeSeconds", "must be at most 100 years");
   }
 };
 
