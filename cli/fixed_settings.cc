@@ -25,6 +25,7 @@ Status check_fixed_settings(const OptionValues& options, const ClusterConfig& co
   check_text("runtime-endpoint", config.runtime_endpoint);
   check("network", config.network == "none", options.text("network") == "none");
   check_number("hollow", config.hollow);
+  check_number("hollow-windows", config.hollow_windows);
   check_number("node-grace-seconds", config.node_grace_seconds, 1);
   std::string remedy = "; create another one with --state DIR";
   if (changed.empty()) {

@@ -1,5 +1,6 @@
 #include "agents/kubelet/kubelet.h"
 
+#include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -50,9 +51,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       workers_(
           ports,
           {runtime, network, client_, known_, devices_.get(),
-           [this](const Object& pod) {
-             return reclaimer_ ? refusal_under(reclaimer_->pressure(), pod) : "";
-           }},
+           [this](const Object& pod) { return rejection_of(pod); }},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir),
@@ -103,6 +102,12 @@ void Kubelet::start_reclaimer() {
 }
 
 // ---- Pods ----
+
+std::optional<Eviction> Kubelet::rejection_of(const Object& pod) const {
+  if (auto mismatch = os_mismatch(pod, options_.node.machine.os)) return mismatch;
+  std::string why = reclaimer_ ? refusal_under(reclaimer_->pressure(), pod) : "";
+  return why.empty() ? std::nullopt : std::optional(Eviction{why});
+}
 
 void Kubelet::on_pod(const kit::Informer::Change& change) {
   if (!change.before && !change.now) return on_notice(*change.event);

@@ -48,6 +48,7 @@ class Kubelet {
   void on_pods_synced();
   void recall();
   void drop_unreferenced();
+  std::optional<Eviction> rejection_of(const Object& pod) const;
   void on_dirty(const std::string& uid);
   void reconcile(kit::Pass& pass);
   void report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view);

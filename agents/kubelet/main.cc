@@ -24,7 +24,8 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
                              {.cluster = ClusterName(credentials.cluster),
                               .prefix = node.name,
                               .address = node.address,
-                              .version = node.version});
+                              .version = node.version,
+                              .windows = options.hollow_windows});
   return host.run();
 }
 

@@ -82,6 +82,8 @@ void declare_options(kubus::Options* options) {
                "For scale tests: simulate N nodes, NAME-0, NAME-1, …, without a runtime or state",
                0)
       .range(0, INT32_MAX);
+  options->number("hollow-windows", "N", "The last N of them are Windows nodes", 0)
+      .range(0, INT32_MAX);
   options->text("runtime-endpoint", "ENDPOINT",
                 "CRI socket of the container runtime, unix:///path");
   options->text("state", "DIR", "Directory for the volumes and logs of Pods");
@@ -110,6 +112,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   const std::string &state = given.text("state"), &archive = given.text("pause-archive");
   out.endpoint = given.text("runtime-endpoint");
   out.hollow = static_cast<int>(given.number("hollow"));
+  out.hollow_windows = static_cast<size_t>(given.number("hollow-windows"));
   if (given.number("stream-port") != 0)
     out.stream_port = std::to_string(given.number("stream-port"));
   out.kubelet.dns.server = given.text("cluster-dns");

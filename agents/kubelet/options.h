@@ -14,6 +14,7 @@ struct ProgramOptions {
   std::string stream_port = "*";  // "*" : any free one
   std::string endpoint;           // of the container runtime
   int hollow = 0;  // not 0: so many nodes with faked runtimes, instead of this machine's one
+  size_t hollow_windows = 0;
   KubeletOptions kubelet;  // client is left empty
 };
 

@@ -196,10 +196,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(own("controllers", layout, "controllers", std::move(controllers)));
   add_cloud(c, layout, &out);
   if (c.hollow > 0) {
-    out.push_back({.name = "hollow",
-                   .argv = {find_program("kubus-kubelet"), "--credentials",
-                            layout.credentials(kHollowPrefix), "--node", kHollowPrefix, "--hollow",
-                            std::to_string(c.hollow), "--address", c.address}});
+    out.push_back(
+        {.name = "hollow",
+         .argv = {find_program("kubus-kubelet"), "--credentials", layout.credentials(kHollowPrefix),
+                  "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
+                  std::to_string(c.hollow_windows), "--address", c.address}});
   }
   return out;
 }

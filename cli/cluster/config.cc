@@ -102,10 +102,12 @@ Result<ClusterConfig> read_config(const Layout& layout) {
                    take_mode(o, "network", check_network, &c.network)}) {
     if (!s) return malformed(layout, s.error().message);
   }
-  if (const json::value* hollow = o.if_contains("hollow")) {
-    if (!hollow->is_int64() || hollow->as_int64() < 0 || hollow->as_int64() > kMaxHollow)
-      return malformed(layout, "hollow must be from 0 to " + std::to_string(kMaxHollow));
-    c.hollow = static_cast<int>(hollow->as_int64());
+  for (auto [field, to] : {std::pair("hollow", &c.hollow), {"hollowWindows", &c.hollow_windows}}) {
+    const json::value* count = o.if_contains(field);
+    if (!count) continue;
+    if (!count->is_int64() || count->as_int64() < 0 || count->as_int64() > kMaxHollow)
+      return malformed(layout, field + (" must be from 0 to " + std::to_string(kMaxHollow)));
+    *to = static_cast<int>(count->as_int64());
   }
   if (const json::value* grace = o.if_contains("nodeGraceSeconds")) {
     if (!grace->is_int64() || grace->as_int64() < 1 || grace->as_int64() > 3600)
@@ -165,6 +167,7 @@ Status write_config(const Layout& layout, const ClusterConfig& c) {
     o["nodesPort"] = c.nodes_port;
     o["linkPort"] = c.link_port;
   }
+  if (c.hollow_windows != 0) o["hollowWindows"] = c.hollow_windows;
   if (c.queues_port != 0) o["queuesPort"] = c.queues_port;
   if (!c.queues_server.empty()) o["queuesServer"] = c.queues_server;
   if (c.stream_port != 0) o["streamPort"] = c.stream_port;

@@ -22,6 +22,7 @@ struct ClusterConfig {
   std::string pod_cidr = "10.244.0.0/16";
   std::string service_cidr = "10.96.0.0/16";
   int hollow = 0;                    // simulated nodes for scale tests: hollow-0, hollow-1, …
+  int hollow_windows = 0;            // the last of them are Windows nodes
   std::string node;                  // name of this machine's node; "": it runs no Pods
   bool schedulable = false;          // whether it takes Pods even if the cluster has other nodes
   uint16_t node_grace_seconds = 40;  // without a heartbeat, until the node counts as lost

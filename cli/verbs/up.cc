@@ -87,6 +87,8 @@ void declare(Options* options) {
                "then runs no Pods unless --node names it",
                0)
       .range(0, kMaxHollow);
+  options->number("hollow-windows", "N", "The last N of the simulated nodes are Windows nodes", 0)
+      .range(0, kMaxHollow);
   options
       ->number("node-grace-seconds", "N",
                "Seconds without a heartbeat after which a node counts as lost", 40)
@@ -226,6 +228,9 @@ Result<ClusterConfig> new_config(const Invocation& call, Claims* claims) {
   c.stream = o.flag("stream-events");
   c.stream_max_bytes = static_cast<uint64_t>(o.number("stream-max-bytes"));
   c.hollow = static_cast<int>(o.number("hollow"));
+  c.hollow_windows = static_cast<int>(o.number("hollow-windows"));
+  if (c.hollow_windows > c.hollow)
+    return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   if (c.hollow > 0) c.pod_cidr = kHollowPodCidr;
   if (!o.flag("no-node") && (c.hollow == 0 || !o.text("node").empty()))
     c.node = o.text("node").empty() ? host_name() : o.text("node");

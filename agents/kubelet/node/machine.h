@@ -15,6 +15,7 @@ struct Machine {
   int64_t memory_bytes = 0;
   int64_t disk_bytes = 0;  // of the file system that holds the state directory
   HugePages huge_pages = {};
+  std::string os = "linux";  // simulated nodes may have "windows"
 };
 
 // What Pods can use; the rest is reserved for the system and the kubelet: 5 % of the CPUs and of

@@ -143,9 +143,9 @@ void NodeAgent::reconcile(kit::Pass& pass) {
   Object now = node();
   int64_t seconds = ports_.clock.wall_seconds();
   if (!now) return pass.create(nodes_.options().kind[0], "", new_node(report_, seconds));
-  std::string annotations = node_annotations_patch(now, report_);
-  if (!annotations.empty())
-    return pass.merge_patch(now.key(), std::move(annotations), "", now.uid(), now.revision());
+  std::string metadata = node_metadata_patch(now, report_);
+  if (!metadata.empty())
+    return pass.merge_patch(now.key(), std::move(metadata), "", now.uid(), now.revision());
   std::string patch = node_status_patch(now, report_, seconds, kStatusHeartbeatSeconds);
   if (patch.empty()) return;
   if (is_ready(now) != report_.ready) {

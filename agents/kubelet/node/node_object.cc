@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/bytestream/keys.h"
+#include "services/common/pods/os.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -119,7 +120,7 @@ json::object status_of(const NodeReport& r, int64_t now_seconds) {
                     {"containerRuntimeVersion", r.runtime.name + "://" + r.runtime.version},
                     {"kubeletVersion", r.version},
                     {"kubeProxyVersion", ""},
-                    {"operatingSystem", "linux"},
+                    {"operatingSystem", m.os},
                     {"architecture", m.architecture}};
   return {{"capacity", std::move(capacity)},
           {"allocatable", std::move(allocatable)},
@@ -221,9 +222,9 @@ int64_t age_of_heartbeat(const json::object& old, int64_t now) {
 
 json::object new_node(const NodeReport& r, int64_t now_seconds) {
   json::object labels{{"kubernetes.io/hostname", r.name},
-                      {"kubernetes.io/os", "linux"},
+                      {pods::kOsLabel, r.machine.os},
                       {"kubernetes.io/arch", r.machine.architecture},
-                      {"beta.kubernetes.io/os", "linux"},
+                      {"beta.kubernetes.io/os", r.machine.os},
                       {"beta.kubernetes.io/arch", r.machine.architecture}};
   return {{"metadata",
            {{"name", r.name}, {"labels", std::move(labels)}, {"annotations", annotations_of(r)}}},
@@ -252,7 +253,11 @@ std::string node_status_patch(const Object& node, const NodeReport& r, int64_t n
   return json::serialize(json::object{{"status", std::move(status)}});
 }
 
-std::string node_annotations_patch(const Object& node, const NodeReport& r) {
+std::string node_metadata_patch(const Object& node, const NodeReport& r) {
+  // With a wrong label, the node would get Pods that it rejects, and then their replacements.
+  if (auto os = node.label(pods::kOsLabel); os && *os != r.machine.os)
+    return json::serialize(
+        json::object{{"metadata", {{"labels", {{pods::kOsLabel, r.machine.os}}}}}});
   json::object wanted = annotations_of(r);
   bool same = true;
   for (const auto& [key, value] : wanted) {

@@ -34,8 +34,8 @@ std::string node_status_patch(const Object& node, const NodeReport& report, int6
                               int64_t heartbeat_seconds);
 
 // Returns the merge patch for the annotations with the addresses of the byte stream server and of
-// the volumes; "" if they are right.
-std::string node_annotations_patch(const Object& node, const NodeReport& report);
+// the volumes, or for the label with the operating system; "" if they are right.
+std::string node_metadata_patch(const Object& node, const NodeReport& report);
 
 // Whether the Node's Ready condition is True.
 bool is_ready(const Object& node);

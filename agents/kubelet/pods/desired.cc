@@ -4,6 +4,7 @@
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/pods/os.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -141,6 +142,22 @@ std::string target_of(const Object& pod, std::string_view name) {
     if (text_of(c->name()) == name) return string_of(c->target_container_name());
   }
   return "";
+}
+
+std::optional<Eviction> os_mismatch(const Object& pod, const std::string& os) {
+  auto rejection = [&](const char* reason, const std::string& field, const std::string& wanted) {
+    return Eviction{.message = field + " requires " + wanted + ", but the node runs " + os,
+                    .reason = reason};
+  };
+  const PodSpec* spec = pod.as<core::v1::Pod>()->spec();
+  if (spec && spec->os() && text_of(spec->os()->name()) != os)
+    return rejection("PodOSNotSupported", "spec.os", string_of(spec->os()->name()));
+  if (!spec || !spec->node_selector()) return std::nullopt;
+  for (const auto* e : *spec->node_selector()) {
+    if (text_of(e->key()) == pods::kOsLabel && text_of(e->value()) != os)
+      return rejection("NodeAffinity", "spec.nodeSelector", string_of(e->value()));
+  }
+  return std::nullopt;
 }
 
 bool is_critical(const Object& pod) {

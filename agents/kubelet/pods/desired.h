@@ -1,6 +1,7 @@
 // The desired state that a Pod object describes. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ std::vector<const core::v1::Container*> containers_of(const Object& pod);
 const core::v1::Container* container_of(const Object& pod, std::string_view name);
 // Returns the container whose processes the ephemeral container `name` sees; "" : none.
 std::string target_of(const Object& pod, std::string_view name);
+// Returns why a node with this operating system rejects the Pod; nullopt: it fits.
+std::optional<Eviction> os_mismatch(const Object& pod, const std::string& os);
 // Whether the cluster needs the Pod to work.
 bool is_critical(const Object& pod);
 // Returns the fields of the Pod that this kubelet ignores, as paths; they are shown in a condition.

@@ -124,6 +124,7 @@ struct Eviction {
   int64_t grace = 1;      // seconds for its containers; the Pod's own grace period if that is less
   bool for_node = false;  // the node is short of something: the Pod gets the condition
                           // DisruptionTarget
+  const char* reason = "Evicted";
 };
 
 // Why the node doesn't grant the Pod's new resources: "Infeasible" if they are more than it has,

@@ -53,8 +53,10 @@ ContainerStatus status_of_new(const ContainerConfig& config, const std::string& 
 
 void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   Worker& worker = workers_[uid];
-  std::string refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : "";
-  if (!refused.empty()) return evict(uid, {.message = "Pod was rejected: " + refused});
+  if (auto refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : std::nullopt) {
+    refused->message.insert(0, "Pod was rejected: ");
+    return evict(uid, *std::move(refused));
+  }
   worker.waits_for_turn = starting_ >= kMaxStarting;
   if (worker.waits_for_turn) return;
   worker.memory.sandbox_busy = true;

@@ -136,7 +136,7 @@ void PodWorkers::evict(const std::string& uid, Eviction eviction) {
   Worker* worker = find(uid);
   if (!worker || !worker->pod) return;
   if (must_end(worker->desired, worker->memory, ports_.clock.wall_ns())) return;
-  record(uid, "", true, "Evicted", eviction.message);
+  record(uid, "", true, eviction.reason, eviction.message);
   worker->memory.eviction = std::move(eviction);
   mark(uid);
 }

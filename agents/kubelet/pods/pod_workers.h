@@ -44,8 +44,8 @@ class PodWorkers {
     kit::Client& client;
     LastKnown& known;
     DeviceManager* devices = nullptr;  // null: the node has no device plugins
-    // Returns why the node doesn't take a new Pod now; "" : it does.
-    std::function<std::string(const Object&)> refusal = {};
+    // Returns why the node doesn't take a new Pod now; nullopt: it does.
+    std::function<std::optional<Eviction>(const Object&)> refusal = {};
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -61,7 +61,7 @@ class PodWorkers {
   // now on.
   void all_known();
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
-  // Stops the Pod's containers; then its phase is Failed and its reason Evicted. Does nothing if
+  // Stops the Pod's containers; then its phase is Failed, with that reason. Does nothing if
   // the Pod is unknown, or ends already.
   void evict(const std::string& uid, Eviction eviction);
 
@@ -195,7 +195,7 @@ class PodWorkers {
   bus::Ports ports_;
   Runtime& runtime_;
   DeviceManager* devices_;
-  std::function<std::string(const Object&)> refusal_;
+  std::function<std::optional<Eviction>(const Object&)> refusal_;
   Identity identity_;
   OnDirty on_dirty_;
   Record record_;

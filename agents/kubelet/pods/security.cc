@@ -167,9 +167,6 @@ Status check_sysctls(const PodSpec& spec) {
 }
 
 Status check_pod(const PodSpec& spec) {
-  if (spec.os() && string_of(spec.os()->name()) != "linux")
-    return refused("the Pod requires the operating system " + string_of(spec.os()->name()) +
-                   ", and this node runs linux");
   if (!spec.host_users().value_or(true))
     return refused("hostUsers: false isn't supported on this node");
   if (spec.resource_claims() && spec.resource_claims()->size() > 0)

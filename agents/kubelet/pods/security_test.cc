@@ -135,7 +135,6 @@ TEST(Refusal, NamesUnsupportedFields) {
       R"("securityContext":{"sysctls":[{"name":"net/ipv4/tcp_syncookies","value":"1"}]},)")));
   for (
       auto [spec, words] : std::map<std::string, std::string>{
-          {R"("os":{"name":"windows"},)", "windows"},
           {R"("hostUsers":false,)", "hostUsers"},
           {R"("resourceClaims":[{"name":"x"}],)", "resourceClaims"},
           {R"("securityContext":{"supplementalGroupsPolicy":"Strict"},)", "Strict"},

@@ -19,7 +19,6 @@ namespace json = boost::json;
 
 constexpr int kLostExit = 137;  // exit code of a run whose end is unknown
 constexpr const char* kIgnored = "kubus.io/NotActedOn";
-constexpr const char* kEvicted = "Evicted";
 
 struct Condition {
   std::string type;
@@ -147,7 +146,7 @@ class StatusBuilder {
       status_["message"] = "the Pod exceeded its activeDeadlineSeconds";
     }
     if (evicted) {
-      status_["reason"] = kEvicted;
+      status_["reason"] = memory_.eviction->reason;
       status_["message"] = memory_.eviction->message;
     }
   }

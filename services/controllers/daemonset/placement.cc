@@ -9,6 +9,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/pods/os.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/taints.h"
@@ -82,6 +83,7 @@ const core::v1::NodeSelector* required_affinity(const PodSpec& spec) {
 bool selects(const PodSpec& spec, const Object& node) {
   std::string_view name = text_of(spec.node_name());
   if (!name.empty() && name != node.name()) return false;
+  if (!pods::fits_os(spec, node.label(pods::kOsLabel).value_or(""))) return false;
   if (const auto* labels = spec.node_selector()) {
     for (const auto* l : *labels) {
       if (node.label(text_of(l->key())) != text_of(l->value())) return false;

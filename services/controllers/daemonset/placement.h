@@ -15,7 +15,7 @@ enum class Fit : uint8_t {
   kRun,   // a Pod belongs there
 };
 
-// By nodeName, nodeSelector, required node affinity and tolerations of the set's template.
+// By nodeName, os, nodeSelector, required node affinity and tolerations of the set's template.
 Fit fit_of(const Object& set, const Object& node);
 
 // Returns the Pod for a node; the scheduler binds it there. `value`: the set as JSON.

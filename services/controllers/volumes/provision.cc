@@ -8,6 +8,7 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/pods/os.h"
 
 namespace kubus::controllers::volumes {
 namespace {
@@ -18,6 +19,7 @@ namespace json = boost::json;
 constexpr std::string_view kDefaultDirectory = "/var/lib/kubus/volumes";
 
 bool accepts_volumes(const Object& node) {
+  if (node.label(pods::kOsLabel) == pods::kWindows) return false;
   const auto& n = *node.as<core::v1::Node>();
   if (node.terminating() || (n.spec() && n.spec()->unschedulable().value_or(false))) return false;
   if (!n.status() || !n.status()->conditions()) return false;

@@ -69,6 +69,8 @@ void keep_resizes(const json::object& before, json::object& after) {
 void check_resize(const json::object& before, const json::object& after, FieldErrors* errors) {
   const json::object& old = object_in(before, "spec");
   const Checked spec(object_in(after, "spec"), "spec", errors);
+  if (text_in(object_in(old, "os"), "name") == "windows")
+    return spec.forbidden("", "Windows Pods cannot be resized");
   for (const char* list : kLists) {
     const json::array& containers = array_in(old, list);
     if (!same_names(containers, array_in(spec.value(), list)))

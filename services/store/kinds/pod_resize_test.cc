@@ -71,5 +71,10 @@ TEST_F(ResizeTest, KeepsTheQualityOfService) {
             "spec");
 }
 
+TEST_F(ResizeTest, RejectsWindowsPods) {
+  before_.at("spec").as_object()["os"] = json::object{{"name", "windows"}};
+  EXPECT_EQ(field("/spec/containers/0/resources/requests/cpu", R"("200m")"), "spec");
+}
+
 }  // namespace
 }  // namespace kubus::store::kinds

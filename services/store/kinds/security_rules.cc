@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "schemas/lib/base/strings.h"
 #include "services/store/kinds/pod_rules.h"
 
 namespace kubus::store::kinds {
@@ -11,7 +12,7 @@ constexpr int64_t kMaxId = 2147483647;
 constexpr size_t kMaxSysctl = 253;
 constexpr size_t kMaxProfilePath = 4095;
 constexpr size_t kMaxCredentialSpec = 64 * 1024;
-constexpr size_t kMaxWindowsUser = 104;
+constexpr size_t kMaxWindowsUser = 104, kMaxNetbiosName = 15;
 
 void check_id(const Checked& context, std::string_view key) {
   int64_t id = context.number(key);
@@ -36,6 +37,13 @@ void check_profile(const Checked& context, std::string_view key) {
   }
 }
 
+// A NetBIOS or DNS name.
+bool is_windows_domain(std::string_view name) {
+  bool netbios = !name.empty() && name.size() <= kMaxNetbiosName && name.front() != '.' &&
+                 name.find_first_of("/:*?\"<>|") == name.npos;
+  return netbios || validation::check_dns1123_subdomain(to_lower(name)).empty();
+}
+
 std::string wrong_windows_user(std::string_view name) {
   if (name.empty()) return "must not be empty";
   size_t slash = name.find('\\');
@@ -44,6 +52,8 @@ std::string wrong_windows_user(std::string_view name) {
       std::any_of(name.begin(), name.end(), [](unsigned char c) { return std::iscntrl(c) != 0; });
   if (control || user.find_first_of("\"/\\:;|=,+*?<>@[]") != user.npos)
     return "must be USER or DOMAIN\\USER without special characters";
+  if (slash != name.npos && !is_windows_domain(name.substr(0, slash)))
+    return "the domain must be a NetBIOS or DNS name";
   if (user.find_first_not_of(". ") == user.npos) return "must name a user";
   return user.size() > kMaxWindowsUser ? "the user must have up to 104 characters" : "";
 }
