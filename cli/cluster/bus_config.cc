@@ -7,6 +7,7 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/known_nodes.h"
 #include "cli/cluster/known_users.h"
+#include "cli/cluster/needs.h"
 #include "cli/cluster/node_users.h"
 #include "cli/cluster/passwords.h"
 #include "cli/cluster/queue_server.h"
@@ -46,6 +47,16 @@ Result<std::string> credentials(const ClusterConfig& config, const Layout& layou
   if (Status s = write_file(path, boost::json::serialize(o) + "\n", kSecretMode); !s)
     return s.error();
   return std::string(o["password"].as_string());
+}
+
+bus::BusUser supervisor_user() {
+  return {.actor = "supervisor",
+          .role = bus::Role::kReader,
+          .lanes = {{.group = "kubus.io", .resource = "users"},
+                    {.group = "kubus.io", .resource = "nodecredentials"},
+                    {.group = "kubus.io", .resource = "queues"},
+                    {.group = "storage.k8s.io", .resource = "storageclasses"},
+                    {.group = "", .resource = "persistentvolumes"}}};
 }
 
 Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
@@ -89,24 +100,19 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   bus::ServerConfig server{
       .cluster = ClusterName(config.name), .listen = config.listen, .port = config.bus_port};
-  std::vector<bus::BusUser> users = {
-      {.actor = "store", .role = bus::Role::kStore},
-      {.actor = "gateway"},
-      {.actor = "scheduler"},
-      {.actor = "controllers"},
-      {.actor = "bridge", .role = bus::Role::kBridge},
-      {.actor = "admin", .role = bus::Role::kAdmin},
-      {.actor = "replay", .role = bus::Role::kReplay},
-      {.actor = "supervisor",
-       .role = bus::Role::kReader,
-       .lanes = {{.group = "kubus.io", .resource = "users"},
-                 {.group = "kubus.io", .resource = "nodecredentials"},
-                 {.group = "kubus.io", .resource = "queues"}}}};
+  std::vector<bus::BusUser> users = {{.actor = "store", .role = bus::Role::kStore},
+                                     {.actor = "gateway"},
+                                     {.actor = "scheduler"},
+                                     {.actor = "controllers"},
+                                     {.actor = "bridge", .role = bus::Role::kBridge},
+                                     {.actor = "admin", .role = bus::Role::kAdmin},
+                                     {.actor = "replay", .role = bus::Role::kReplay},
+                                     supervisor_user()};
   auto cloud = read_cloud_settings(layout);
   if (!cloud) return cloud.error();
-  if (cloud->any() || has_queues(layout))
-    users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
-  if (has_queues(layout)) {
+  Needs needs = read_needs(layout);
+  if (cloud->any() || needs.any()) users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
+  if (needs.queues) {
     auto password =
         credentials(config, layout, "queues", url_of(config.address, config.queues_port));
     if (!password) return password.error();

@@ -45,7 +45,7 @@ void declare_cloud_settings(Options* options) {
                 "or a CIDR; several are separated by commas. off: none");
   options->text(kProvider, "NAME",
                 "Name of the program on the bus that knows the machines of this cluster and "
-                "creates load balancers. off: none");
+                "creates load balancers and volumes. off: none");
 }
 
 Result<CloudSettings> requested_cloud_settings(const OptionValues& options,
@@ -62,6 +62,8 @@ Result<CloudSettings> requested_cloud_settings(const OptionValues& options,
   }
   if (settings->provider.find_first_not_of(kNameCharacters) != std::string::npos)
     return wrong_value(kProvider, "takes lower case letters, digits and -");
+  if (options.given(kProvider) && (settings->provider == "local" || settings->provider == "nfs"))
+    return wrong_value(kProvider, settings->provider + " is built in and needs no option");
   return settings;
 }
 

@@ -7,6 +7,7 @@
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/history_limits.h"
+#include "cli/cluster/needs.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/queue_server.h"
 #include "services/common/containerd/containerd.h"
@@ -115,14 +116,15 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
 // Also the server of Queues, if there are any and it can run.
 void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   auto settings = read_cloud_settings(layout);
-  if (!settings || (!settings->any() && !has_queues(layout))) return;
+  Needs needs = read_needs(layout);
+  if (!settings || (!settings->any() && !needs.any())) return;
   std::vector<std::string> more{"--load-balancer-range",
                                 settings->load_balancer_range,
                                 "--provider",
                                 settings->provider,
                                 "--node",
                                 c.node};
-  if (has_queues(layout)) {
+  if (needs.queues) {
     std::string problem = queue_server_problem(c);
     if (problem.empty()) {
       out->push_back(

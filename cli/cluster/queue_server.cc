@@ -1,7 +1,6 @@
 #include "cli/cluster/queue_server.h"
 
 #include <cstdio>
-#include <filesystem>
 
 #include "bus/nats/queue_config.h"
 #include "cli/cluster/files.h"
@@ -15,30 +14,11 @@ constexpr int kDirectoryMode = 0700;
 // The first version that syncs each message to the disk.
 constexpr int kMajor = 2, kMinor = 10;
 
-std::string marker(const Layout& layout) {
-  return layout.queues() + "/needed";
-}
-
 }  // namespace
-
-bool has_queues(const Layout& layout) {
-  return exists(marker(layout));
-}
-
-Status set_has_queues(const Layout& layout, bool any) {
-  if (any == has_queues(layout)) return {};
-  if (any) {
-    if (Status s = make_directories(layout.queues(), kDirectoryMode); !s) return s;
-    return write_file(marker(layout), "");
-  }
-  std::error_code code;
-  std::filesystem::remove(marker(layout), code);
-  if (code) return Error(Code::kInternal, marker(layout) + ": " + code.message());
-  return {};
-}
 
 Status write_queue_server_config(const ClusterConfig& config, const Layout& layout,
                                  const std::string& admin_password) {
+  if (Status s = make_directories(layout.queues(), kDirectoryMode); !s) return s;
   std::string accounts = layout.queues() + "/" + bus::kQueueAccountsFile;
   // A power failure can leave the file empty, and a server without accounts admits everybody.
   auto present = read_file(accounts);

@@ -7,10 +7,6 @@
 
 namespace kubus::cli {
 
-// Whether the cluster has Queues, as last known.
-bool has_queues(const Layout& layout);
-Status set_has_queues(const Layout& layout, bool any);
-
 // Writes the server's configuration, in which kubus-cloud replaces the accounts.
 Status write_queue_server_config(const ClusterConfig& config, const Layout& layout,
                                  const std::string& admin_password);

@@ -1,9 +1,11 @@
 #include "cli/users/keeper.h"
 
 #include "cli/cluster/known_nodes.h"
-#include "cli/cluster/queue_server.h"
+#include "cli/cluster/needs.h"
 #include "schemas/access/v1/access_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/provisioning.h"
 
 namespace kubus::cli {
 namespace {
@@ -50,16 +52,32 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Layout layout,
       on_written_(std::move(on_written)),
       users_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "users")}),
       nodes_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "nodecredentials")}),
-      queues_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "queues")}) {
-  for (kit::Informer* informer : {&users_, &nodes_, &queues_}) {
+      queues_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "queues")}),
+      classes_(ports, client, {.kind = &schema::builtin_kind("storage.k8s.io", "storageclasses")}),
+      volumes_(ports, client,
+               {.kind = &schema::builtin_kind("", "persistentvolumes"),
+                .label_selector = std::string(storage::kCloudVolume)}) {
+  for (kit::Informer* informer : {&users_, &nodes_, &queues_, &classes_, &volumes_}) {
     informer->on_progress([this] { on_progress(); });
     informer->start();
   }
 }
 
 void UserKeeper::on_progress() {
-  if (users_.synced() && nodes_.synced() && queues_.synced() && !soon_)
+  if (users_.synced() && nodes_.synced() && !soon_)
     soon_ = ports_.clock.after(kCollectFor, [this] { write(); });
+}
+
+// Returns whether the file changed.
+Result<bool> UserKeeper::update_needs() {
+  if (!queues_.synced() || !classes_.synced() || !volumes_.synced()) return false;
+  Needs needs{.queues = !queues_.all().empty(), .volumes = !volumes_.all().empty()};
+  for (const auto& [key, c] : classes_.all())
+    needs.volumes |=
+        text_of(c.as<storage::v1::StorageClass>()->provisioner()) == storage::kNfsProvisioner;
+  if (needs == read_needs(layout_)) return false;
+  Status s = write_needs(layout_, needs);
+  return s ? Result<bool>(true) : s.error();
 }
 
 void UserKeeper::write() {
@@ -74,11 +92,10 @@ void UserKeeper::write() {
   }
   auto new_users = update(layout_, users, read_known_users, write_known_users);
   auto new_nodes = update(layout_, nodes, read_known_nodes, write_known_nodes);
-  bool starts = !queues_.all().empty(), changes = starts != has_queues(layout_);
-  Status queues = set_has_queues(layout_, starts);
-  if (!new_users || !new_nodes || !queues) {
-    ports_.log.error(
-        (!queues ? queues.error() : (new_users ? new_nodes : new_users).error()).message);
+  auto new_needs = update_needs();
+  if (!new_users || !new_nodes || !new_needs) {
+    ports_.log.error((!new_users ? new_users : !new_nodes ? new_nodes : new_needs).error().message);
+    started_ = false;  // the other files may have changed
     soon_ = ports_.clock.after(kRetryAfter, [this] { write(); });
     return;
   }
@@ -86,9 +103,7 @@ void UserKeeper::write() {
     ports_.log.info("the bus has " + std::to_string(users.size()) + " external users and " +
                     std::to_string(nodes.size()) + " machines that joined");
   }
-  if (changes)
-    ports_.log.info(starts ? "queues need their server" : "there are no queues any more");
-  if (*new_users || *new_nodes || changes || !started_) on_written_();
+  if (*new_users || *new_nodes || *new_needs || !started_) on_written_();
   started_ = true;
 }
 

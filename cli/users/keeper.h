@@ -1,5 +1,5 @@
 // Writes the cluster's Users and NodeCredentials to files, from which the bus servers are
-// configured, and whether it has Queues, which need another server. Loop thread only.
+// configured, and what its Queues and volumes need. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -20,11 +20,12 @@ class UserKeeper {
  private:
   void on_progress();
   void write();
+  Result<bool> update_needs();
 
   bus::Ports ports_;
   Layout layout_;
   std::function<void()> on_written_;
-  kit::Informer users_, nodes_, queues_;
+  kit::Informer users_, nodes_, queues_, classes_, volumes_;
   std::unique_ptr<bus::Timer> soon_;
   bool started_ = false;
 };

@@ -1,5 +1,7 @@
 #include "services/cloud/cloud.h"
 
+#include "services/common/storage/provisioning.h"
+
 namespace kubus::cloud {
 namespace {
 
@@ -28,7 +30,8 @@ Cloud::Outside::Outside(Shared& shared, const Options& options)
                {.name = std::string(kClassPrefix) + options.provider,
                 .is_default = options.ranges.empty()}),
       nodes(shared, provider),
-      routes(shared, provider) {
+      routes(shared, provider),
+      volumes(shared, provider) {
   shared.nodes.on_change([this](const kit::Informer::Change& c) {
     if (matters_to_balancers(c.before, c.now)) services.refresh();
   });
@@ -48,9 +51,14 @@ Cloud::Cloud(bus::Ports ports, Options options)
       services_(ports, client_, {.kind = &schema::builtin_kind("", "services")}),
       nodes_(ports, client_, {.kind = &schema::builtin_kind("", "nodes")}),
       recorder_(ports, client_, {.component = "service-controller"}),
-      shared_{ports, client_, services_, nodes_, recorder_, {}} {
+      shared_{ports, client_, services_, nodes_, recorder_, {}},
+      nfs_(ports.workers) {
   if (!options.ranges.empty()) own_ = std::make_unique<Own>(shared_, options);
   if (!options.provider.empty()) outside_ = std::make_unique<Outside>(shared_, options);
+  Volumes::Provisioners provisioners{{std::string(storage::kNfsProvisioner), &nfs_}};
+  if (outside_)
+    provisioners.emplace(std::string(kClassPrefix) + options.provider, &outside_->volumes);
+  volumes_ = std::make_unique<Volumes>(shared_, std::move(provisioners));
   if (options.queues.server) queues_ = std::make_unique<Queues>(shared_, options.queues);
   set_fence(std::nullopt);
   services_.start();
@@ -75,6 +83,7 @@ void Cloud::set_fence(const std::optional<kit::Fence>& fence) {
     outside_->nodes.set_fence(fence);
     outside_->routes.restart();
   }
+  volumes_->set_fence(fence);
   if (queues_) queues_->set_fence(fence);
 }
 

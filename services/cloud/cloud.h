@@ -1,6 +1,5 @@
-// Connects the cluster with what it runs on: load balancers, machines and
-// queues. Only the elected leader
-// writes. Loop thread only.
+// Connects the cluster with what it runs on: load balancers, machines, volumes and queues. Only the
+// elected leader writes. Loop thread only.
 #pragma once
 
 #include <memory>
@@ -9,13 +8,16 @@
 
 #include "bus/kit/election.h"
 #include "services/cloud/balancers/services.h"
+#include "services/cloud/nfs/volumes.h"
 #include "services/cloud/nodes/nodes.h"
 #include "services/cloud/nodes/routes.h"
 #include "services/cloud/pool/placement.h"
 #include "services/cloud/pool/pool.h"
 #include "services/cloud/provider/balancers.h"
+#include "services/cloud/provider/volumes.h"
 #include "services/cloud/queues/queues.h"
 #include "services/cloud/shared/shared.h"
+#include "services/cloud/volumes/volumes.h"
 
 namespace kubus::cloud {
 
@@ -50,6 +52,7 @@ class Cloud {
     Services services;
     Nodes nodes;
     Routes routes;
+    ProviderVolumes volumes;
     std::unique_ptr<bus::Timer> repeat_timer;
 
    private:
@@ -63,6 +66,8 @@ class Cloud {
   Shared shared_;
   std::unique_ptr<Own> own_;
   std::unique_ptr<Outside> outside_;
+  NfsVolumes nfs_;
+  std::unique_ptr<Volumes> volumes_;
   std::unique_ptr<Queues> queues_;
   std::unique_ptr<kit::Election> election_;
 };

@@ -45,8 +45,9 @@ cloud::QueueOptions queue_options(const OptionValues& given, const bus::Credenti
 }  // namespace
 
 int main(int argc, char** argv) {
-  bus::HostProgram program("kubus-cloud",
-                           "Connects the cluster with load balancers, a cloud provider and queues");
+  bus::HostProgram program(
+      "kubus-cloud",
+      "Connects the cluster with load balancers, a cloud provider, NFS servers and queues");
   declare(&program.options);
   if (auto end = program.parse(argc, argv)) return *end;
   const OptionValues& given = program.values();

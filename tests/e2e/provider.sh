@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The example of a cloud provider describes this machine, balances connections to a Service, and reports that the machine is gone.
+# The example of a cloud provider describes this machine, balances connections to a Service, creates a volume, and reports that the machine is gone.
 # Skipped unless python3 with venv and its packages are available.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
@@ -19,7 +19,8 @@ kubus user create metal --may provider:metal --out "$work/metal.json" >/dev/null
 machines() { printf '%s' "$1" >"$work/machines.json"; }
 this="\"$node\": {\"region\": \"europe\", \"zone\": \"rack-1\", \"instanceType\": \"small\", \"externalIP\": \"198.51.100.7\"}"
 machines "{$this}"
-serve() { exec "$cache/venv/bin/python" "$examples/provider.py" --credentials "$work/metal.json" --inventory "$work/machines.json" --address 127.0.0.9; }
+mkdir "$work/shared"
+serve() { exec "$cache/venv/bin/python" "$examples/provider.py" --credentials "$work/metal.json" --inventory "$work/machines.json" --address 127.0.0.9 --volumes "$work/shared"; }
 serve >"$work/provider.log" 2>&1 &
 provider=$!
 eventually 30 "metal://$node" node_json
@@ -63,6 +64,36 @@ say "the load balancer is deleted with the Service"
 kubus delete service web >/dev/null
 eventually_gone 10 kubus get service web
 eventually_gone 5 get
+
+say "a Pod writes to a volume of the provider, which is deleted with its claim"
+kubus image import "$bin/../images/web.tar" >/dev/null
+cat >"$work/volume.yaml" <<'YAML'
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: metal}
+provisioner: kubus.io/metal
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: writer}
+spec:
+  restartPolicy: Never
+  containers: [{name: c, image: "kubus.local/web:1", args: [-c, echo written >/data/note], volumeMounts: [{name: data, mountPath: /data}]}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {storageClassName: metal, accessModes: [ReadWriteMany], resources: {requests: {storage: 1Mi}}}
+YAML
+kubus apply -f "$work/volume.yaml" >/dev/null
+eventually 60 Succeeded field writer status.phase
+volume=$(kubus get pvc data -o json | jq -r .spec.volumeName)
+expect written cat "$work/shared/$volume/note"
+kubus delete -f "$work/volume.yaml" >/dev/null
+eventually_gone 20 kubus get pv "$volume"
+refuse "No such file" ls "$work/shared/$volume"
 
 say "a machine ceases to exist"
 machines "{$this, \"spare\": {}}"

@@ -1,11 +1,13 @@
-"""A cloud provider: describes the machines of an inventory, and balances TCP connections over the nodes.
+"""A cloud provider: describes the machines of an inventory, balances TCP connections over the nodes, and creates volumes.
 
-  python provider.py --credentials FILE --inventory machines.json --address 192.0.2.10
+  python provider.py --credentials FILE --inventory machines.json --address 192.0.2.10 [--volumes DIR]
 
 `kubus user create metal --may provider:metal --out FILE` creates the credentials, and `kubus up --cloud-provider metal`
 makes the cluster ask. The inventory can change at any time; a machine that isn't in it has ceased to exist:
 
   {"node-a": {"region": "europe", "zone": "rack-1", "instanceType": "small", "externalIP": "198.51.100.7", "shutdown": false}}
+
+Volumes of the provisioner kubus.io/metal are directories in DIR, a file system that all machines have mounted there.
 
 Each request may arrive again, also after a restart of this program, and must then have no further effect.
 """
@@ -13,6 +15,8 @@ import argparse
 import asyncio
 import itertools
 import json
+import pathlib
+import shutil
 import sys
 
 import nats
@@ -55,14 +59,16 @@ class Port:
 
 
 class Provider:
-    def __init__(self, inventory, address):
-        self.inventory, self.address = inventory, address
+    def __init__(self, inventory, address, volumes):
+        self.inventory, self.address, self.volumes = inventory, address, volumes
         self.ports = {}  # (uid of the Service, port) → Port
         self.operations = {
             "instance": self.instance,
             "ensure-load-balancer": self.ensure_load_balancer,
             "delete-load-balancer": self.delete_load_balancer,
         }
+        if volumes:
+            self.operations |= {"create-volume": self.create_volume, "delete-volume": self.delete_volume}
 
     async def answer(self, operation, request):
         if operation not in self.operations:
@@ -105,6 +111,20 @@ class Provider:
         self.close(request["service"]["metadata"]["uid"])
         return {}
 
+    async def create_volume(self, request):
+        directory = self.volumes / request["name"]
+        if not directory.exists() and shutil.disk_usage(self.volumes).free < request["capacityBytes"]:
+            return {"error": f"{self.volumes} has too little free space"}
+        directory.mkdir(exist_ok=True)
+        directory.chmod(0o777)
+        return {"hostPath": {"path": str(directory.resolve()), "type": "Directory"}}
+
+    async def delete_volume(self, request):
+        directory = self.volumes / request["name"]
+        if directory.exists():
+            await asyncio.to_thread(shutil.rmtree, directory)
+        return {}
+
     def close(self, uid, keep=()):
         for key in [key for key in self.ports if key[0] == uid and key[1] not in keep]:
             self.ports.pop(key).server.close()
@@ -115,10 +135,11 @@ async def main():
     parser.add_argument("--credentials", required=True)
     parser.add_argument("--inventory", required=True, help="JSON file that describes the machines")
     parser.add_argument("--address", required=True, help="address of this machine for load balancers")
+    parser.add_argument("--volumes", type=pathlib.Path, help="directory for volumes that all machines share")
     options = parser.parse_args()
     with open(options.credentials, encoding="utf-8") as file:
         credentials = json.load(file)
-    provider = Provider(options.inventory, options.address)
+    provider = Provider(options.inventory, options.address, options.volumes)
     connection = await nats.connect(servers=credentials["servers"], user=credentials["user"],
                                     password=credentials["password"], max_reconnect_attempts=-1)
 

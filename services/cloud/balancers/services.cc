@@ -1,15 +1,13 @@
 #include "services/cloud/balancers/services.h"
 
-#include <algorithm>
 #include <boost/json.hpp>
 
+#include "services/cloud/shared/retry.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {
 
-constexpr bus::Duration kFirstRetry = std::chrono::seconds(5), kLastRetry = std::chrono::minutes(5);
-constexpr int kMaxDoublings = 6;
 // Changes of several nodes are reported together.
 constexpr bus::Duration kGatherChanges = std::chrono::milliseconds(500);
 
@@ -114,12 +112,8 @@ void Services::on_removed(const Object& service, const Status& status) {
 }
 
 void Services::retry(const Object& service, Work& work, const char* doing, const Error& error) {
-  bus::Duration delay =
-      std::min(kFirstRetry * (1 << std::min(work.failures++, kMaxDoublings)), kLastRetry);
-  if (error.retry_after_seconds) {
-    delay = std::chrono::seconds(*error.retry_after_seconds);
-    work.failures = 0;
-  } else {
+  bus::Duration delay = retry_delay(error, &work.failures);
+  if (!error.retry_after_seconds) {
     shared_.recorder.warning(service, "SyncLoadBalancerFailed",
                              std::string("Error syncing load balancer: failed to ") + doing +
                                  " load balancer: " + error.message);

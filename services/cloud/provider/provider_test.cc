@@ -132,5 +132,81 @@ TEST_F(ProviderTest, StopsAskingForUnsupportedOperations) {
   EXPECT_EQ(count("routes"), 1u);
 }
 
+struct ProviderVolumesTest : ProviderTest {
+  ProviderVolumesTest() {
+    connect();
+    answers["create-volume"] = kCreated;
+    w.put("storageclasses", "storage.k8s.io", "",
+          R"({"metadata":{"name":"fast"},"provisioner":"kubus.io/metal","mountOptions":["hard"]})");
+    w.c.put("persistentvolumeclaims", "d", R"({"metadata":{"name":"data","annotations":{
+        "volume.kubernetes.io/storage-provisioner":"kubus.io/metal",
+        "volume.kubernetes.io/selected-node":"a"}},"spec":{"storageClassName":"fast",
+        "accessModes":["ReadWriteMany"],"resources":{"requests":{"storage":"1Ki"}}}})");
+    name =
+        "pvc-" +
+        std::string(w.c.store.find(kit::testing::key("persistentvolumeclaims", "d", "data")).uid());
+  }
+  json::value volume(const char* pointer) {
+    return w.at(w.c.get("persistentvolumes", "", name), pointer);
+  }
+  void terminate(const json::array& finalizers) {
+    json::value v = volume("");
+    v.at("metadata").as_object()["deletionTimestamp"] = "2026-01-01T00:00:00Z";
+    v.at("metadata").as_object()["finalizers"] = finalizers;
+    w.c.put("persistentvolumes", "", json::serialize(v));
+    w.run();
+  }
+
+  static constexpr const char* kCreated =
+      R"({"nfs":{"server":"s","path":"/p"},"capacityBytes":4096})";
+  std::string name;
+};
+
+TEST_F(ProviderVolumesTest, CreatesAVolumeOnce) {
+  w.run(seconds(60));
+  ASSERT_EQ(count("create-volume"), 1u);
+  json::object request = std::map(seen.begin(), seen.end()).at("create-volume");
+  EXPECT_EQ(request.at("name"), json::value(name));
+  EXPECT_EQ(request.at("capacityBytes"), 1024);
+  EXPECT_EQ(w.at(request, "/node/metadata/name"), "a");
+  EXPECT_EQ(volume("/spec/nfs/path"), "/p");
+  EXPECT_EQ(volume("/spec/capacity/storage"), "4096");
+  EXPECT_EQ(volume("/spec/claimRef/name"), "data");
+  EXPECT_EQ(volume("/spec/mountOptions/0"), "hard");
+}
+
+TEST_F(ProviderVolumesTest, RejectsInvalidAnswers) {
+  for (const char* answer :
+       {"{}", R"({"nfs":7})", R"({"nfs":{},"local":{}})", R"({"nfs":{},"capacityBytes":1})"}) {
+    answers["create-volume"] = answer;
+    w.run(std::chrono::minutes(6));
+    EXPECT_TRUE(volume("/spec").is_null()) << answer;
+  }
+  EXPECT_TRUE(w.events().contains("ProvisioningFailed"));
+  EXPECT_LT(count("create-volume"), 15u);
+}
+
+TEST_F(ProviderVolumesTest, CompletesTheVolumeOfADeletedClaim) {
+  answers["create-volume"] = R"({"retryAfterSeconds":20})";
+  w.run(seconds(5));
+  w.c.erase("persistentvolumeclaims", "d", "data");
+  answers["create-volume"] = kCreated;
+  w.run(seconds(30));
+  EXPECT_EQ(volume("/spec/claimRef/name"), "data");
+}
+
+TEST_F(ProviderVolumesTest, KeepsAVolumeUntilItIsUnusedAndItsDataIsDeleted) {
+  w.run(seconds(5));
+  terminate(volume("/metadata/finalizers").as_array());
+  EXPECT_EQ(count("delete-volume"), 0u);
+  answers["delete-volume"] = R"({"error":"busy"})";
+  terminate(json::array{"kubus.io/cloud-volume"});
+  EXPECT_TRUE(w.events().contains("VolumeFailedDelete"));
+  EXPECT_EQ(volume("/metadata/finalizers/0"), "kubus.io/cloud-volume");
+  answers.erase("delete-volume");
+  w.run(seconds(10));
+  EXPECT_TRUE(volume("/metadata/finalizers/0").is_null());
+}
+
 }  // namespace
 }  // namespace kubus::cloud

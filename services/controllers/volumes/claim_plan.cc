@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/provisioning.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumes/provision.h"
 
@@ -19,9 +20,8 @@ namespace json = boost::json;
 using core::v1::PersistentVolume;
 using core::v1::PersistentVolumeClaim;
 
-constexpr std::string_view kExternalProvisioner = "volume.kubernetes.io/storage-provisioner",
-                           kOldExternalProvisioner =
-                               "volume.beta.kubernetes.io/storage-provisioner";
+constexpr std::string_view kOldExternalProvisioner =
+    "volume.beta.kubernetes.io/storage-provisioner";
 
 std::string quoted(std::string_view name) {
   return "\"" + std::string(name) + "\"";
@@ -107,13 +107,15 @@ class ClaimPlanner {
             .report = Report{reason, std::move(message), true}};
   }
 
-  // The node of a local volume adapts its quota when it sees the new capacity.
+  // The node of a local volume adapts its quota when it sees the new capacity; NFS volumes have
+  // none.
   Plan expand(const Object& volume) const {
     Object c = object_in_cache(v_.classes, storage::class_of_volume(volume));
     bool expandable =
         c && c.as<kubus::storage::v1::StorageClass>()->allow_volume_expansion().value_or(false);
     if (!expandable) return {};
-    if (volume.annotation(storage::kProvisionedBy) != storage::kLocalProvisioner)
+    auto provisioner = volume.annotation(storage::kProvisionedBy);
+    if (provisioner != storage::kLocalProvisioner && provisioner != storage::kNfsProvisioner)
       return waiting(
           {"ExternalExpanding", "waiting for an external controller to expand the claim"});
     Quantity size = storage::requested(claim_);
@@ -187,12 +189,13 @@ class ClaimPlanner {
     if (provisioner == storage::kNoProvisioner)
       return waiting({"FailedBinding", "no existing volume suits the claim, and the class " +
                                            quoted(c.name()) + " creates none"});
+    if (selected && !object_in_cache(v_.nodes, std::string(*selected)))
+      return select_again(*selected);
     if (provisioner != storage::kLocalProvisioner) return leave_to(provisioner);
-    if (std::string why = refusal_of(claim_); !why.empty())
+    if (std::string why = storage::refusal_of(claim_, provisioner); !why.empty())
       return waiting({"ProvisioningFailed", why, true});
     Object node = selected ? object_in_cache(v_.nodes, std::string(*selected))
                            : choose_node(c, v_.nodes, v_.volumes);
-    if (!node && selected) return select_again(*selected);
     if (!node) {
       Plan out = waiting({"ProvisioningFailed", "no node is ready for a new volume", true});
       out.retry = true;
@@ -205,12 +208,11 @@ class ClaimPlanner {
   Plan leave_to(const std::string& provisioner) const {
     Plan out = waiting({"ExternalProvisioning",
                         "waiting for the provisioner " + provisioner + " to create a volume"});
-    if (claim_.annotation(kExternalProvisioner) != provisioner)
-      out.writes = {patch(
-          claim_,
-          {{"metadata",
-            {{"annotations",
-              {{kExternalProvisioner, provisioner}, {kOldExternalProvisioner, provisioner}}}}}})};
+    if (claim_.annotation(storage::kClaimProvisioner) != provisioner)
+      out.writes = {patch(claim_, {{"metadata",
+                                    {{"annotations",
+                                      {{storage::kClaimProvisioner, provisioner},
+                                       {kOldExternalProvisioner, provisioner}}}}}})};
     return out;
   }
 
@@ -231,7 +233,7 @@ class ClaimPlanner {
     out.writes = {{.key = key, .body = std::move(volume), .create = true},
                   {.key = key, .body = {{"status", phase("Bound")}}, .subresource = "status"},
                   refer_to(claim_, name,
-                           {{kExternalProvisioner, storage::kLocalProvisioner},
+                           {{storage::kClaimProvisioner, storage::kLocalProvisioner},
                             {kOldExternalProvisioner, storage::kLocalProvisioner}}),
                   patch_status(claim_, bound_status(std::move(modes), storage::requested(claim_)))};
     out.report = Report{"ProvisioningSucceeded",

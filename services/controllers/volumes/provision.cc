@@ -4,11 +4,9 @@
 #include <map>
 
 #include "schemas/core/v1/node_generated.h"
-#include "schemas/core/v1/persistentvolume_generated.h"
-#include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/storage/v1/storage_generated.h"
 #include "services/common/pods/os.h"
+#include "services/common/storage/provisioning.h"
 
 namespace kubus::controllers::volumes {
 namespace {
@@ -29,10 +27,6 @@ bool accepts_volumes(const Object& node) {
   return false;
 }
 
-json::array texts(const std::vector<std::string>& list) {
-  return json::array(list.begin(), list.end());
-}
-
 json::object affinity_to(const std::string& hostname) {
   json::object requirement{
       {"key", storage::kHostname}, {"operator", "In"}, {"values", json::array{hostname}}};
@@ -40,28 +34,7 @@ json::object affinity_to(const std::string& hostname) {
   return {{"required", {{"nodeSelectorTerms", json::array{std::move(term)}}}}};
 }
 
-json::object reference_to(const Object& claim) {
-  return {{"apiVersion", "v1"},
-          {"kind", "PersistentVolumeClaim"},
-          {"namespace", claim.ns()},
-          {"name", claim.name()},
-          {"uid", claim.uid()}};
-}
-
 }  // namespace
-
-std::string refusal_of(const Object& claim) {
-  const auto* spec = claim.as<core::v1::PersistentVolumeClaim>()->spec();
-  std::string provisioner(storage::kLocalProvisioner);
-  if (!spec) return "the claim has no spec";
-  if (text_of(spec->volume_mode()) == "Block")
-    return provisioner + " has no block devices; use volumeMode Filesystem";
-  if (spec->data_source() || spec->data_source_ref())
-    return provisioner + " can't fill a volume from a dataSource";
-  if (spec->selector())
-    return "a claim with a selector needs an existing volume; " + provisioner + " creates none";
-  return "";
-}
 
 Object choose_node(const Object& storage_class, const storage::Objects& nodes,
                    const storage::Objects& volumes) {
@@ -82,27 +55,14 @@ Object choose_node(const Object& storage_class, const storage::Objects& nodes,
 }
 
 json::object new_volume(const Object& claim, const Object& storage_class, const Object& node) {
-  std::string name = "pvc-" + std::string(claim.uid()), host(node.name());
   std::string directory(node.annotation(storage::kVolumesDirectory).value_or(kDefaultDirectory));
-  const auto* c = storage_class.as<kubus::storage::v1::StorageClass>();
-  std::string policy = string_of(c->reclaim_policy());
-  json::object meta{
-      {"name", name},
-      {"labels", {{storage::kHostname, host}}},
-      {"annotations", {{storage::kProvisionedBy, storage::kLocalProvisioner}}},
-      {"finalizers", json::array{storage::kVolumeProtection, storage::kDirectoryFinalizer}}};
-  const auto* spec = claim.as<core::v1::PersistentVolumeClaim>()->spec();
-  json::object volume{
-      {"capacity", {{"storage", storage::requested(claim).str()}}},
-      {"accessModes", texts(strings_of(spec->access_modes()))},
-      {"claimRef", reference_to(claim)},
-      {"persistentVolumeReclaimPolicy", policy.empty() ? "Delete" : policy},
-      {"storageClassName", storage_class.name()},
-      {"volumeMode", "Filesystem"},
-      {"local", {{"path", directory + "/" + name}}},
-      {"nodeAffinity",
-       affinity_to(std::string(node.label(storage::kHostname).value_or(node.name())))}};
-  return {{"metadata", std::move(meta)}, {"spec", std::move(volume)}};
+  json::object out = storage::volume_for(claim, storage_class, storage::kDirectoryFinalizer);
+  out["metadata"].as_object()["labels"] = json::object{{storage::kHostname, node.name()}};
+  json::object& spec = out["spec"].as_object();
+  spec["local"] = json::object{{"path", directory + "/" + storage::new_volume_name(claim)}};
+  spec["nodeAffinity"] =
+      affinity_to(std::string(node.label(storage::kHostname).value_or(node.name())));
+  return out;
 }
 
 }  // namespace kubus::controllers::volumes

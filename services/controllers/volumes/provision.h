@@ -8,8 +8,6 @@
 
 namespace kubus::controllers::volumes {
 
-// Why the provisioner can't create a volume for the claim; "" : it can.
-std::string refusal_of(const Object& claim);
 // Returns the Ready and schedulable node with the fewest volumes that the class allows; an empty
 // Object if there is none.
 Object choose_node(const Object& storage_class, const storage::Objects& nodes,

@@ -2,6 +2,7 @@
 
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/storage/provisioning.h"
 #include "services/common/storage/storage.h"
 #include "services/controllers/values.h"
 
@@ -73,7 +74,7 @@ class VolumePlanner {
       out.retry = true;
       return out;
     }
-    if (is_local() && policy() == "Delete") return remove();
+    if (is_own() && policy() == "Delete") return remove();
     json::object body{{"spec", {{"claimRef", nullptr}}},
                       {"metadata", {{"annotations", {{storage::kBoundByController, nullptr}}}}}};
     return only(patch(volume_, std::move(body)));
@@ -85,7 +86,7 @@ class VolumePlanner {
       return fail("VolumeFailedRecycle",
                   "recycling isn't supported: delete the data, then remove spec.claimRef");
     if (policy() != "Delete") return {};
-    if (is_local()) return remove();
+    if (is_own()) return remove();
     // Its provisioner deletes it.
     if (volume_.annotation(storage::kProvisionedBy)) return {};
     return fail("VolumeFailedDelete",
@@ -104,8 +105,10 @@ class VolumePlanner {
     return out;
   }
 
-  bool is_local() const {
-    return volume_.annotation(storage::kProvisionedBy) == storage::kLocalProvisioner;
+  // A node or kubus-cloud deletes its data while it terminates.
+  bool is_own() const {
+    return volume_.annotation(storage::kProvisionedBy) == storage::kLocalProvisioner ||
+           storage::has_finalizer(volume_, storage::kCloudVolume);
   }
   std::string policy() const {
     const auto* spec = volume_.as<core::v1::PersistentVolume>()->spec();

@@ -143,7 +143,7 @@ class FixedRoles final : public Authorizer {
     return r == "leases" && a.ns == "kube-system";
   }
 
-  // Reports load balancers and machines.
+  // Reports load balancers and machines, and creates volumes.
   static bool may_cloud(const Access& a) {
     if (a.kind == nullptr || a.past) return false;
     std::string_view r = a.kind->resource;
@@ -151,7 +151,10 @@ class FixedRoles final : public Authorizer {
     if (r == "events") return one_of(a.verb, kEventWrites);
     if (r == "services" || r == "nodes")
       return follows(a) || a.verb == Verb::Patch || (r == "nodes" && a.verb == Verb::Delete);
-    return r == "endpointslices" && follows(a);
+    if (r == "persistentvolumes")
+      return follows(a) || a.verb == Verb::Create || a.verb == Verb::Patch;
+    return (r == "endpointslices" || r == "persistentvolumeclaims" || r == "storageclasses") &&
+           follows(a);
   }
 
   // Gives each Queue a Secret with its credentials, and a Service to all of them. Events of Secrets
@@ -215,10 +218,11 @@ class FixedRoles final : public Authorizer {
   }
 
   // The supervisor writes the permissions of outside users and of machines that joined to the
-  // configuration of the bus servers, and runs another server while there are Queues.
+  // configuration of the bus servers, and runs what Queues and NFS volumes need.
   static bool may_supervisor(const Access& a) {
     if (a.kind == nullptr || a.past || !follows(a)) return false;
     std::string_view r = a.kind->resource;
+    if (r == "storageclasses" || r == "persistentvolumes") return true;
     return a.kind->group == "kubus.io" && (r == "users" || r == "nodecredentials" || r == "queues");
   }
 

@@ -1,0 +1,26 @@
+// What the provisioners of Kubus have in common. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+#include <string_view>
+
+#include "schemas/lib/object.h"
+
+namespace kubus::storage {
+
+// Directories in an export of an NFS server; kubus-cloud creates and deletes them.
+inline constexpr std::string_view kNfsProvisioner = "kubus.io/nfs";
+// Annotation of a claim: the provisioner that it waits for.
+inline constexpr std::string_view kClaimProvisioner = "volume.kubernetes.io/storage-provisioner";
+// Label and finalizer of the volumes that kubus-cloud created.
+inline constexpr std::string_view kCloudVolume = "kubus.io/cloud-volume";
+
+// Why the provisioner can't create a volume for the claim; "" : it can.
+std::string refusal_of(const Object& claim, const std::string& provisioner);
+std::string new_volume_name(const Object& claim);
+// A volume that is reserved for the claim and has no source yet. `finalizer` stands for its data.
+boost::json::object volume_for(const Object& claim, const Object& storage_class,
+                               std::string_view finalizer);
+
+}  // namespace kubus::storage
