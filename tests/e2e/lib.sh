@@ -79,6 +79,13 @@ start_node() {
   kubus up --api-port 0 --bus-port 0 "$@" >/dev/null
   eventually 20 Ready kubus get nodes
 }
+# make_own_network: gives a new network namespace the address 192.0.2.10, and a default route where nothing answers.
+make_own_network() {
+  ip link set lo up
+  ip link add outside up type bridge
+  ip address add 192.0.2.10/24 dev outside
+  ip route add default dev outside
+}
 # pid_of COMPONENT
 pid_of() { sed -n "s/.*\"name\":\"$1\",\"pid\":\([0-9]*\).*/\1/p" "$KUBUS_STATE/run/status.json"; }
 # Kills a component and waits until the supervisor has restarted it.

@@ -3,6 +3,7 @@
 usage: nats.py CREDENTIALS [SUBJECT…]     subscribes, prints "ready", then a line for each message:
            "message SUBJECT BYTES" or "error TEXT"; prints "closed" when the server closes the connection
        nats.py CREDENTIALS --publish SUBJECT TEXT   publishes once, and prints the same until the server has processed it
+       nats.py CREDENTIALS --request SUBJECT TEXT   prints the answer
 """
 import json
 import socket
@@ -27,13 +28,15 @@ def connect(credentials, then):
 
 
 def main():
-    once = sys.argv[2:3] == ["--publish"]
-    if once:
+    once, asks = sys.argv[2:3] == ["--publish"], sys.argv[2:3] == ["--request"]
+    if once or asks:
         body = sys.argv[4].encode()
-        then = f"PUB {sys.argv[3]} {len(body)}\r\n".encode() + body + b"\r\n"
+        head = f"SUB _INBOX.answer 1\r\nPUB {sys.argv[3]} _INBOX.answer" if asks else f"PUB {sys.argv[3]}"
+        then = f"{head} {len(body)}\r\n".encode() + body + b"\r\n"
     else:
         then = "".join(f"SUB {subject} {number}\r\n" for number, subject in enumerate(sys.argv[2:], 1)).encode()
     connection, reader = connect(json.load(open(sys.argv[1], encoding="utf-8")), then)
+    connection.settimeout(5 if asks else None)
     while line := reader.readline():
         word, _, rest = line.decode().strip().partition(" ")
         if word == "PING":
@@ -44,7 +47,10 @@ def main():
                 return
         elif word == "MSG":
             parts = rest.split(" ")
-            reader.read(int(parts[-1]) + 2)
+            payload = reader.read(int(parts[-1]) + 2)
+            if asks:
+                print(payload.decode())
+                return
             print("message", parts[0], parts[-1], flush=True)
         elif word == "-ERR":
             print("error", rest, flush=True)

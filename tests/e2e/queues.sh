@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Queues of applications: the example sends and receives, messages outlive the servers, credentials open one queue only, and nothing
-# remains of a deleted one. Needs root, Go and a nats-server 2.10 or later, which Go builds if this machine has an older one.
+# remains of a deleted one. Needs root, Go and a nats-server 2.10 or later, which is Debian 13's if this machine has an older one.
 [[ $EUID == 0 ]] && command -v go >/dev/null || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/lib.sh"
@@ -8,14 +8,19 @@ example=$here/../../compose/examples/queue
 
 version_of() { "$1" --version | sed -n 's/.* v//p'; }
 at_least_2_10() { [[ $(printf '2.10\n%s\n' "$(version_of "$1")" | sort -V | sed -n 1p) == 2.10 ]]; }
-server=$(command -v nats-server)
-if ! at_least_2_10 "$server"; then
-  server=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples/nats-server
-  [[ -x $server ]] || GOBIN=$(dirname "$server") go install github.com/nats-io/nats-server/v2@v2.10.1 2>"$work/go.err" ||
-    { say "skipped: nats-server cannot be had"; tail -n 5 "$work/go.err"; exit 77; }
+# Fetches what it needs, then continues in a network of its own.
+if (($# == 0)); then
+  server=$(command -v nats-server) cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
+  at_least_2_10 "$server" || server=$cache/nats/usr/sbin/nats-server
+  { { [[ -x $server ]] || "$here/../debian13/unpack" nats-server "$cache/nats"; } &&
+    (cd "$example/../go" && go list -deps ./queue); } >"$work/fetch.log" 2>&1 ||
+    { say "skipped: packages cannot be had"; tail -n 5 "$work/fetch.log"; exit 77; }
+  rm -r "$work"
+  exec unshare --net "$0" "$server"
 fi
-KUBUS_BIN=$bin "$example/image" "$work/queue.tar" 2>"$work/go.err" ||
-  { say "skipped: packages cannot be had"; tail -n 5 "$work/go.err"; exit 77; }
+server=$1
+make_own_network
+KUBUS_BIN=$bin "$example/image" "$work/queue.tar"
 ready() { kubus get queue "$1" -o json; }
 
 start_node
@@ -26,10 +31,11 @@ if ! at_least_2_10 "$(command -v nats-server)"; then
   eventually 10 "queues need nats-server 2.10 or later" ready orders
   expect "queues-server FILE" ready orders
 fi
+refuse "isn't a nats-server" kubus up --restart --queues-server /bin/true
 kubus up --restart --queues-server "$server" >/dev/null
 
 say "a Pod receives what another one sends"
-eventually 10 '"status": "True"' ready orders
+eventually 30 '"status": "True"' ready orders
 eventually 60 "received order 3" kubus logs kitchen
 
 say "messages outlive the server, and wait for a receiver"
@@ -64,7 +70,7 @@ for queue in orders other; do
   python3 "$here/nats.py" "$work/$queue.json" orders >"$work/$queue.out" &
 done
 eventually 10 "message orders" cat "$work/orders.out"
-expect ready cat "$work/other.out"
+eventually 10 ready cat "$work/other.out"
 ! grep message "$work/other.out" || { say "FAILED: a queue's messages reach another one's user"; exit 1; }
 expect "Permissions Violation" python3 "$here/nats.py" "$work/other.json" --publish '$JS.API.STREAM.CREATE.more' '{"name":"more"}'
 
@@ -73,7 +79,37 @@ kubus delete secret other-queue >/dev/null
 eventually 10 NATS_PASSWORD kubus get secret other-queue -o json
 expect "Authorization Violation" python3 "$here/nats.py" "$work/other.json" other.x
 credentials other >"$work/new.json"
-expect ready python3 "$here/nats.py" "$work/new.json" --publish other.x text
+ask() { python3 "$here/nats.py" "$work/new.json" --request "$1" "${2:-}"; }
+stream() { ask '$JS.API.STREAM.INFO.other'; }
+expect '"seq":1' ask other.x text
+
+say "changes reach the stream, or are reported"
+kubus patch queue other --type merge -p '{"spec":{"subjects":["other.*","other.x"]}}' >/dev/null
+eventually 10 StreamFailed ready other
+kubus patch queue other --type merge -p '{"spec":{"subjects":null,"maxMessages":5,"maxAgeSeconds":null}}' >/dev/null
+eventually 10 '"max_msgs":5' stream
+
+say "a Secret that a quota refuses is reported; other Secrets aren't read"
+kubus apply -f - >/dev/null <<'YAML'
+{apiVersion: v1, kind: Namespace, metadata: {name: small}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: private, namespace: small}}
+---
+{apiVersion: v1, kind: ResourceQuota, metadata: {name: one, namespace: small}, spec: {hard: {secrets: "1"}}}
+---
+{apiVersion: kubus.io/v1, kind: Queue, metadata: {name: orders, namespace: small}}
+YAML
+eventually 10 SecretFailed kubus get queue orders -n small -o json
+refuse "" grep "cannot read" "$KUBUS_STATE/logs/cloud.log"
+kubus delete namespace small >/dev/null
+eventually_gone 20 kubus get queue orders -n small
+
+say "messages and passwords outlive the loss of the server's accounts"
+: >"$KUBUS_STATE/queues/accounts.conf"
+rm "$KUBUS_STATE/credentials/queues.json"
+kubus up --restart >/dev/null
+eventually 10 "Authorization Violation" python3 "$here/nats.py" "$work/other.json" --publish other.x text
+eventually 30 '"messages":1,' stream
 
 say "nothing remains of deleted queues"
 kubus delete -f "$example/queue.yaml" >/dev/null

@@ -1,14 +1,19 @@
 # shellcheck shell=bash
 # For scripts that need a fresh root of some Debian release. They must run as root.
 
-# make_root SUITE DIR: what debootstrap makes, unless DIR has it already; with this machine's apt settings.
-make_root() {
-  local suite=$1 root=$2 mirror
-  command -v debootstrap >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends debootstrap; }
+debian_mirror() {
+  local mirror
   # Only Debian's own archive will do, not another vendor's repository; either form of list may be missing.
   mirror=$(cat /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null |
     sed -nE 's/^(deb (\[[^]]*\] )?|URIs: *)(https?:[^ ]*\/debian\/?)( .*)?$/\3/p' | sed -n 1p) || true
-  [[ -e $root/etc/debian_version ]] || debootstrap --variant=minbase "$suite" "$root" "${mirror:-http://deb.debian.org/debian}"
+  echo "${mirror:-http://deb.debian.org/debian}"
+}
+
+# make_root SUITE DIR: what debootstrap makes, unless DIR has it already; with this machine's apt settings.
+make_root() {
+  local suite=$1 root=$2
+  command -v debootstrap >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends debootstrap; }
+  [[ -e $root/etc/debian_version ]] || debootstrap --variant=minbase "$suite" "$root" "$(debian_mirror)"
   cp /etc/resolv.conf "$root/etc/resolv.conf"
   apt-config dump | grep -E '^Acquire::(https?|Check)' >"$root/etc/apt/apt.conf.d/99host" || true
 }
