@@ -1,6 +1,24 @@
 #include "cli/node_options.h"
 
+#include <filesystem>
+
 namespace kubus::cli {
+namespace {
+
+// The setting can't be corrected once the cluster exists.
+Status check_runtime_endpoint(const std::string& endpoint) {
+  if (endpoint.empty()) return {};
+  if (!endpoint.starts_with("unix:///"))
+    return Error(Code::kBadRequest,
+                 "--runtime-endpoint takes unix:///path, not \"" + endpoint + "\"");
+  std::string path = endpoint.substr(std::string_view("unix://").size());
+  std::error_code code;
+  if (std::filesystem::is_socket(path, code)) return {};
+  return Error(Code::kBadRequest,
+               "--runtime-endpoint: there is no socket " + path + "; start the runtime first");
+}
+
+}  // namespace
 
 void declare_node_options(Options* options) {
   options->text("node", "NAME", "Name of this machine's node (default: the host name)");
@@ -65,6 +83,7 @@ Status take_node_options(const Invocation& call, ClusterConfig* config) {
   config->proxy_mode = call.options.text("proxy-mode");
   config->network = call.options.text("network");
   config->runtime_endpoint = call.options.text("runtime-endpoint");
+  if (Status s = check_runtime_endpoint(config->runtime_endpoint); !s) return s;
   config->kubelet_args = call.options.list("kubelet-arg");
   return {};
 }

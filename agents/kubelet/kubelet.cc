@@ -215,6 +215,16 @@ void Kubelet::record(const PodWorkers::PodEvent& n) {
 
 void Kubelet::prepare_runtime() {
   if (options_.pause_image.empty()) return node_.set_prepared({});
+  runtime_.version([this, alive = std::weak_ptr(alive_)](const Result<RuntimeVersion>& runtime) {
+    if (alive.expired()) return;
+    if (!runtime) return try_again(runtime.error());
+    // CRI has no import. Other runtimes pull the image that their configuration names.
+    if (runtime->name != "containerd") return node_.set_prepared({});
+    find_pause_image();
+  });
+}
+
+void Kubelet::find_pause_image() {
   std::weak_ptr<bool> alive = alive_;
   runtime_.image_status(options_.pause_image, [this, alive](Result<std::optional<Image>> found) {
     if (!alive.expired()) on_pause_image(std::move(found));

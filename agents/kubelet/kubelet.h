@@ -55,6 +55,7 @@ class Kubelet {
   std::unique_ptr<DeviceManager> make_devices();
   void start_reclaimer();
   void prepare_runtime();
+  void find_pause_image();
   void on_pause_image(Result<std::optional<Image>> found);
   void import_pause_image();
   void try_again(const Error& error);

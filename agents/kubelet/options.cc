@@ -100,10 +100,9 @@ void declare_options(kubus::Options* options) {
                 "DNS server for Pods with dnsPolicy ClusterFirst (default: the Service kube-dns, "
                 "or the node's own if there is none)");
   options->text("cluster-domain", "DOMAIN", "DNS domain of Services and Pods", "cluster.local");
-  options->text(
-      "pause-archive", "FILE",
-      "Archive of the sandbox image, imported if the runtime lacks it; \"\": never import",
-      default_archive());
+  options->text("pause-archive", "FILE",
+                "Archive of the sandbox image, imported if containerd lacks it; \"\": never import",
+                default_archive());
   declare_reclaim_options(options);
 }
 

@@ -28,6 +28,8 @@ Status run(const Invocation& call) {
   }
   std::printf(pid ? "stopped; `kubus up` starts it again with all its data\n"
                   : "was not running\n");
+  if (!config->node.empty() && !config->runtime_endpoint.empty())
+    std::printf("containers in the runtime at %s keep running\n", config->runtime_endpoint.c_str());
   return {};
 }
 

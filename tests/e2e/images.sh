@@ -27,34 +27,7 @@ YAML
   eventually 10 "" curl -s "http://127.0.0.1:$2/v2/"
 }
 # push PORT NAME TAG [USER:PASSWORD]: pushes the image in web.tar.
-push() {
-  python3 - "$images/web.tar" "$@" <<'PY'
-import base64, hashlib, json, sys, tarfile, urllib.request
-archive, port, name, tag = sys.argv[1:5]
-login = base64.b64encode(sys.argv[5].encode()).decode() if len(sys.argv) > 5 else ""
-base = "http://127.0.0.1:%s" % port
-def call(method, url, data=None, kind="application/octet-stream"):
-    request = urllib.request.Request(url, data=data, method=method, headers={"Content-Type": kind})
-    if login: request.add_header("Authorization", "Basic " + login)
-    return urllib.request.urlopen(request)
-tar = tarfile.open(archive)
-read = lambda digest: tar.extractfile("blobs/" + digest.replace(":", "/")).read()
-manifest = json.load(tar.extractfile("index.json"))["manifests"][0]
-body = read(manifest["digest"])
-parts = json.loads(body)
-# A configuration of its own gives each name an image of its own.
-config = json.dumps({**json.loads(read(parts["config"]["digest"])), "author": name + tag}).encode()
-changed = "sha256:" + hashlib.sha256(config).hexdigest()
-parts["config"].update(digest=changed, size=len(config))
-body = json.dumps(parts).encode()
-for part in parts["layers"] + [parts["config"]]:
-    where = call("POST", "%s/v2/%s/blobs/uploads/" % (base, name), b"").headers["Location"]
-    where = where if where.startswith("http") else base + where
-    data = config if part["digest"] == changed else read(part["digest"])
-    call("PUT", where + ("&" if "?" in where else "?") + "digest=" + part["digest"], data)
-call("PUT", "%s/v2/%s/manifests/%s" % (base, name, tag), body, parts.get("mediaType", manifest["mediaType"]))
-PY
-}
+push() { python3 "$(dirname "$0")/push.py" "$images/web.tar" "$@"; }
 # pod NAME IMAGE POLICY [SPEC]
 pod() {
   local more=${4:+,$4}

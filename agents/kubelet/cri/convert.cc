@@ -129,6 +129,7 @@ void fill(const ContainerConfig& from, pb::ContainerConfig* to) {
   to->mutable_metadata()->set_name(from.name);
   to->mutable_metadata()->set_attempt(from.attempt);
   to->mutable_image()->set_image(from.image);
+  to->mutable_image()->set_user_specified_image(from.image_name);
   add_all(from.command, to->mutable_command());
   add_all(from.args, to->mutable_args());
   to->set_working_dir(from.working_dir);

@@ -84,7 +84,8 @@ struct Security {
 struct ContainerConfig {
   std::string name;
   uint32_t attempt = 0;
-  std::string image;  // the id from image_status()
+  std::string image;       // the id from image_status()
+  std::string image_name;  // as written in the Pod: CRI-O checks signatures by it
   std::vector<std::string> command, args;
   std::string working_dir;
   std::vector<std::pair<std::string, std::string>> environment;

@@ -133,6 +133,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   out.name = in.name;
   out.attempt = in.attempt;
   out.image = in.image.id;
+  out.image_name = string_of(c->image());
   out.environment = *std::move(environment);
   out.command = expand_all(strings_of(c->command()), out.environment);
   out.args = expand_all(strings_of(c->args()), out.environment);
@@ -148,7 +149,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   out.labels[kContainerName] = in.name;
   out.annotations[kStreak] = std::to_string(in.streak);
   out.annotations[kGrace] = grace_of(spec);
-  out.annotations[kImage] = string_of(c->image());
+  out.annotations[kImage] = out.image_name;
   out.annotations[kResources] = resources_text(*c);
   if (c->lifecycle() && c->lifecycle()->stop_signal())
     out.annotations[kStopSignal] = string_of(c->lifecycle()->stop_signal());
