@@ -244,8 +244,11 @@ std::string Table::frame() const {
         {"ip daddr . meta l4proto . th dport vmap @cluster_local_ports",
          here + "meta l4proto . th dport vmap @node_local_ports"});
   const std::string port = "ip daddr . meta l4proto . th dport";
+  // Not `meta l4proto`: for a set of ranges, nftables 1.0.6 converts its byte order in a way that
+  // newer kernels reject.
+  const std::string client = "ip daddr . ip protocol . th dport . ip saddr";
   chain("services", "",
-        {port + " @guarded " + port + " . ip saddr != @sources drop",
+        {port + " @guarded " + client + " != @sources drop",
          "ip saddr != " + options_.pod_cidr + " fib saddr type != local jump local_policy",
          "ip daddr . meta l4proto . th dport vmap @cluster_ports",
          here + "meta l4proto . th dport vmap @node_ports"});
