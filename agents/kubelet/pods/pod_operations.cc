@@ -271,6 +271,8 @@ Status PodWorkers::write_hosts(const std::string& uid) const {
 Status PodWorkers::write_files(const std::string& uid, const Action& action) const {
   if (!identity_.on_disk()) return {};
   if (Status s = write_hosts(uid); !s) return s;
+  // containerd would create it itself, CRI-O does not.
+  if (Status s = make_directory(identity_.log_dir(uid) + "/" + action.container); !s) return s;
   std::string words = termination_path(identity_, uid, action.container, action.attempt);
   if (Status s = make_directory(fs::path(words).parent_path()); !s) return s;
   std::ofstream(words).flush();
