@@ -28,6 +28,10 @@ start_server() {
   server=$!
   eventually 30 "NFS SERVER INITIALIZED" cat "$work/ganesha.log"
 }
+kill_server() {
+  kill -9 "$server"
+  wait "$server" 2>/dev/null || true
+}
 start_server
 kubus up --no-node >/dev/null
 
@@ -99,8 +103,7 @@ say "a deletion waits for the server, and needs no class"
 claim data "$good" port=12049
 bound data
 kubus delete storageclass data kept unknown nameless missing squashed >/dev/null
-kill -9 "$server"
-wait "$server" 2>/dev/null || true
+kill_server
 kubus delete pvc data >/dev/null
 eventually 20 "VolumeFailedDelete: can't reach" events
 start_server
@@ -108,4 +111,5 @@ kill_component cloud
 eventually_gone 40 kubus get pv "$volume"
 refuse "No such file" ls "$share/$volume"
 eventually_gone 10 grep -q '"cloud"' "$KUBUS_STATE/run/status.json"
+kill_server
 say "ok"
