@@ -48,12 +48,14 @@ class Kubelet {
   void on_pods_synced();
   void recall();
   void drop_unreferenced();
+  std::optional<Eviction> rejection_of(const Object& pod) const;
   void on_dirty(const std::string& uid);
   void reconcile(kit::Pass& pass);
   void report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view);
   std::unique_ptr<DeviceManager> make_devices();
   void start_reclaimer();
   void prepare_runtime();
+  void find_pause_image();
   void on_pause_image(Result<std::optional<Image>> found);
   void import_pause_image();
   void try_again(const Error& error);

@@ -8,6 +8,7 @@
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/history_limits.h"
+#include "cli/cluster/needs.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/queue_server.h"
 #include "cli/cluster/ranges.h"
@@ -121,14 +122,15 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
 // Also the server of Queues, if there are any and it can run.
 void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   auto settings = read_cloud_settings(layout);
-  if (!settings || (!settings->any() && !has_queues(layout))) return;
+  Needs needs = read_needs(layout);
+  if (!settings || (!settings->any() && !needs.any())) return;
   std::vector<std::string> more{"--load-balancer-range",
                                 settings->load_balancer_range,
                                 "--provider",
                                 settings->provider,
                                 "--node",
                                 c.node};
-  if (has_queues(layout)) {
+  if (needs.queues) {
     std::string problem = queue_server_problem(c);
     if (problem.empty()) {
       out->push_back(
@@ -211,10 +213,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(own("controllers", layout, "controllers", std::move(controllers)));
   add_cloud(c, layout, &out);
   if (c.hollow > 0) {
-    out.push_back({.name = "hollow",
-                   .argv = {find_program("kubus-kubelet"), "--credentials",
-                            layout.credentials(kHollowPrefix), "--node", kHollowPrefix, "--hollow",
-                            std::to_string(c.hollow), "--address", c.address}});
+    out.push_back(
+        {.name = "hollow",
+         .argv = {find_program("kubus-kubelet"), "--credentials", layout.credentials(kHollowPrefix),
+                  "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
+                  std::to_string(c.hollow_windows), "--address", c.address}});
   }
   return out;
 }

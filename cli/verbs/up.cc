@@ -12,6 +12,7 @@
 #include "cli/cluster/places.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/prepare.h"
+#include "cli/cluster/queue_server.h"
 #include "cli/fixed_settings.h"
 #include "cli/joining/membership.h"
 #include "cli/node_options.h"
@@ -89,6 +90,8 @@ void declare(Options* options) {
                "then runs no Pods unless --node names it",
                0)
       .range(0, kMaxHollow);
+  options->number("hollow-windows", "N", "The last N of the simulated nodes are Windows nodes", 0)
+      .range(0, kMaxHollow);
   options
       ->number("node-grace-seconds", "N",
                "Seconds without a heartbeat after which a node counts as lost", 40)
@@ -140,6 +143,13 @@ std::string queues_server(const Invocation& call, const ClusterConfig& config) {
   auto requested = text_given(call, "queues-server");
   if (!requested) return config.queues_server;
   return requested->empty() ? "" : std::filesystem::absolute(*requested).string();
+}
+
+Status check_queues_server(const Invocation& call) {
+  ClusterConfig c;
+  c.queues_server = queues_server(call, c);
+  std::string problem = c.queues_server.empty() ? "" : queue_server_problem(c);
+  return problem.empty() ? Status() : Error(Code::kBadRequest, problem);
 }
 
 Status choose_queues_server(const Invocation& call, ClusterConfig* c, Claims* claims) {
@@ -221,6 +231,9 @@ Result<ClusterConfig> new_config(const Invocation& call, Claims* claims) {
   c.stream = o.flag("stream-events");
   c.stream_max_bytes = static_cast<uint64_t>(o.number("stream-max-bytes"));
   c.hollow = static_cast<int>(o.number("hollow"));
+  c.hollow_windows = static_cast<int>(o.number("hollow-windows"));
+  if (c.hollow_windows > c.hollow)
+    return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   if (c.hollow > 0) c.pod_cidr = kHollowPodCidr;
   if (!o.flag("no-node") && (c.hollow == 0 || !o.text("node").empty()))
     c.node = o.text("node").empty() ? host_name() : o.text("node");
@@ -334,6 +347,7 @@ double now_seconds() {
 }
 
 Status run(const Invocation& call) {
+  if (Status s = check_queues_server(call); !s) return s;
   double began = now_seconds();
   if (Status s = check_proxy_mode(call.options.text("proxy-mode")); !s)
     return Error(Code::kBadRequest, "--proxy-mode " + s.error().message);

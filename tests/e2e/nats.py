@@ -4,6 +4,7 @@ usage: nats.py CREDENTIALS [SUBJECT…]     subscribes, prints "ready", then a l
            "message SUBJECT BYTES" or "error TEXT"; prints "closed" when the server closes the connection
        nats.py CREDENTIALS --publish SUBJECT TEXT   publishes once, and prints the same until the server has processed it
        nats.py CREDENTIALS --try SUBJECT            the same for a subscription
+       nats.py CREDENTIALS --request SUBJECT TEXT   prints the answer
 """
 import json
 import socket
@@ -29,14 +30,17 @@ def connect(credentials, then):
 
 def main():
     once = sys.argv[2:3] in (["--publish"], ["--try"])
+    asks = sys.argv[2:3] == ["--request"]
     if sys.argv[2:3] == ["--try"]:
         then = f"SUB {sys.argv[3]} 1\r\n".encode()
-    elif once:
+    elif once or asks:
         body = sys.argv[4].encode()
-        then = f"PUB {sys.argv[3]} {len(body)}\r\n".encode() + body + b"\r\n"
+        head = f"SUB _INBOX.answer 1\r\nPUB {sys.argv[3]} _INBOX.answer" if asks else f"PUB {sys.argv[3]}"
+        then = f"{head} {len(body)}\r\n".encode() + body + b"\r\n"
     else:
         then = "".join(f"SUB {subject} {number}\r\n" for number, subject in enumerate(sys.argv[2:], 1)).encode()
     connection, reader = connect(json.load(open(sys.argv[1], encoding="utf-8")), then)
+    connection.settimeout(5 if asks else None)
     while line := reader.readline():
         word, _, rest = line.decode().strip().partition(" ")
         if word == "PING":
@@ -47,7 +51,10 @@ def main():
                 return
         elif word == "MSG":
             parts = rest.split(" ")
-            reader.read(int(parts[-1]) + 2)
+            payload = reader.read(int(parts[-1]) + 2)
+            if asks:
+                print(payload.decode())
+                return
             print("message", parts[0], parts[-1], flush=True)
         elif word == "-ERR":
             print("error", rest, flush=True)

@@ -53,8 +53,10 @@ ContainerStatus status_of_new(const ContainerConfig& config, const std::string& 
 
 void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   Worker& worker = workers_[uid];
-  std::string refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : "";
-  if (!refused.empty()) return evict(uid, {.message = "Pod was rejected: " + refused});
+  if (auto refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : std::nullopt) {
+    refused->message.insert(0, "Pod was rejected: ");
+    return evict(uid, *std::move(refused));
+  }
   worker.waits_for_turn = starting_ >= kMaxStarting;
   if (worker.waits_for_turn) return;
   worker.memory.sandbox_busy = true;
@@ -270,6 +272,8 @@ Status PodWorkers::write_hosts(const std::string& uid) const {
 Status PodWorkers::write_files(const std::string& uid, const Action& action) const {
   if (!identity_.on_disk()) return {};
   if (Status s = write_hosts(uid); !s) return s;
+  // containerd would create it itself, CRI-O does not.
+  if (Status s = make_directory(identity_.log_dir(uid) + "/" + action.container); !s) return s;
   std::string words = termination_path(identity_, uid, action.container, action.attempt);
   if (Status s = make_directory(fs::path(words).parent_path()); !s) return s;
   std::ofstream(words).flush();
