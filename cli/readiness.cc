@@ -1,6 +1,5 @@
 #include "cli/readiness.h"
 
-#include <boost/json.hpp>
 #include <cstdio>
 #include <fstream>
 
@@ -38,16 +37,11 @@ std::string last_line(const std::string& path) {
 
 // A line for each component that has ended and waits for its restart, with its last words.
 std::string describe_failures(const Layout& layout) {
-  auto text = read_file(layout.status());
-  boost::system::error_code code;
-  boost::json::value status = text ? boost::json::parse(*text, code) : boost::json::value();
   std::string out;
-  if (!status.is_object()) return out;
-  for (const auto& c : status.at("components").as_array()) {
-    if (c.at("pid") != 0 || c.at("lastEnd").as_string().empty()) continue;
-    std::string name(c.at("name").as_string());
-    out += "\n  " + name + " ended (" + std::string(c.at("lastEnd").as_string()) +
-           "): " + last_line(layout.logs() + "/" + name + ".log");
+  for (const ChildState& c : read_children(layout.status())) {
+    if (!c.has_failed()) continue;
+    out += "\n  " + c.name + " ended (" + c.last_end +
+           "): " + last_line(layout.logs() + "/" + c.name + ".log");
   }
   return out;
 }

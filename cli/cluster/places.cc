@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/json.hpp>
 #include <vector>
 
 #include "cli/cluster/files.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/ranges.h"
+#include "cli/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
 
 namespace kubus::cli {
@@ -347,16 +347,11 @@ Status accept_machines(uint16_t preferred, ClusterConfig* config, Claims* claims
 
 std::string describe_lost_port(const ClusterConfig& config, const Layout& layout) {
   if (config.joined()) return "";
-  auto text = read_file(layout.status());
-  boost::system::error_code code;
-  boost::json::value status = text ? boost::json::parse(*text, code) : boost::json::value();
-  if (!status.is_object()) return "";
   const std::pair<const char*, Port> servers[] = {{"nats-server", ports_of({}, config)[0]},
                                                   {"gateway", ports_of({}, config)[1]}};
-  for (const auto& c : status.at("components").as_array()) {
+  for (const ChildState& c : read_children(layout.status())) {
     for (const auto& [name, port] : servers) {
-      bool ended = c.at("name") == name && c.at("pid") == 0 && !c.at("lastEnd").as_string().empty();
-      if (ended && !is_free(port, config.*port.value))
+      if (c.name == name && c.has_failed() && !is_free(port, config.*port.value))
         return port_in_use(port, config.*port.value, "").message;
     }
   }

@@ -15,8 +15,8 @@ struct Check {
   std::string summary = {};  // shown if there is no problem
 };
 
-// Checks processes, disk, certificates and backups by the state directory; needs no running
-// cluster.
+// Checks processes, disk, certificates, and backups or the connection of a machine that has joined.
+// Needs no running cluster.
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config,
                                    int64_t now_unix_seconds);
 // Checks the control plane, nodes, Pods and claims by their objects.

@@ -1,27 +1,26 @@
-#include <boost/json.hpp>
 #include <filesystem>
 
 #include "cli/backups/schedule.h"
 #include "cli/cluster/certificates.h"
 #include "cli/cluster/files.h"
 #include "cli/doctor/checks.h"
+#include "cli/joining/membership.h"
 #include "cli/supervisor/supervisor.h"
+#include "cli/upgrade/order.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/pki/pki.h"
 
 namespace kubus::cli {
 namespace {
 
-void check_process(const boost::json::value& process, const Layout& layout, Check* check) {
-  constexpr int64_t kManyRestarts = 5;
-  std::string name(process.at("name").as_string());
-  int64_t restarts = process.at("restarts").as_int64();
-  bool down = process.at("pid").as_int64() == 0;
-  if (!down && restarts < kManyRestarts) return;
-  std::string state = down ? " is down" : " was restarted " + std::to_string(restarts) + " times";
+void check_process(const ChildState& c, const Layout& layout, Check* check) {
+  constexpr int kManyRestarts = 5;
+  if (!c.has_failed() && c.restarts < kManyRestarts) return;
+  std::string state =
+      c.has_failed() ? " is down" : " was restarted " + std::to_string(c.restarts) + " times";
   check->problems.push_back(
-      {name + state + ", last after " + std::string(process.at("lastEnd").as_string()),
-       "read " + layout.logs() + "/" + name + ".log; after the repair, `kubus up --restart`"});
+      {c.name + state + "; its last end: " + c.last_end,
+       "read " + layout.logs() + "/" + c.name + ".log; after the repair, `kubus up --restart`"});
 }
 
 Check check_processes(const Layout& layout, const ClusterConfig& config) {
@@ -35,12 +34,10 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
   if (runs_replaced_program(supervisor))
     out.problems.push_back(
         {"Kubus was replaced after the cluster's start", "`kubus up --restart`"});
-  auto text = read_file(layout.status());
-  try {
-    boost::json::array all = boost::json::parse(text ? *text : "").at("components").as_array();
-    for (const boost::json::value& process : all) check_process(process, layout, &out);
-    out.summary = std::to_string(all.size()) + " running";
-  } catch (const std::exception&) {
+  std::vector<ChildState> all = read_children(layout.status());
+  for (const ChildState& c : all) check_process(c, layout, &out);
+  out.summary = std::to_string(all.size()) + " running";
+  if (all.empty()) {
     out.problems.push_back({layout.status() + " is missing or malformed",
                             "read " + layout.logs() + "/supervisor.log"});
   }
@@ -108,12 +105,26 @@ Check check_backups(const Layout& layout, int64_t now) {
         "check " + schedule->destination + ", and read " + layout.logs() + "/backups.log"}}};
 }
 
+Check check_connection(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  if (Status s = check_membership(layout, config, now); !s)
+    return {"connection", {{"this machine can't be a node any more", s.error().message}}};
+  auto session = open_as_node(layout, config);
+  auto node = session ? (*session)->get(node_key(config.node)) : session.error();
+  if (node) return {"connection", {}, "to " + config.server};
+  return {
+      "connection",
+      {{"the cluster at " + config.server + " doesn't return this node: " + node.error().message,
+        "check that it runs and that its port " + std::to_string(config.nodes_port) +
+            " is open; join again if the node was removed"}}};
+}
+
 }  // namespace
 
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
   std::vector<Check> out{check_processes(layout, config), check_disk(layout, config),
                          check_certificates(layout, config, now)};
-  if (!config.joined()) out.push_back(check_backups(layout, now));
+  out.push_back(config.joined() ? check_connection(layout, config, now)
+                                : check_backups(layout, now));
   return out;
 }
 

@@ -267,6 +267,22 @@ void Supervisor::write_status() const {
   }
 }
 
+std::vector<ChildState> read_children(const std::string& status_file) {
+  auto text = read_file(status_file);
+  if (!text) return {};
+  try {
+    boost::json::value status = boost::json::parse(*text);
+    std::vector<ChildState> out;
+    for (const boost::json::value& c : status.at("components").as_array()) {
+      out.push_back({std::string(c.at("name").as_string()), c.at("pid").to_number<pid_t>(),
+                     c.at("restarts").to_number<int>(), std::string(c.at("lastEnd").as_string())});
+    }
+    return out;
+  } catch (const std::exception&) {
+    return {};
+  }
+}
+
 bool is_stopping(const std::string& status_file) {
   auto text = read_file(status_file);
   boost::system::error_code error;

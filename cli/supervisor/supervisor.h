@@ -86,6 +86,17 @@ class Supervisor {
   int64_t daily_at_ms_ = 0;
 };
 
+struct ChildState {
+  std::string name;
+  pid_t pid = 0;  // 0: it doesn't run
+  int restarts = 0;
+  std::string last_end;  // "": it has never ended
+
+  bool has_failed() const { return pid == 0 && !last_end.empty(); }
+};
+// Returns the children in a supervisor's status file; none if that is missing or malformed.
+std::vector<ChildState> read_children(const std::string& status_file);
+
 // Returns the pid of the supervisor that holds this lock file, or 0.
 pid_t lock_owner(const std::string& lock_file);
 // Whether the supervisor that writes this status file has been told to end.

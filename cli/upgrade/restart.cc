@@ -1,6 +1,5 @@
 #include "cli/upgrade/restart.h"
 
-#include <boost/json.hpp>
 #include <filesystem>
 #include <map>
 
@@ -17,13 +16,8 @@ constexpr int kStableTries = 3;
 
 // By name; 0: the component is down.
 std::map<std::string, int64_t> component_pids(const Layout& layout) {
-  auto text = read_file(layout.status());
-  boost::system::error_code code;
-  boost::json::value status = text ? boost::json::parse(*text, code) : boost::json::value();
   std::map<std::string, int64_t> out;
-  if (!status.is_object()) return out;
-  for (const auto& c : status.at("components").as_array())
-    out[std::string(c.at("name").as_string())] = c.at("pid").as_int64();
+  for (const ChildState& c : read_children(layout.status())) out[c.name] = c.pid;
   return out;
 }
 

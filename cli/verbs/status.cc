@@ -14,13 +14,10 @@
 namespace kubus::cli::verb_status {
 namespace {
 
-void print_component(const boost::json::object& c) {
-  bool up = c.at("pid").as_int64() != 0;
-  std::printf("  %-12s %-8s pid %-7lld restarts %lld%s%s\n", c.at("name").as_string().c_str(),
-              up ? "running" : "down", static_cast<long long>(c.at("pid").as_int64()),
-              static_cast<long long>(c.at("restarts").as_int64()),
-              c.at("lastEnd").as_string().empty() ? "" : ", last end: ",
-              c.at("lastEnd").as_string().c_str());
+void print_component(const ChildState& c) {
+  std::printf("  %-12s %-8s pid %-7d restarts %d%s%s\n", c.name.c_str(),
+              c.pid != 0 ? "running" : "down", c.pid, c.restarts,
+              c.last_end.empty() ? "" : ", last end: ", c.last_end.c_str());
 }
 
 // Prints which history can be read. Its size includes present objects, so it can exceed the limit.
@@ -44,11 +41,13 @@ void print_history(const Layout& layout) {
   std::printf("             values of past versions: %s (--keep-kind)\n", shown.c_str());
 }
 
-Status print_components(const boost::json::value& status, const Layout& layout) {
+Status print_components(const Layout& layout) {
+  std::vector<ChildState> all = read_children(layout.status());
+  if (all.empty()) return Error(Code::kInternal, layout.status() + " is missing or malformed");
   bool all_up = true;
-  for (const auto& c : status.at("components").as_array()) {
-    print_component(c.as_object());
-    all_up = all_up && c.at("pid").as_int64() != 0;
+  for (const ChildState& c : all) {
+    print_component(c);
+    all_up = all_up && c.pid != 0;
   }
   if (!all_up)
     return Error(Code::kUnavailable,
@@ -76,16 +75,11 @@ Status run(const Invocation& call) {
   if (pid == 0)
     return Error(Code::kUnavailable,
                  "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
-  auto text = read_file(layout.status());
-  if (!text) return text.error();
-  boost::system::error_code code;
-  boost::json::value status = boost::json::parse(*text, code);
-  if (code) return Error(Code::kInternal, layout.status() + " is malformed");
   std::printf("cluster %s in %s, supervised by process %d\n", config->name.c_str(),
               layout.dir.c_str(), pid);
   if (config->joined()) {
     std::printf("  API        https://%s\n", config->server.c_str());
-    Status running = print_components(status, layout);
+    Status running = print_components(layout);
     return member ? running : member;
   }
   std::printf("  API        https://%s:%d   kubeconfig %s\n", config->listen.c_str(),
@@ -97,7 +91,7 @@ Status run(const Invocation& call) {
               config->bus_port, layout.credentials("admin").c_str());
   print_history(layout);
   print_notes(layout, pid);
-  return print_components(status, layout);
+  return print_components(layout);
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ while read -r expression; do holds "$expression"; done < <(
   jq -r '.panels[].targets[].expr' "$files/dashboard.json"
 )
 
+expect "ok       connection" on b sh -c "kubus doctor || true"
+
 say "a stopped machine raises an alert"
 on b kubus down >/dev/null
 holds 'ALERTS{alertname="KubusComponentDown",component="kubelet",instance="b"}'
