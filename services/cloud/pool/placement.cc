@@ -128,7 +128,9 @@ void Placement::add_all(Revision revision, bus::Duration delay) {
 std::vector<Announcer> Placement::announcers_for(const Object& address, const Object& service) {
   std::map<std::string, size_t> counts;
   for (const auto& [key, other] : addresses_.all()) {
-    if (key.second != address.name()) ++counts[std::string(spec_of(other).node)];
+    if (key.second == address.name()) continue;
+    auto chosen = chosen_.find(key.second);
+    ++counts[chosen == chosen_.end() ? std::string(spec_of(other).node) : chosen->second];
   }
   std::set<std::string> serving;
   if (auto slices = ready_.find(key_of(service)); slices != ready_.end()) {
@@ -149,6 +151,7 @@ std::vector<Announcer> Placement::announcers_for(const Object& address, const Ob
 }
 
 void Placement::reconcile(kit::Pass& pass) {
+  chosen_.erase(pass.key());
   Object address = addresses_.find("", pass.key());
   if (!address || !slices_.synced()) return;
   Object service = find(shared_.services, spec_of(address).service);
@@ -156,6 +159,7 @@ void Placement::reconcile(kit::Pass& pass) {
   std::string present(spec_of(address).node);
   std::string node = choose_announcer(announcers_for(address, service), present);
   if (node.empty() || node == present) return;
+  chosen_[pass.key()] = node;
   announcers_.expect(node, shared_.ports.clock.now());
   shared_.recorder.normal(service, "NodeAssigned",
                           "Node " + node + " announces " + std::string(address.name()), "",

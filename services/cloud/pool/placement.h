@@ -48,7 +48,8 @@ class Placement {
   // Nodes with ready endpoints, by Service and slice.
   std::map<std::string, std::map<std::string, std::set<std::string>>> ready_;
   Announcers announcers_;
-  std::set<std::string> silent_;  // nodes with addresses
+  std::set<std::string> silent_;               // nodes with addresses
+  std::map<std::string, std::string> chosen_;  // nodes by address, until the cache shows them
   bus::Instant last_tick_;
   kit::Reconciler reconciler_;
   std::unique_ptr<bus::Subscription> heartbeats_, states_;
