@@ -67,7 +67,7 @@ for options in nfsvers=4.1,port=12049 vers=3 hard; do
   bound data
   expect "\"path\": \"/share/$volume\"" kubus get pv "$volume" -o json
   expect 777 stat -c %a "$share/$volume"
-  mkdir -p "$share/$volume/a b/c"
+  mkdir -p "$share/$volume/a b/$(printf 'c/%.0s' {1..150})"
   touch "$share/$volume/a b/c/"{1..200} "$share/$volume/.hidden"
   ln -s ../other "$share/$volume/link"
   ln -s nowhere "$share/$volume/broken"

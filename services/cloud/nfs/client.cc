@@ -3,6 +3,7 @@
 #include <nfsc/libnfs.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -12,7 +13,7 @@
 namespace kubus::cloud {
 namespace {
 
-constexpr int kNfsTimeoutMs = 10'000, kOpenToAll = 0777;
+constexpr int kNfsTimeoutMs = 10'000, kOpenToAll = 0777, kMaxNfsDepth = 3;
 
 using NfsConnection = std::unique_ptr<nfs_context, void (*)(nfs_context*)>;
 
@@ -60,6 +61,7 @@ Result<NfsConnection> connect_to(const NfsExport& place) {
 // `result`: 0 or a negative errno, as from the functions of libnfs.
 Status nfs_status(int result, const std::string& doing, const NfsExport& place) {
   if (result == 0) return {};
+  if (result == -EINTR) result = -ETIMEDOUT;  // as libnfs reports it
   bool denied = result == -EACCES || result == -EPERM;
   return Error(Code::kInternal, "can't " + doing + " in " + place.server + ":" + place.path + ": " +
                                     std::strerror(-result) +
@@ -72,8 +74,13 @@ int unlink_or_append(nfs_context* nfs, const std::string& path,
   nfs_stat_64 facts{};
   if (int result = nfs_lstat64(nfs, path.c_str(), &facts)) return result == -ENOENT ? 0 : result;
   if (!S_ISDIR(facts.nfs_mode)) return nfs_unlink(nfs, path.c_str());
-  directories->push_back(path);
-  return 0;
+  if (std::ranges::count(path, '/') <= kMaxNfsDepth) {
+    directories->push_back(path);
+    return 0;
+  }
+  // Servers of NFS 4 limit the components of a path, so a deep directory moves to the top.
+  directories->push_back(directories->front() + "/.deleted-" + std::to_string(facts.nfs_ino));
+  return nfs_rename(nfs, path.c_str(), directories->back().c_str());
 }
 
 // Without recursion, because Pods decide the depth.
