@@ -114,7 +114,7 @@ Check check_connection(const Layout& layout, const ClusterConfig& config, int64_
   return {
       "connection",
       {{"the cluster at " + config.server + " doesn't return this node: " + node.error().message,
-        "check that it runs and that its port " + std::to_string(config.nodes_port) +
+        "check that it runs and that its port " + std::to_string(config.bus_port) +
             " is open; join again if the node was removed"}}};
 }
 
