@@ -13,6 +13,8 @@ on a "$old/bin/kubus" image import "$old/images/web.tar" >/dev/null
 on a "$old/bin/kubus" apply -f "$old/../compose/examples/shop.yaml" >/dev/null
 on a "$old/bin/kubus" rollout status deployment/shop >/dev/null
 eventually 20 hello answers 10.77.0.1
+# The new proxy starts from this copy, which the released one writes up to ten seconds after a change.
+eventually 30 10.244.0.2 cat "$work/a/proxy/rules.nft"
 before=$(web_servers a)
 expect 3 wc -l <<<"$before"
 start_load user http://10.77.0.1:30080/
