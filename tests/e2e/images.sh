@@ -10,7 +10,7 @@ stop_all() {
   ((${#registries[@]} == 0)) || kill "${registries[@]}" 2>/dev/null || true
   return $rc
 }
-trap 'set +e; stop_all; cleanup' EXIT
+trap 'rc=$?; set +e; stop_all; (exit $rc); cleanup' EXIT
 
 free_port() { python3 -c 'import socket; s=socket.socket(); s.bind(("127.0.0.1",0)); print(s.getsockname()[1])'; }
 # registry NAME PORT [AUTH]: starts a registry.

@@ -93,11 +93,11 @@ kill_host() {
   processes_of "$1" | xargs kill -KILL 2>/dev/null || true
   umount "$lab/$1".{net,uts,mnt}
 }
-# start_load HOST URL, stop_load: requests from that machine. The latter sets $verdict to "N answered, M failed".
+# start_load HOST URL [HOST-HEADER], stop_load: requests from that machine. The latter sets $verdict to "N answered, M failed".
 start_load() {
   # shellcheck disable=SC2016
   on "$1" bash -c 'while [[ -d $0 && ! -e $0/load.stop ]]; do sleep 0.1; done | "$@"' "$work" \
-    "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../http_load.py")" "$2" 1 >"$work/load" &
+    "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../http_load.py")" "$2" 1 "${@:3}" >"$work/load" &
   load_pid=$!
 }
 stop_load() {

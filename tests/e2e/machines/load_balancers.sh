@@ -18,7 +18,7 @@ read -ra join < <(on a kubus token create)
 for host in b c; do on "$host" "${join[@]}" >/dev/null; done
 for host in a b c; do eventually 60 "$host" on a kubus get nodes; done
 
-on server python3 -m http.server 8080 --bind 10.77.0.8 --directory "$here" >/dev/null 2>&1 &
+nsenter --net="$lab/server.net" python3 -m http.server 8080 --bind 10.77.0.8 --directory "$here" >/dev/null 2>&1 &
 on a kubus apply -f - >/dev/null <<'YAML'
 apiVersion: v1
 kind: Service

@@ -7,12 +7,7 @@ source "$here/lab.sh"
 cp -r "$here/../../../compose/examples/monitoring" "$work"
 files=$work/monitoring
 
-make_lab
-make_network lan
-for host in a:1 b:2; do
-  make_host "${host%:*}"
-  connect "${host%:*}" eth0 lan "10.77.0.${host#*:}/24"
-done
+make_lan a b
 on a kubus up --address 10.77.0.1 >/dev/null
 read -ra join < <(on a kubus token create)
 on b "${join[@]}" >/dev/null

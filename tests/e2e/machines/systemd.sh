@@ -20,14 +20,17 @@ cgroups >"$work/cgroups"
 cat >"$work/boot" <<'SH'
 set -eu
 cd "$1"
+# systemd makes the file system that holds the hierarchies read-only, in all namespaces that share it.
+mount -t tmpfs cgroups cgroup
 while read -r point own; do
   mkdir "$own"
   case $point in */cpuset) for file in cpuset.cpus cpuset.mems; do cat "$own/../$file" >"$own/$file"; done ;; esac
   echo 0 >"$own/cgroup.procs"
-  mount --bind "$own" cgroup
-  umount "$point"
-  mount --move cgroup "$point"
+  mkdir -p "${point#/sys/fs/}"
+  mount --bind "$own" "${point#/sys/fs/}"
 done <cgroups
+umount -R /sys/fs/cgroup
+mount --move cgroup /sys/fs/cgroup
 mount -t tmpfs run /run
 for dir in /etc /usr /var; do
   mkdir -p "/run/upper$dir" "/run/work$dir"
