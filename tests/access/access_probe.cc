@@ -26,7 +26,8 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
      {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
       "patch events", "update events"}},
     {"proxy",
-     {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets"}},
+     {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
+      "follow loadbalanceraddresses"}},
     {"dns", {"follow services", "follow endpointslices"}},
     {"network", {"follow nodes"}},
     {"images", {"follow images", "patch images", "apply images"}},
@@ -106,7 +107,6 @@ int probe(Connection& admin, const std::string& node, const bus::Credentials& st
   for (const schema::KindInfo* kind : schema::builtin_registry().kinds()) {
     if (&schema::builtin_registry().storage_version(*kind) != kind) continue;
     ObjectKey key = foreign_object(admin, *kind, node);
-    if (key.name == "nothing" && kind->resource != "namespaces" && !kind->transient) continue;
     for (const VerbInfo& verb : wire::kVerbs) {
       // Traces show what the caller may see; only encrypted kinds have keys.
       if (verb.verb == Verb::Trace || (verb.verb == Verb::Rekey && !kind->confidential)) continue;

@@ -5,6 +5,7 @@
 #include <boost/json/parse.hpp>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/options/program.h"
@@ -60,6 +61,23 @@ std::string owner_of_address(const Context& ctx, std::string_view address, std::
   return "";
 }
 
+// With a certificate for such an address, a machine could pose as the control plane.
+bool is_address_of_cluster(const Context& ctx, std::string_view text) {
+  auto address = ip::parse_address(text);
+  auto services = ip::parse_range(ctx.allocator.cluster_ip_range(ip::Family::kV4));
+  if (address && services && services->contains(ip::Range{*address, *address})) return true;
+  if (text.starts_with("127.")) return true;
+  auto api = ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
+  if (!api) return false;
+  json::value endpoints = value_of(*api);
+  for (const json::value& subset : array_in(endpoints.get_object(), "subsets")) {
+    for (const json::value& a : array_in(object_of(subset), "addresses")) {
+      if (text_in(object_of(a), "ip") == text) return true;
+    }
+  }
+  return false;
+}
+
 Status check_machine_release(const json::object& credential) {
   const json::object& annotations = object_in(object_in(credential, "metadata"), "annotations");
   std::string why =
@@ -98,9 +116,12 @@ class NodeCredential final : public KindBehaviour {
     std::string name(name_of(object));
     if (ctx.lookup.get({&nodes(), "", name}))
       return Error(Code::kAlreadyExists, "nodes \"" + name + "\" already exists");
-    std::string owner = owner_of_address(ctx, text_in(object_in(object, "spec"), "address"), name);
+    std::string_view address = text_in(object_in(object, "spec"), "address");
+    std::string owner = owner_of_address(ctx, address, name);
     if (!owner.empty())
       return forbidden(ctx.kind, name, "its address is that of the node " + owner);
+    if (is_address_of_cluster(ctx, address))
+      return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
     if (ctx.identity == nullptr ||
         token::token_of_user(kubus::text_of(ctx.identity->user())).empty())
       return {};
@@ -140,7 +161,8 @@ class NodeCredential final : public KindBehaviour {
       errors->invalid("spec.request", "<request>", request.error().message);
   }
 
-  // Signs a new request with the cluster's CA.
+  // Signs a new request with the cluster's CA, for the address only: the machine has chosen its
+  // name, which could be one of the API's.
   void allocate(Context& ctx, const json::object* before, json::object& object,
                 FieldErrors* errors) const override {
     const json::object& spec = object_in(object, "spec");
@@ -152,7 +174,6 @@ class NodeCredential final : public KindBehaviour {
                                     std::string(text_in(spec, "request")),
                                     {.common_name = "system:node:" + node,
                                      .organizations = {"system:nodes"},
-                                     .dns_names = {node},
                                      .ip_addresses = {std::string(text_in(spec, "address"))},
                                      .server = true,
                                      .client = true,

@@ -53,6 +53,18 @@ TEST_F(OwnCredential, IsNotRenewedWithoutTheKeyOfTheCa) {
   EXPECT_THAT(change("/spec/request", new_request()), HasSubstr("pki/ca.key"));
 }
 
+TEST_F(OwnCredential, CannotPoseAsTheApi) {
+  std::string certificate(text_in(object_in(stored_, "status"), "certificate"));
+  EXPECT_TRUE(pki::covers(certificate, {.ip_addresses = {"10.0.0.2"}}));
+  EXPECT_FALSE(pki::covers(certificate, {.dns_names = {"b"}}));
+  for (const char* address : {"10.96.0.1", "127.0.0.1"}) {
+    json::object other = with(stored_, "/spec/address", address).as_object();
+    Status created = admit_create(ctx_, other);
+    ASSERT_FALSE(created) << address;
+    EXPECT_THAT(created.error().message, HasSubstr("that of the API"));
+  }
+}
+
 TEST_F(OwnCredential, GivesNoFurtherRights) {
   auto refused = HasSubstr("can change only");
   EXPECT_THAT(change("/spec/address", "10.0.0.1"), refused);
