@@ -1,19 +1,28 @@
 #include "cli/backups/upload.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstdio>
+
 #include "cli/backups/names.h"
 #include "cli/cluster/preflight.h"
 #include "cli/history/child_process.h"
 #include "cli/history/export.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/secrets/sha256.h"
 
 namespace kubus::cli {
 namespace {
 
-// Tells clusters of the same name apart by the uid of a namespace that can't be deleted.
+// Differs from that of other clusters with the same name, and from that of a restored copy.
 Result<std::string> unique_cluster_name(Session& session) {
   auto system = session.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
   if (!system) return system.error();
-  return session.client().options().cluster.value() + "-" + std::string(system->uid().substr(0, 8));
+  auto id =
+      secrets::sha256(as_bytes(std::string(system->uid()) + host_name() + session.layout().dir));
+  return fmt::format("{}-{:02x}", session.client().options().cluster.value(),
+                     fmt::join(id.begin(), id.begin() + 4, ""));
 }
 
 struct Rclone {
@@ -67,7 +76,7 @@ Result<std::string> upload_backup(Session& session, const std::string& destinati
   if (auto r = rclone.run({"copyto", "--metadata", file, path + kIncomplete}); !r) return r.error();
   if (auto r = rclone.run({"moveto", path + kIncomplete, path}); !r) return r.error();
   if (Status s = delete_outdated(rclone, destination, name, keep); !s)
-    return Error(s.error().code, "saved " + path + ", but older ones remain: " + s.error().message);
+    std::fprintf(stderr, "Warning: older backups remain: %s\n", s.error().message.c_str());
   return path;
 }
 

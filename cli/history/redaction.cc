@@ -27,7 +27,13 @@ void add_redacted(const schema::TypeInfo& type, const std::string& prefix,
 std::vector<std::string> redacted_paths(const schema::Registry& kinds) {
   std::vector<std::string> out;
   for (const schema::KindInfo* kind : kinds.kinds()) {
-    if (kind->stored) add_redacted(*kind->type, kind->qualified_resource() + ":", &out);
+    std::string prefix = kind->qualified_resource() + ":";
+    size_t before = out.size();
+    if (kind->stored) add_redacted(*kind->type, prefix, &out);
+    // kubectl's copy of the object can have earlier values, or escape them in another way.
+    if (out.size() > before)
+      out.push_back(prefix +
+                    "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]");
   }
   return out;
 }

@@ -38,6 +38,7 @@ kubus apply -f - >/dev/null <<YAML
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: horse-battery}}
 YAML
+kubus annotate statefulset/db kubectl.kubernetes.io/last-applied-configuration=earlier-value >/dev/null
 kubus user create reader --may watch:pods --out "$work/reader.json" >/dev/null
 eventually 20 horse-battery kubus get controllerrevisions -o json
 eventually 20 horse-battery kubus get pod db-0 -o json
@@ -51,7 +52,7 @@ kubus get statefulsets,cronjobs,controllerrevisions,pods,secrets,users -o json -
 expect PASSWORD cat "$bundle/objects"
 expect "login with [redacted]" cat "$bundle/talkative.log"
 expect "fits on no node" cat "$bundle/doctor.txt"
-refuse "" grep -rF -e horse-battery -e "$(printf horse-battery | base64)" -e "$password" -e "$hash" "$bundle"
+refuse "" grep -rF -e horse-battery -e earlier-value -e "$(printf horse-battery | base64)" -e "$password" -e "$hash" "$bundle"
 kubus down >/dev/null
 refuse "the cluster is not running" kubus doctor
 expect "the bundle has no objects" kubus support-bundle "$work/stopped.tar.gz"

@@ -31,7 +31,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "the store waits for its disk"}
       - alert: KubusStoreOverloaded
-        expr: sum(rate(kubus_store_requests_total{type=~"busy|late"}[5m])) > 1
+        expr: sum(rate(kubus_store_requests_total{type=~"busy|late"}[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "the store refuses requests for lack of time"}
