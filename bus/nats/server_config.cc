@@ -1,6 +1,7 @@
 #include "bus/nats/server_config.h"
 
 #include "bus/metrics/metrics.h"
+#include "bus/metrics/replies.h"
 #include "bus/nats/quoted.h"
 #include "bus/provider_subjects.h"
 
@@ -108,8 +109,8 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       p.subscribe.insert(p.subscribe.end(),
                          {prefix + "event.>", prefix + "head.>", s.cloudevents().str(),
                           s.stats("bridge", user.actor).str()});
-      // Replies to requests for its metrics.
-      p.answers = true;
+      // For its figures. Not `answers`, because it receives its own messages.
+      for (const char* to : {"gateway", "admin"}) p.publish.push_back(s.replies(Actor(to)).str());
       break;
     case Role::kHollow:
       return hollow_permissions(s, user);
@@ -158,8 +159,7 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
                       : permissions_of(subjects, user);
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
-    // For a user without a list, the server would permit nothing but replies.
-    p.answers = !p.publish.empty();
+    if (!p.publish.empty()) p.publish.push_back(metrics::reply_subject(subjects, "*"));
   }
   std::string publish =
       p.publish.empty() ? "" : "        publish: { allow: " + quoted_list(p.publish) + " }\n";

@@ -1,5 +1,6 @@
 #include "services/gateway/monitoring.h"
 
+#include "bus/metrics/replies.h"
 #include "services/gateway/api/answers.h"
 
 namespace kubus::gateway {
@@ -105,7 +106,7 @@ void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exch
     scrapes_.erase(scrape);
   };
   const bus::Subjects& subjects = client_.subjects();
-  bus::Subject reply = subjects.reply(client_.options().actor, "metrics-" + ports_.random.uuid());
+  auto reply = bus::Subject::received(metrics::reply_subject(subjects, ports_.random.uuid()));
   scrape->reply =
       ports_.bus.subscribe(bus::Pattern::given(reply.str()),
                            [finish](const bus::Message& m) { finish(as_text(m.payload.view())); });
