@@ -171,12 +171,13 @@ void Calls::on_timeout() {
 }
 
 // Requests that were under way when the connection broke may be lost: sends all of them again, in
-// order. All clients reconnect at once, so each waits for a short random time.
+// order. All clients reconnect at once, so each waits for a short random time, except
+// at its first connection.
 void Calls::on_state(bus::BusState state) {
   if (state != bus::BusState::kConnected) return;
   auto spread = static_cast<uint64_t>(kSpreadAfterReconnect.count());
-  bus::Instant at =
-      ports_.clock.now() + bus::Duration(pending_.empty() ? 0 : ports_.random.below(spread));
+  bool waits = std::exchange(was_connected_, true) && !pending_.empty();
+  bus::Instant at = ports_.clock.now() + bus::Duration(waits ? ports_.random.below(spread) : 0);
   for (auto& [id, pending] : pending_) schedule(id, pending, at);
 }
 

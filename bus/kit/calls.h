@@ -71,6 +71,7 @@ class Calls {
   Map pending_;
   std::priority_queue<Due> due_;
   bus::Instant armed_;
+  bool was_connected_ = false;
   std::unique_ptr<bus::Timer> timer_;
   std::vector<std::pair<Error, Done>> failed_;
   std::unique_ptr<bus::Timer> failed_timer_;

@@ -110,6 +110,16 @@ TEST_F(ClientTest, ResendsPendingRequestsOnReconnect) {
   EXPECT_EQ(heard, "ok");
 }
 
+TEST_F(ClientTest, SendsAtOnceWhenItFirstConnects) {
+  c.host("client").set_connected(false);
+  c.world.settle();
+  Client fresh(ports, c.client_options("admin"));
+  fresh.get(key("configmaps", "d", "a"), [](Result<Object>) {});
+  c.host("client").set_connected(true);
+  c.world.run_for(std::chrono::microseconds(100));
+  EXPECT_EQ(fresh.stats().repeated, 1u);
+}
+
 TEST_F(ClientTest, KeepsTheOrderAcrossAReconnect) {
   c.host("client").set_connected(false);
   std::vector<std::string> names;
