@@ -34,6 +34,14 @@ bool has_write(const wire::Request& request, const schema::Registry& kinds) {
                      [&](const wire::Operation* op) { return changes_state(*op, kinds); });
 }
 
+// Returns how many of the waiting requests a turn may take. Writers that are answered together
+// write again together, and then bus, store and disk work one after the other. Two halves overlap.
+size_t overlap_limit(size_t waiting, const State& state) {
+  constexpr size_t kWorthASync = 20;  // requests
+  bool journal_idle = state.latest().revision() == state.committed().revision();
+  return journal_idle && waiting / 2 >= kWorthASync ? waiting / 2 : SIZE_MAX;
+}
+
 Origin origin_of(const Incoming& in) {
   Origin out;
   out.actor = in.actor;
@@ -119,7 +127,8 @@ Which Executor::choice(bus::Instant now) const {
 
 void Executor::run_waiting(bus::Instant began) {
   bus::Instant now = env_.ports.clock.now();
-  for (size_t n = 0; n < options_.turn_requests; ++n) {
+  size_t limit = std::min(options_.turn_requests, overlap_limit(queues_.size(), env_.state));
+  for (size_t n = 0; n < limit; ++n) {
     if (n > 0 && now - began >= options_.turn_time) break;
     if (answer_bytes_ > options_.turn_answer_bytes) break;
     if (tx_ && tx_->bytes() > options_.batch_bytes) break;
@@ -492,7 +501,8 @@ void Executor::on_committed(Result<Committed> committed, std::vector<Answer>* an
   for (Answer& a : *answers) answer(a.to, std::move(a.reply));
   replier_.flush();
   publish(*committed);
-  if (!parked_.empty()) wake();
+  // The loop sends the replies: a turn that is already due moves behind that.
+  if (std::exchange(awake_, false) || !parked_.empty()) wake();
 }
 
 void Executor::publish(const Committed& committed) {
