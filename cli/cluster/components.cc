@@ -20,6 +20,8 @@ namespace {
 
 // Everything else waits for these.
 constexpr int kFirst = -5;
+// Real nodes have processors of their own: simulated ones must not take those of people's commands.
+constexpr int kSimulated = 10;
 
 ChildSpec own(const std::string& name, const Layout& layout, const std::string& actor,
               std::vector<std::string> more) {
@@ -217,7 +219,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
         {.name = "hollow",
          .argv = {find_program("kubus-kubelet"), "--credentials", layout.credentials(kHollowPrefix),
                   "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
-                  std::to_string(c.hollow_windows), "--address", c.address}});
+                  std::to_string(c.hollow_windows), "--address", c.address},
+         .niceness = kSimulated});
   }
   return out;
 }
