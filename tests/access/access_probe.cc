@@ -106,6 +106,7 @@ int probe(Connection& admin, const std::string& node, const bus::Credentials& st
   int tried = 0, refused = 0, wrong = 0;
   for (const schema::KindInfo* kind : schema::builtin_registry().kinds()) {
     if (&schema::builtin_registry().storage_version(*kind) != kind) continue;
+    if (kind->resource.empty()) continue;  // the body of a subresource, such as Scale
     ObjectKey key = foreign_object(admin, *kind, node);
     for (const VerbInfo& verb : wire::kVerbs) {
       // Traces show what the caller may see; only encrypted kinds have keys.

@@ -2,9 +2,9 @@
 
 MUTANTS = [
     ("acknowledges before the journal is synced", "services/store/executor/executor.cc", "patch-race", 20,
-     "  env_.state.commit(std::move(tx), [this, answers]",
+     "  env_.state.commit(std::move(tx), [this, answers, began]",
      "  for (Answer& a : *answers) answer(a.to, std::move(a.reply));\n  answers->clear();\n  replier_.flush();\n"
-     "  env_.state.commit(std::move(tx), [this, answers]"),
+     "  env_.state.commit(std::move(tx), [this, answers, began]"),
     ("runs a repeated request again", "services/store/executor/executor.cc", "patch-race", 20,
      "} else if (auto past = env_.state.remembered(incoming.actor, incoming.id())) {",
      "} else if (std::optional<PastRequest> past; past) {"),

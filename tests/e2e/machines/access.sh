@@ -21,6 +21,11 @@ metadata: {name: secret}
 stringData: {password: hidden}
 ---
 apiVersion: v1
+kind: PersistentVolume
+metadata: {name: data}
+spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /data}}
+---
+apiVersion: v1
 kind: Pod
 metadata: {name: web}
 spec:
