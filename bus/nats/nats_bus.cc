@@ -1,6 +1,7 @@
 #include "bus/nats/nats_bus.h"
 
 #include <nats/nats.h>
+#include <openssl/crypto.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -24,6 +25,12 @@ constexpr int kIoBytes = 128 << 10;
 constexpr int kMaxReads = 16;  // of that size, before the loop does something else
 // Limits the unsent bytes while the server doesn't read. Beyond it publish() returns false.
 constexpr int kMaxUnwritten = 64 << 20;
+
+// A thread of libnats frees a closed connection, possibly while the process exits. That crashes if
+// OpenSSL has cleaned up by then. Only the first call of OpenSSL can prevent that.
+[[gnu::constructor(101)]] void keep_openssl_at_exit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
 
 void use_one_delivery_thread() {
   // One delivery thread for all subscriptions keeps messages in order of arrival. Heads rely on
