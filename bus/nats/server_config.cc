@@ -1,5 +1,6 @@
 #include "bus/nats/server_config.h"
 
+#include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
 #include "bus/metrics/replies.h"
 #include "bus/nats/quoted.h"
@@ -23,8 +24,10 @@ Permissions hollow_permissions(const Subjects& s, const BusUser& user) {
     BusUser one{.actor = "kubelet:" + node, .role = Role::kKubelet, .node = node};
     Permissions p = permissions_of(s, one);
     all.publish.insert(all.publish.end(), p.publish.begin(), p.publish.end());
+    std::erase(p.subscribe, new_leader(s).str());
     all.subscribe.insert(all.subscribe.end(), p.subscribe.begin(), p.subscribe.end());
   }
+  all.subscribe.push_back(new_leader(s).str());
   return all;
 }
 
@@ -53,6 +56,15 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
   if (!user.node.empty()) p->publish.push_back(s.heartbeat("balancer", user.node).str());
 }
 
+// Controls replays and runs some itself; lists and removes the store's members.
+void add_admin(const Subjects& s, Permissions* p) {
+  p->publish.push_back(Subjects::all_replays("control").str());
+  p->subscribe.push_back(Subjects::all_replays("control").str());
+  p->publish.push_back(member_command(s).str());
+  p->subscribe.push_back(member_statuses(s).str());
+  p->answers = true;
+}
+
 // A replay can neither publish nor receive anything of the cluster.
 Permissions replay_permissions() {
   auto all = [](const char* rest) { return Subjects::all_replays(rest).str(); };
@@ -67,15 +79,16 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
   // Every client that sends requests publishes under its own name and receives its own replies
   // only.
   Permissions p{{prefix + "api." + escape_actor(user.actor) + ".>", prefix + "heartbeat.>"},
-                {s.replies(actor).str()}};
+                {s.replies(actor).str(), new_leader(s).str()}};
   LaneId node{"", "", "", "", user.node};
   switch (user.role) {
     case Role::kStore:
       // Checking a subject that wasn't used before, as that of most events, takes the server longer
       // than all else that it does for the message.
       p.publish.clear();
-      p.subscribe = {s.all_api().str(), prefix + "heartbeat.>", s.stats_of("store").str(),
-                     s.replies(actor).str()};
+      p.subscribe.insert(p.subscribe.end(),
+                         {s.all_api().str(), prefix + "heartbeat.>", s.stats_of("store").str(),
+                          all_member_subjects(s).str()});
       break;
     case Role::kCloud:
       p.publish.push_back(provider_requests(s, "").str());
@@ -88,11 +101,7 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       p.subscribe.push_back(s.cloudevents().str());
       p.publish.push_back(prefix + "stats.>");
       add_replays(s, user, &p);
-      if (user.role != Role::kAdmin) break;
-      // Controls replays, and runs some itself.
-      p.publish.push_back(Subjects::all_replays("control").str());
-      p.subscribe.push_back(Subjects::all_replays("control").str());
-      p.answers = true;
+      if (user.role == Role::kAdmin) add_admin(s, &p);
       break;
     case Role::kKubelet:
       p.publish = {prefix + "api." + escape_actor(user.actor) + ".>",
@@ -157,6 +166,7 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
   Permissions p = of_stream(user.role)
                       ? stream_permissions(subjects, EventStreamSubjects(config.cluster), user)
                       : permissions_of(subjects, user);
+  if (user.follows_members) p.subscribe.push_back(member_statuses(subjects).str());
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
     if (!p.publish.empty()) p.publish.push_back(metrics::reply_subject(subjects, "*"));

@@ -41,6 +41,7 @@ struct BusUser {
   std::vector<std::string> providers;   // kReader
   std::string consumer;                 // kStreamReader: prefix of its consumers' names
   bool serves_metrics = false;
+  bool follows_members = false;  // receives the statuses of the store's members
 };
 
 // The optional event stream: JetStream, in an account from which no subject of the cluster can be

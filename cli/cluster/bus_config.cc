@@ -56,7 +56,8 @@ bus::BusUser supervisor_user() {
                     {.group = "kubus.io", .resource = "nodecredentials"},
                     {.group = "kubus.io", .resource = "queues"},
                     {.group = "storage.k8s.io", .resource = "storageclasses"},
-                    {.group = "", .resource = "persistentvolumes"}}};
+                    {.group = "", .resource = "persistentvolumes"}},
+          .follows_members = true};
 }
 
 Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
