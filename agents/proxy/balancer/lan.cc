@@ -1,48 +1,12 @@
 #include "agents/proxy/balancer/lan.h"
 
-#include <ifaddrs.h>
 #include <net/if.h>
-#include <netinet/if_ether.h>
-#include <netpacket/packet.h>
-#include <sys/socket.h>
-
-#include <cstring>
-#include <map>
-#include <vector>
 
 #include "agents/proxy/nft/family.h"
 #include "services/common/interface/addresses.h"
-#include "services/common/interface/interfaces.h"
 
 namespace kubus::proxy {
 namespace {
-
-// A network that this machine is in.
-struct Attached {
-  std::string interface;
-  Mac mac{};
-  ip::Range range;
-};
-
-// Networks on Ethernet, of more than one address.
-std::vector<Attached> attached_networks() {
-  std::vector<Attached> out;
-  ifaddrs* all = nullptr;
-  if (::getifaddrs(&all) != 0) return out;
-  std::map<std::string, Mac> macs;
-  for (const ifaddrs* i = all; i != nullptr; i = i->ifa_next) {
-    if (!i->ifa_addr || i->ifa_addr->sa_family != AF_PACKET || (i->ifa_flags & IFF_NOARP)) continue;
-    const auto* link = reinterpret_cast<const sockaddr_ll*>(i->ifa_addr);
-    if (link->sll_halen == ETH_ALEN && !(i->ifa_flags & IFF_LOOPBACK))
-      std::memcpy(macs[i->ifa_name].data(), link->sll_addr, ETH_ALEN);
-  }
-  ::freeifaddrs(all);
-  for (const agents::InterfaceAddress& own : agents::interface_addresses()) {
-    auto mac = macs.find(own.interface);
-    if (mac != macs.end() && !own.alone()) out.push_back({own.interface, mac->second, own.network});
-  }
-  return out;
-}
 
 // After the translation of addresses, what still has one of these belongs to no Service.
 std::string rejecting_table(const std::string& name, ip::Family family,
@@ -83,7 +47,7 @@ Status Lan::hold(const std::set<std::string>& addresses) {
   std::erase_if(sockets_, [&](const auto& socket) { return !families.contains(socket.first); });
   for (ip::Family family : families) {
     if (sockets_.contains(family)) continue;
-    auto socket = NeighbourSocket::open(family);
+    auto socket = agents::NeighbourSocket::open(family);
     if (!socket) return socket.error();
     sockets_[family] = *std::move(socket);
   }
@@ -104,7 +68,7 @@ void Lan::probe(const std::string& address) {
 void Lan::send(const std::string& address, bool claims) {
   auto target = ip::parse_address(address);
   if (!target || !sockets_.contains(target->family)) return;
-  for (const Attached& network : attached_networks()) {
+  for (const agents::AttachedNetwork& network : agents::attached_networks()) {
     if (network.range.contains(*target))
       sockets_.at(target->family)->send(network.interface, {*target, network.mac}, claims);
   }
@@ -112,13 +76,14 @@ void Lan::send(const std::string& address, bool claims) {
 
 std::set<std::string> Lan::take_conflicts(const std::set<std::string>& held) {
   std::set<std::string> out;
-  std::set<Mac> own;
+  std::set<agents::Mac> own;
   for (const auto& [family, socket] : sockets_) {
-    for (const Neighbour& claim : socket->receive()) {
+    for (const agents::Neighbour& claim : socket->receive()) {
       std::string address = ip::text_of(claim.address);
       if (!held.contains(address)) continue;
       if (own.empty()) {
-        for (const Attached& network : attached_networks()) own.insert(network.mac);
+        for (const agents::AttachedNetwork& network : agents::attached_networks())
+          own.insert(network.mac);
       }
       if (!own.contains(claim.mac)) out.insert(std::move(address));
     }
@@ -128,7 +93,7 @@ std::set<std::string> Lan::take_conflicts(const std::set<std::string>& held) {
 
 std::string Lan::networks() const {
   std::string out;
-  for (const Attached& n : attached_networks())
+  for (const agents::AttachedNetwork& n : agents::attached_networks())
     out += (out.empty() ? "" : " ") + ip::cidr_of(n.range);
   return out;
 }

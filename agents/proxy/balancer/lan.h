@@ -6,8 +6,8 @@
 #include <string>
 
 #include <map>
-#include "agents/proxy/balancer/neighbours.h"
 #include "agents/proxy/balancer/segment.h"
+#include "services/common/interface/neighbours.h"
 
 namespace kubus::proxy {
 
@@ -40,7 +40,7 @@ class Lan final : public Segment {
   std::string interface_;
   RunNftables run_;
   std::set<std::string> held_;
-  std::map<ip::Family, std::unique_ptr<NeighbourSocket>> sockets_;  // for the families of `held_`
+  std::map<ip::Family, std::unique_ptr<agents::NeighbourSocket>> sockets_;  // for those of `held_`
 };
 
 }  // namespace kubus::proxy

@@ -111,8 +111,8 @@ class Exchange {
 };
 
 struct HttpOptions {
-  std::vector<std::string> addresses = {"127.0.0.1"};
-  uint16_t port = 0;  // on each
+  std::vector<std::string> addresses = {"127.0.0.1"};  // all but the first may be absent for now
+  uint16_t port = 0;                                   // on each
   std::string certificate_file, key_file, client_ca_file;
   size_t max_header_bytes = 1 << 20;  // the request line included
   size_t max_body_bytes = 3 << 20;

@@ -185,6 +185,10 @@ Status HttpServer::Impl::listen(const std::string& on) {
   Acceptor& acceptor = acceptors.emplace_back(loop);
   if (acceptor.open(endpoint.protocol(), code)) return failed(shown);
   acceptor.set_option(Acceptor::reuse_address(true), code);
+  if (acceptors.size() > 1) {
+    int yes = 1;
+    ::setsockopt(acceptor.native_handle(), IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes);
+  }
   if (acceptor.bind(endpoint, code)) return failed(shown);
   if (acceptor.listen(asio::socket_base::max_listen_connections, code)) return failed(shown);
   port = acceptor.local_endpoint(code).port();

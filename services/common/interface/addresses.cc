@@ -52,7 +52,7 @@ int create_interface(Netlink* netlink, const std::string& name, const char* kind
 }
 
 int change_address(Netlink* netlink, int type, const std::string& interface,
-                   const ip::Address& address) {
+                   const ip::Address& address, uint32_t seconds = UINT32_MAX) {
   ifaddrmsg header{};
   header.ifa_family = ip::socket_family(address.family);
   header.ifa_prefixlen = static_cast<uint8_t>(ip::bits_of(address.family));
@@ -62,10 +62,11 @@ int change_address(Netlink* netlink, int type, const std::string& interface,
   return netlink->run(type, flags, header, [&](nl_msg* message) {
     for (int attribute : {IFA_LOCAL, IFA_ADDRESS})
       nla_put(message, attribute, static_cast<int>(bytes.size()), bytes.data());
-    if (address.family == ip::Family::kV4) return;
-    nla_put_u32(message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+    bool v6 = address.family == ip::Family::kV6;
+    if (v6) nla_put_u32(message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
     ifa_cacheinfo lifetimes{};
-    lifetimes.ifa_valid = UINT32_MAX;
+    lifetimes.ifa_valid = seconds;
+    lifetimes.ifa_prefered = v6 ? 0 : seconds;
     nla_put(message, IFA_CACHEINFO, sizeof lifetimes, &lifetimes);
   });
 }
@@ -140,6 +141,13 @@ Status hold_addresses(const std::string& interface, const std::set<std::string>&
     if (Status s = add_address(&netlink, interface, address, present); !s) return s;
   }
   return {};
+}
+
+Status lease_address(const std::string& interface, const ip::Address& address, uint32_t seconds) {
+  Netlink netlink;
+  int type = seconds == 0 ? RTM_DELADDR : RTM_NEWADDR;
+  return status_of(change_address(&netlink, type, interface, address, seconds),
+                   "change the address " + ip::text_of(address) + " of " + interface);
 }
 
 }  // namespace kubus::agents

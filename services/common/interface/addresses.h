@@ -1,9 +1,10 @@
-// Addresses that this machine has because of a cluster, on an interface of their own. Needs root.
+// Addresses that this machine has because of a cluster. Needs root.
 #pragma once
 
 #include <set>
 #include <string>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::agents {
@@ -13,5 +14,9 @@ namespace kubus::agents {
 // that receives it, so interfaces in the network of an IPv6 address get a copy of it. IPv6
 // addresses are marked as deprecated: the machine's own connections don't use them.
 Status hold_addresses(const std::string& interface, const std::set<std::string>& addresses);
+
+// Gives an existing interface an IPv4 address, which the kernel removes after that time. 0: removes
+// it now.
+Status lease_address(const std::string& interface, const ip::Address& address, uint32_t seconds);
 
 }  // namespace kubus::agents

@@ -1,6 +1,7 @@
-#include "agents/proxy/balancer/neighbours.h"
+#include "services/common/interface/neighbours.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/icmp6.h>
 #include <netinet/if_ether.h>
@@ -11,8 +12,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <map>
 
-namespace kubus::proxy {
+#include "services/common/interface/interfaces.h"
+
+namespace kubus::agents {
 namespace {
 
 // A solicitation or an advertisement, with the sender's hardware address.
@@ -107,6 +111,25 @@ std::vector<Neighbour> receive_discovery(int socket) {
 
 }  // namespace
 
+std::vector<AttachedNetwork> attached_networks() {
+  std::vector<AttachedNetwork> out;
+  ifaddrs* all = nullptr;
+  if (::getifaddrs(&all) != 0) return out;
+  std::map<std::string, Mac> macs;
+  for (const ifaddrs* i = all; i != nullptr; i = i->ifa_next) {
+    if (!i->ifa_addr || i->ifa_addr->sa_family != AF_PACKET || (i->ifa_flags & IFF_NOARP)) continue;
+    const auto* link = reinterpret_cast<const sockaddr_ll*>(i->ifa_addr);
+    if (link->sll_halen == ETH_ALEN && !(i->ifa_flags & IFF_LOOPBACK))
+      std::memcpy(macs[i->ifa_name].data(), link->sll_addr, ETH_ALEN);
+  }
+  ::freeifaddrs(all);
+  for (const InterfaceAddress& own : interface_addresses()) {
+    auto mac = macs.find(own.interface);
+    if (mac != macs.end() && !own.alone()) out.push_back({own.interface, mac->second, own.network});
+  }
+  return out;
+}
+
 Result<std::unique_ptr<NeighbourSocket>> NeighbourSocket::open(ip::Family family) {
   constexpr int kFlags = SOCK_CLOEXEC | SOCK_NONBLOCK;
   bool arp = family == ip::Family::kV4;
@@ -133,4 +156,4 @@ std::vector<Neighbour> NeighbourSocket::receive() const {
   return family_ == ip::Family::kV4 ? receive_arp(socket_) : receive_discovery(socket_);
 }
 
-}  // namespace kubus::proxy
+}  // namespace kubus::agents

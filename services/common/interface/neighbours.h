@@ -10,7 +10,7 @@
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 
-namespace kubus::proxy {
+namespace kubus::agents {
 
 using Mac = std::array<uint8_t, 6>;
 
@@ -19,6 +19,14 @@ struct Neighbour {
   ip::Address address;
   Mac mac{};
 };
+
+struct AttachedNetwork {
+  std::string interface;
+  Mac mac{};
+  ip::Range range;
+};
+// Returns this machine's networks on Ethernet that have more than one address.
+std::vector<AttachedNetwork> attached_networks();
 
 // For the addresses of one family.
 class NeighbourSocket {
@@ -40,4 +48,4 @@ class NeighbourSocket {
   int socket_;
 };
 
-}  // namespace kubus::proxy
+}  // namespace kubus::agents
