@@ -1,6 +1,6 @@
 #include <filesystem>
 
-#include "bus/host/program.h"
+#include "bus/host/candidate.h"
 #include "bus/nats/nats_bus.h"
 #include "bus/nats/queue_config.h"
 #include "services/cloud/cloud.h"
@@ -49,6 +49,7 @@ int main(int argc, char** argv) {
       "kubus-cloud",
       "Connects the cluster with load balancers, a cloud provider, NFS servers and queues");
   declare(&program.options);
+  bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   const OptionValues& given = program.values();
   std::string text = given.text("load-balancer-range");
@@ -63,7 +64,6 @@ int main(int argc, char** argv) {
   bus::Host host(program.host_options());
   cloud::Options options{
       .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
-      .identity = credentials.actor,
       .ranges = *std::move(ranges),
       .provider = given.text("provider"),
       .node = given.text("node")};
@@ -74,6 +74,6 @@ int main(int argc, char** argv) {
     queues = host.connect(*admin);
     options.queues = queue_options(given, *admin, queues.get());
   }
-  cloud::Cloud cloud(host.ports(), std::move(options));
+  cloud::Cloud cloud(host.ports(), bus::as_candidate(program, std::move(options)));
   return host.run();
 }

@@ -57,7 +57,7 @@ struct Settings {
   // How long a node may be silent, and a deleted one may return.
   bus::Duration node_grace = std::chrono::seconds(40);
   size_t max_finished_pods = 12'500;  // beyond it, the oldest are deleted
-  std::string control_plane = "";     // name of the node that runs it; "" : none does
+  std::string control_plane = "";     // the nodes that run it, separated by commas
   bool schedulable = false;           // whether that one stays open for Pods
 };
 

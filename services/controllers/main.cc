@@ -1,4 +1,4 @@
-#include "bus/host/program.h"
+#include "bus/host/candidate.h"
 #include "services/controllers/controllers.h"
 
 int main(int argc, char** argv) {
@@ -9,19 +9,21 @@ int main(int argc, char** argv) {
       .number("node-grace-seconds", "N", "Time after which the Pods of a silent node are evicted",
               40)
       .range(1, INT32_MAX);
-  program.options.text("control-plane", "NODE", "Name of the node that runs the control plane");
-  program.options.flag("schedulable", "Leave that node open for Pods if there are others");
+  program.options.text("control-plane", "NODES",
+                       "Nodes that run the control plane, separated by commas");
+  program.options.flag("schedulable", "Leave those nodes open for Pods if there are others");
+  bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   const bus::Credentials& credentials = program.credentials();
   controllers::Settings settings{
       .node_grace = std::chrono::seconds(program.values().number("node-grace-seconds")),
       .control_plane = program.values().text("control-plane"),
       .schedulable = program.values().flag("schedulable")};
+  controllers::Options options{
+      .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
+      .settings = std::move(settings)};
   bus::Host host(program.host_options());
-  controllers::Controllers controllers(
-      host.ports(),
-      {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
-       .identity = credentials.actor,
-       .settings = std::move(settings)});
+  controllers::Controllers controllers(host.ports(),
+                                       bus::as_candidate(program, std::move(options)));
   return host.run();
 }

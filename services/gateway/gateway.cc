@@ -12,6 +12,7 @@
 #include "services/gateway/api/discovery.h"
 #include "services/gateway/api/impersonation.h"
 #include "services/gateway/api/requests.h"
+#include "services/gateway/api/warnings.h"
 #include "services/gateway/auth/issuer.h"
 #include "services/gateway/auth/paths.h"
 #include "services/gateway/collections.h"
@@ -28,15 +29,6 @@ namespace kubus::gateway {
 namespace {
 
 namespace json = boost::json;
-
-Headers warning_headers(const wire::Outcome& outcome) {
-  Headers headers;
-  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i) {
-    std::string quoted = json::serialize(json::string(outcome.warnings()->Get(i)->c_str()));
-    headers.emplace_back("Warning", "299 - " + quoted);
-  }
-  return headers;
-}
 
 // The Status that answers a completed deletion.
 std::string deleted_status(const ResourcePath& path, std::string_view uid) {

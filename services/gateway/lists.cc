@@ -8,6 +8,7 @@
 #include "services/gateway/api/items.h"
 #include "services/gateway/api/list_text.h"
 #include "services/gateway/api/requests.h"
+#include "services/gateway/api/warnings.h"
 
 namespace kubus::gateway {
 namespace {
@@ -93,6 +94,7 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
       return retry_or_fail(status.error(), rest ? rest->str() : "");
     }
     const wire::Outcome& outcome = answer->outcome();
+    warnings_ = warning_headers(outcome);
     wire::OperationT& op = *request_.operations[0];
     op.continue_token = outcome.continue_token() ? outcome.continue_token()->str() : "";
     if (limited_) op.limit -= static_cast<uint32_t>(std::min<uint64_t>(op.limit, outcome.count()));
@@ -156,14 +158,14 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
     std::string body = text_.begin(&page.meta);
     if (!page.items.empty()) body.append(text_.separator()).append(as_text(page.items.view()));
     body += text_.end(nullptr);
-    exchange_->respond(200, text_.content_type(), std::move(body));
+    exchange_->respond(200, text_.content_type(), std::move(body), warnings_);
     end();
   }
 
   // Only the last page has the continue token of a list with a limit.
   void begin_stream(Revision revision) {
     exchange_->limit_pauses();
-    exchange_->start_stream(200, text_.content_type());
+    exchange_->start_stream(200, text_.content_type(), warnings_);
     ListMeta meta{revision, "", {}};
     write(text_.begin(limited_ ? nullptr : &meta));
   }
@@ -205,6 +207,7 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
   const bool limited_;
   std::function<void()> on_failure_;
   std::optional<Page> page_;  // has arrived, but not been sent
+  Headers warnings_;
   bool streaming_ = false;
   bus::Instant patience_ends_;
   std::unique_ptr<bus::Timer> retry_;

@@ -7,6 +7,7 @@ namespace kubus::gateway {
 namespace {
 
 constexpr const char* kPrometheusText = "text/plain; version=0.0.4";
+constexpr std::chrono::seconds kPatienceForLeader{1};
 
 // As Kubernetes labels them.
 std::string verb_label(const HttpRequest& request, const ResourcePath& path,
@@ -15,6 +16,12 @@ std::string verb_label(const HttpRequest& request, const ResourcePath& path,
   if (is_stream(path)) return "CONNECT";
   if (verb == "list") return "LIST";
   return verb == "watch" ? "WATCH" : request.method;
+}
+
+// Whether these are the metrics of an instance that waits for its election.
+bool is_of_standby(std::string_view text) {
+  size_t line = text.find("\nleader_election_master_status{");
+  return line != text.npos && text.substr(0, text.find('\n', line + 1)).ends_with(" 0");
 }
 
 }  // namespace
@@ -107,9 +114,12 @@ void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exch
   };
   const bus::Subjects& subjects = client_.subjects();
   auto reply = bus::Subject::received(metrics::reply_subject(subjects, ports_.random.uuid()));
-  scrape->reply =
-      ports_.bus.subscribe(bus::Pattern::given(reply.str()),
-                           [finish](const bus::Message& m) { finish(as_text(m.payload.view())); });
+  auto on_reply = [this, scrape, finish](const bus::Message& m) {
+    std::string text(as_text(m.payload.view()));
+    if (!is_of_standby(text)) return finish(text);
+    scrape->timeout = ports_.clock.after(kPatienceForLeader, [finish, text] { finish(text); });
+  };
+  scrape->reply = ports_.bus.subscribe(bus::Pattern::given(reply.str()), std::move(on_reply));
   scrape->timeout = ports_.clock.after(kPatience, [finish] { finish(""); });
   ports_.bus.publish(metrics::subject_of(subjects, actor), {}, &reply);
 }

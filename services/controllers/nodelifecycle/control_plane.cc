@@ -1,5 +1,7 @@
 #include "services/controllers/nodelifecycle/control_plane.h"
 
+#include <sstream>
+
 #include "schemas/lib/codec/codec.h"
 #include "services/controllers/values.h"
 
@@ -12,6 +14,13 @@ constexpr const char* kRole = "node-role.kubernetes.io/control-plane";
 constexpr const char* kTainted = "kubus.io/control-plane-tainted";
 
 }  // namespace
+
+std::set<std::string, std::less<>> control_plane_nodes(const std::string& names) {
+  std::set<std::string, std::less<>> out;
+  std::istringstream list(names);
+  for (std::string name; std::getline(list, name, ',');) out.insert(name);
+  return out;
+}
 
 std::string control_plane_patch(const Object& node, bool others, bool schedulable) {
   json::object meta, patch;

@@ -181,8 +181,10 @@ void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   const Object& node = change.now;
   heartbeats_.put(node.name(), zone_of(node), condition_of(node, "Ready") == "True", now);
   note_writer(change);
-  if (!change.before && !settings_.control_plane.empty())
-    node_reconciler_.add(settings_.control_plane);
+  if (!change.before) {
+    for (const std::string& name : control_plane_nodes(settings_.control_plane))
+      node_reconciler_.add(name);
+  }
   if (change.before && confirmed(change.before) != confirmed(node)) heard(node.name());
   ages_.update(node, now, ports_.clock.wall_seconds());
   node_reconciler_.add(std::string(node.name()), revision_of(change));
@@ -253,7 +255,7 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   if (next.needs_permit && evict == EvictionState::kHold) request_permit(pass, node);
   if (next.needs_permit && evict == EvictionState::kCancel) pass.again_after(grace_ / 4);
   std::string patch = next.taints_patch;
-  if (patch.empty() && node.name() == settings_.control_plane)
+  if (patch.empty() && control_plane_nodes(settings_.control_plane).contains(node.name()))
     patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable);
   if (!patch.empty())
     pass.merge_patch(node.key(), std::move(patch), "", node.uid(), node.revision());
