@@ -3,9 +3,11 @@
 #include <cstdio>
 #include <fstream>
 
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/places.h"
 #include "cli/joining/membership.h"
+#include "cli/members/changes.h"
 #include "cli/session.h"
 #include "cli/supervisor/supervisor.h"
 #include "schemas/lib/codec/codec.h"
@@ -77,7 +79,9 @@ class Readiness {
  private:
   // Looks from time to time for reasons to give up.
   void check() {
-    if (lock_owner(session_.layout().lock()) == 0) {
+    if (Status member = check_not_removed(session_.layout()); !member) {
+      failure_ = member.error();
+    } else if (lock_owner(session_.layout().lock()) == 0) {
       failure_ = Error(Code::kUnavailable, "the cluster has stopped");
     } else if (std::string lost = describe_lost_port(config_, session_.layout()); !lost.empty()) {
       failure_ = Error(Code::kConflict, lost);
@@ -119,6 +123,12 @@ Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int s
   if (seconds == 0) return {};
   auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   if (!session) return session.error();
+  if (is_replicated(layout)) {
+    auto votes = await_own_member(**session, Deadline(**session, std::chrono::seconds(seconds)));
+    if (!votes) return Error(votes.error().code, votes.error().message + describe_failures(layout));
+    std::printf("  member     %s\n", *votes ? "votes" : "waits for a majority; start the others");
+    if (!*votes) return {};
+  }
   Status ready = Readiness(**session, config, seconds).wait();
   if (!config.joined() || (!ready && ready.error().code == Code::kTimeout)) return ready;
   // Agents of a release that the control plane refuses stop, while their Node may still be Ready.

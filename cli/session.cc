@@ -6,6 +6,7 @@
 #include <boost/system/error_code.hpp>
 #include <cstdio>
 
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/supervisor/supervisor.h"
 #include "schemas/bus/envelope_generated.h"
@@ -33,8 +34,9 @@ Result<std::unique_ptr<Session>> Session::open(const Invocation& call) {
   if (!config) return config.error();
   if (config->joined()) {
     return Error(Code::kBadRequest, "this machine is a node of the cluster at " + config->server +
-                                        "; run the command on the cluster's first machine");
+                                        "; run the command on a machine of its control plane");
   }
+  if (Status s = check_not_removed(layout); !s) return s.error();
   if (lock_owner(layout.lock()) == 0) {
     return Error(Code::kUnavailable,
                  "the cluster in " + layout.dir + " is not running; `kubus up` starts it");

@@ -20,6 +20,8 @@ constexpr auto kFirstRetry = std::chrono::milliseconds(20);
 constexpr auto kLongestRetry = std::chrono::seconds(2);
 constexpr int kConnectMs = 2000;
 constexpr int kPingMs = 10'000;
+// With several servers: two unanswered pings move the client to the next.
+constexpr int kFailoverPingMs = 1500;
 constexpr size_t kUnknownMaxPayload = 1 << 20;
 constexpr int kIoBytes = 128 << 10;
 constexpr int kMaxReads = 16;  // of that size, before the loop does something else
@@ -104,6 +106,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   void on_closed(uint64_t number);
   void schedule_retry();
   bool on_loop() const { return options.ca_file.empty(); }
+  const std::string& server() const { return options.servers[turn % options.servers.size()]; }
   void read_socket();
   void write_socket();
   void bind(uint64_t id, Entry& entry);
@@ -128,6 +131,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   int watched = -1;     // its descriptor
   uint64_t number = 0;  // of the current connection or attempt
   std::shared_ptr<Gate> gate;
+  size_t turn = options.servers.size() > 1 ? random.below(options.servers.size()) : 0;
   bool up = false, over = false;
   Duration retry = kFirstRetry;
   std::unique_ptr<Timer> retry_timer;
@@ -213,18 +217,16 @@ natsStatus on_detach(void*) {
 natsStatus NatsBus::Impl::make_options(natsOptions** out) const {
   void* link_number = Numbered<Link>::as_pointer(number);
   natsStatus s = natsOptions_Create(out);
-  std::vector<const char*> servers;
-  for (const std::string& server : options.servers) servers.push_back(server.c_str());
   auto set = [&](natsStatus result) {
     if (s == NATS_OK) s = result;
   };
-  set(natsOptions_SetServers(*out, servers.data(), static_cast<int>(servers.size())));
+  set(natsOptions_SetURL(*out, server().c_str()));
   if (!options.user.empty())
     set(natsOptions_SetUserInfo(*out, options.user.c_str(), options.password.c_str()));
   set(natsOptions_SetName(*out, options.name.c_str()));
   set(natsOptions_SetAllowReconnect(*out, false));
   set(natsOptions_SetTimeout(*out, kConnectMs));
-  set(natsOptions_SetPingInterval(*out, kPingMs));
+  set(natsOptions_SetPingInterval(*out, options.servers.size() > 1 ? kFailoverPingMs : kPingMs));
   set(natsOptions_SetSendAsap(*out, true));
   set(natsOptions_SetIOBufSize(*out, kIoBytes));
   if (on_loop()) {
@@ -319,7 +321,7 @@ void NatsBus::Impl::on_flushed(natsStatus status, uint64_t attempt) {
 void NatsBus::Impl::connect_failed(natsStatus status) {
   std::string problem = natsStatus_GetText(status);
   if (problem != last_problem) {
-    log.warn("bus: cannot connect to " + options.servers[0] + ": " + problem + "; retrying");
+    log.warn("bus: cannot connect to " + server() + ": " + problem + "; retrying");
   }
   last_problem = problem;
   schedule_retry();
@@ -345,6 +347,7 @@ void NatsBus::Impl::on_closed(uint64_t which) {
 }
 
 void NatsBus::Impl::schedule_retry() {
+  ++turn;
   auto jitter =
       Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(retry.count()) / 2 + 1)));
   retry_timer = clock.after(retry + jitter, [this] { connect(); });

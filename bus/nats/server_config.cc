@@ -1,5 +1,6 @@
 #include "bus/nats/server_config.h"
 
+#include "bus/machine_subjects.h"
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
 #include "bus/metrics/replies.h"
@@ -56,13 +57,19 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
   if (!user.node.empty()) p->publish.push_back(s.heartbeat("balancer", user.node).str());
 }
 
-// Controls replays and runs some itself; lists and removes the store's members.
+// Controls replays and runs some itself; manages the control plane's machines.
 void add_admin(const Subjects& s, Permissions* p) {
   p->publish.push_back(Subjects::all_replays("control").str());
   p->subscribe.push_back(Subjects::all_replays("control").str());
-  p->publish.push_back(member_command(s).str());
-  p->subscribe.push_back(member_statuses(s).str());
+  p->publish.insert(p->publish.end(), {member_command(s).str(), machine_keys(s).str()});
+  p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_status(s).str()});
   p->answers = true;
+}
+
+void add_member_keeper(const Subjects& s, Permissions* p) {
+  p->publish.insert(p->publish.end(), {machine_list(s).str(), machine_status(s).str()});
+  p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_list(s).str(),
+                                           machine_status(s).str(), machine_keys(s).str()});
 }
 
 // A replay can neither publish nor receive anything of the cluster.
@@ -166,7 +173,8 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
   Permissions p = of_stream(user.role)
                       ? stream_permissions(subjects, EventStreamSubjects(config.cluster), user)
                       : permissions_of(subjects, user);
-  if (user.follows_members) p.subscribe.push_back(member_statuses(subjects).str());
+  if (user.follows_machines) p.subscribe.push_back(machine_list(subjects).str());
+  if (user.keeps_member) add_member_keeper(subjects, &p);
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
     if (!p.publish.empty()) p.publish.push_back(metrics::reply_subject(subjects, "*"));
@@ -185,12 +193,27 @@ std::string link_text(const ServerConfig& c) {
   if (c.accepts) {
     return "leafnodes { listen: \"127.0.0.1:" + std::to_string(c.accepts->port) +
            "\", authorization { user: " + kUser + ", password: " + in_quotes(c.accepts->password) +
-           " } }\n";
+           " }, no_advertise: true }\n";
   }
   if (!c.connects) return "";
   std::string url = std::string("nats-leaf://") + kUser + ":" + c.connects->password +
                     "@127.0.0.1:" + std::to_string(c.connects->port);
   return "leafnodes { remotes: [ { url: " + in_quotes(url) + " } ], reconnect: 1 }\n";
+}
+
+std::string tls_text(const std::string& cert, const std::string& key, const std::string& ca) {
+  return "tls { cert_file: " + in_quotes(cert) + ", key_file: " + in_quotes(key) +
+         ", ca_file: " + in_quotes(ca) + " }\n";
+}
+
+// Routes always verify both certificates. The server has no pings for routes alone.
+std::string routes_text(const ServerRoutes& routes) {
+  std::vector<std::string> urls;
+  for (const std::string& other : routes.others) urls.push_back("nats-route://" + other);
+  return "ping_interval: \"1s\"\nping_max: 5\ncluster {\n  name: kubus\n  no_advertise: true\n"
+         "  listen: " +
+         in_quotes(routes.listen) + "\n  routes: " + quoted_list(urls) + "\n  " +
+         tls_text(routes.cert_file, routes.key_file, routes.ca_file) + "}\n";
 }
 
 }  // namespace
@@ -204,10 +227,8 @@ std::string render_server_config(const ServerConfig& c) {
   out += "max_pending: " + std::to_string(c.max_pending) + "\n";
   out += "write_deadline: \"10s\"\n";
   out += "disable_sublist_cache: true\n";  // few subjects are used twice
-  if (!c.cert_file.empty()) {
-    out += "tls { cert_file: " + in_quotes(c.cert_file) + ", key_file: " + in_quotes(c.key_file) +
-           ", ca_file: " + in_quotes(c.ca_file) + " }\n";
-  }
+  if (!c.cert_file.empty()) out += tls_text(c.cert_file, c.key_file, c.ca_file);
+  if (c.routes) out += routes_text(*c.routes);
   out += link_text(c);
   out += "authorization {\n  users: [\n";
   for (const BusUser& user : c.users) out += user_block(c, user);

@@ -41,7 +41,8 @@ struct BusUser {
   std::vector<std::string> providers;   // kReader
   std::string consumer;                 // kStreamReader: prefix of its consumers' names
   bool serves_metrics = false;
-  bool follows_members = false;  // receives the statuses of the store's members
+  bool follows_machines = false;  // receives the list of the control plane's machines
+  bool keeps_member = false;      // speaks for a machine of a replicated control plane
 };
 
 // The optional event stream: JetStream, in an account from which no subject of the cluster can be
@@ -58,6 +59,14 @@ struct ServerLink {
   std::string password;
 };
 
+// Joins the servers of several machines to one bus. Whoever has a certificate of this CA receives
+// and publishes everything.
+struct ServerRoutes {
+  std::string listen;  // "10.0.0.1:4226"
+  std::string cert_file, key_file, ca_file;
+  std::vector<std::string> others;  // where they listen
+};
+
 struct ServerConfig {
   ClusterName cluster;
   std::string name = "";  // linked servers need different ones; "" : the server makes one up
@@ -70,6 +79,7 @@ struct ServerConfig {
   std::vector<BusUser> users;
   std::optional<StreamConfig> stream;
   std::optional<ServerLink> accepts, connects;  // the two ends of a link
+  std::optional<ServerRoutes> routes;
 };
 
 // The maximum size of a message's content. The server accepts slightly more, to leave room for

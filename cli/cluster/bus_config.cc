@@ -4,6 +4,7 @@
 
 #include "bus/nats/server_config.h"
 #include "cli/cluster/cloud_settings.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/known_nodes.h"
 #include "cli/cluster/known_users.h"
@@ -57,7 +58,7 @@ bus::BusUser supervisor_user() {
                     {.group = "kubus.io", .resource = "queues"},
                     {.group = "storage.k8s.io", .resource = "storageclasses"},
                     {.group = "", .resource = "persistentvolumes"}},
-          .follows_members = true};
+          .keeps_member = true};
 }
 
 Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
@@ -69,9 +70,10 @@ Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusU
 
 // The server for other machines, which speaks TLS only.
 Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
+                          const std::optional<ControlPlane>& plane,
                           const std::string& link_password) {
   bus::ServerConfig server{.cluster = ClusterName(config.name),
-                           .name = "nodes",
+                           .name = plane ? "nodes-" + plane->member : "nodes",
                            .listen = config.address,
                            .port = config.nodes_port,
                            .cert_file = layout.pki("node.crt"),
@@ -80,6 +82,12 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
   server.connects = {config.link_port, link_password};
   // A server without users would accept everyone.
   server.users = {{.actor = "nobody", .password = link_password, .role = bus::Role::kReader}};
+  if (plane) {
+    server.users.push_back({.actor = kPeerUser,
+                            .password = plane->peer_password,
+                            .role = bus::Role::kReader,
+                            .follows_machines = true});
+  }
   auto nodes = read_known_nodes(layout);
   if (!nodes) return nodes.error();
   for (const KnownNode& node : *nodes) {
@@ -95,6 +103,40 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
     if (!user.password_hash.empty()) server.users.push_back(bus_user(user));
   }
   return write_file(layout.nodes_bus_config(), bus::render_server_config(server), kSecretMode);
+}
+
+Result<bus::ServerRoutes> routes_of(const PlaneMachine& own, const Layout& layout) {
+  auto list = read_machine_list(layout);
+  if (!list) return list.error();
+  auto address = [](const PlaneMachine& m) {
+    return m.address + ":" + std::to_string(m.route_port);
+  };
+  bus::ServerRoutes out{address(own),
+                        layout.pki("route.crt"),
+                        layout.pki("route.key"),
+                        layout.pki("routes-ca.crt"),
+                        {}};
+  for (const PlaneMachine& machine : list->machines) {
+    if (machine.name != own.name) out.others.push_back(address(machine));
+  }
+  return out;
+}
+
+// Connects the main server with the one for nodes, and with the control plane's other machines.
+Status add_other_servers(const ClusterConfig& config, const Layout& layout,
+                         bus::ServerConfig* server) {
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  auto password = credentials(config, layout, "link", url_of(config.listen, config.bus_port));
+  if (!password) return password.error();
+  server->name = *plane ? "main-" + (*plane)->member : "main";
+  server->accepts = {config.link_port, *password};
+  if (*plane) {
+    auto routes = routes_of(own_machine(config, **plane), layout);
+    if (!routes) return routes.error();
+    server->routes = *std::move(routes);
+  }
+  return write_nodes_config(config, layout, *plane, *password);
 }
 
 }  // namespace
@@ -156,11 +198,7 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   }
   server.users = std::move(users);
   if (config.nodes_port != 0) {
-    auto password = credentials(config, layout, "link", url_of(config.listen, config.bus_port));
-    if (!password) return password.error();
-    server.name = "main";
-    server.accepts = {config.link_port, *password};
-    if (Status s = write_nodes_config(config, layout, *password); !s) return s;
+    if (Status s = add_other_servers(config, layout, &server); !s) return s;
   }
   return write_file(layout.bus_config(), bus::render_server_config(server), kSecretMode);
 }

@@ -1,5 +1,6 @@
 #include "cli/cluster/certificates.h"
 
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/kubeconfig.h"
 #include "schemas/lib/base/range_list.h"
@@ -93,14 +94,17 @@ Status prepare_signing_key(const Layout& layout) {
 }
 
 Result<pki::KeyPair> gateway_pair(const ClusterConfig& config, const Layout& layout,
-                                  const pki::KeyPair& ca, int64_t now) {
+                                  const pki::KeyPair& ca, const std::string& api_address,
+                                  int64_t now) {
   auto service = first_address(config.service_cidr);
   if (!service) return service.error();
+  std::vector<std::string> addresses{"127.0.0.1", config.listen, config.address, *service};
+  if (!api_address.empty()) addresses.push_back(api_address);
   return pair(layout, ca, "gateway",
               {.common_name = "kubus-gateway",
                .dns_names = {"localhost", "kubernetes", "kubernetes.default",
                              "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"},
-               .ip_addresses = {"127.0.0.1", config.listen, config.address, *service},
+               .ip_addresses = std::move(addresses),
                .server = true,
                .now_unix_seconds = now,
                .days = kServerDays});
@@ -121,11 +125,34 @@ Result<pki::KeyPair> node_pair(const ClusterConfig& config, const Layout& layout
                .days = kServerDays});
 }
 
+// Routes have a CA of their own, because every node has a certificate of the cluster's. Each
+// machine renews it by itself: its key stays.
+Status update_route_pair(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  constexpr const char* kName = "kubus-routes";
+  auto ca = exists(layout.pki("routes-ca.crt"))
+                ? load_pair(layout, "routes-ca")
+                : save_pair(layout, "routes-ca", pki::make_authority(kName, now));
+  if (ca && pki::end_of(ca->certificate_pem) < now + kRenewSeconds)
+    ca = save_pair(layout, "routes-ca", pki::renew_authority(kName, now, ca->key_pem));
+  if (!ca) return ca.error();
+  auto route = pair(layout, *ca, "route",
+                    {.common_name = "kubus-route",
+                     .ip_addresses = {config.address},
+                     .server = true,
+                     .client = true,
+                     .now_unix_seconds = now});
+  return route ? Status() : Status(route.error());
+}
+
 // `only_new`: keeps the kubeconfig if the certificate stays, with what people have changed in it.
 Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bool only_new) {
   auto ca = authority(config, layout, now);
   if (!ca) return ca.error();
-  auto gateway = gateway_pair(config, layout, *ca, now);
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  if (Status s = *plane ? update_route_pair(config, layout, now) : Status(); !s) return s;
+  std::string api_address = *plane ? (*plane)->api_address : "";
+  auto gateway = gateway_pair(config, layout, *ca, api_address, now);
   if (!gateway) return gateway.error();
   // A cluster of an earlier version whose key is elsewhere can't have one.
   auto node = node_pair(config, layout, *ca, now);
@@ -137,8 +164,11 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
       &is_new);
   if (!admin) return admin.error();
   if (only_new && !is_new) return {};
-  return write_file(layout.kubeconfig(),
-                    render_kubeconfig(config, layout, ca->certificate_pem, *admin), kSecretMode);
+  return write_file(
+      layout.kubeconfig(),
+      render_kubeconfig(config, layout, api_address.empty() ? config.listen : api_address,
+                        ca->certificate_pem, *admin),
+      kSecretMode);
 }
 
 }  // namespace

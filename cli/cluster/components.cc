@@ -5,7 +5,9 @@
 #include <cstdlib>
 
 #include <algorithm>
+#include "bus/host/host.h"
 #include "cli/cluster/cloud_settings.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/history_limits.h"
 #include "cli/cluster/needs.h"
@@ -33,19 +35,55 @@ ChildSpec own(const std::string& name, const Layout& layout, const std::string& 
   return spec;
 }
 
+// `up` has checked the files.
+std::optional<ControlPlane> plane_of(const Layout& layout) {
+  auto plane = read_control_plane(layout);
+  return plane ? *plane : std::nullopt;
+}
+
+MachineList machines_of(const Layout& layout) {
+  auto list = read_machine_list(layout);
+  return list ? *list : MachineList();
+}
+
+std::string shared_api_address(const Layout& layout) {
+  return plane_of(layout).value_or(ControlPlane()).api_address;
+}
+
+ChildSpec keeper(const std::string& name, const Layout& layout) {
+  return {.name = name, .argv = {find_program("kubus"), "keep-" + name, "--state", layout.dir}};
+}
+
+// After an upgrade containerd inherits its proxies from the keeper of the machine.
+ChildSpec keeper_with_proxies(const std::string& name, const Layout& layout) {
+  ChildSpec spec = keeper(name, layout);
+  spec.uses_proxies = true;
+  return spec;
+}
+
+// A component of which one instance works at a time.
+ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std::string> more) {
+  if (auto plane = plane_of(layout)) more.insert(more.end(), {"--member", plane->member});
+  return own(name, layout, name, std::move(more));
+}
+
 ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
+  std::optional<ControlPlane> plane = plane_of(layout);
+  std::string shared = shared_api_address(layout);
   auto read = read_history_limits(layout);
   HistoryLimits kept = read ? *read : HistoryLimits();  // `up` has checked it
   ChildSpec spec =
       own("store", layout, "store",
           {"--state", layout.store(), "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr,
            "--ca-file", layout.pki("ca.crt"), "--api-port", std::to_string(c.api_port),
-           "--api-address", c.address, "--service-account-key", layout.pki("sa.key"),
-           "--secrets-keys", layout.pki("secrets.keys")});
-  if (c.ingress) spec.argv.emplace_back("--ingress");
+           "--api-address", shared.empty() ? c.address : shared, "--service-account-key",
+           layout.pki("sa.key"), "--secrets-keys", layout.pki("secrets.keys")});
+  if (plane) spec.argv.insert(spec.argv.end(), {"--member", plane->member});
+  if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (auto cloud = read_cloud_settings(layout); cloud && !cloud->provider.empty())
     spec.argv.emplace_back("--cloud-provider");
-  if (c.hollow == 0) spec.argv.insert(spec.argv.end(), {"--own-node", c.node});
+  if (c.hollow == 0)
+    spec.argv.insert(spec.argv.end(), {"--own-node", plane ? plane->first_node : c.node});
   // Administrators may keep the key elsewhere: then nobody signs certificates.
   if (exists(layout.pki("ca.key")))
     spec.argv.insert(spec.argv.end(), {"--ca-key-file", layout.pki("ca.key")});
@@ -126,6 +164,11 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
   auto settings = read_cloud_settings(layout);
   Needs needs = read_needs(layout);
   if (!settings || (!settings->any() && !needs.any())) return;
+  // The messages of Queues are on one disk: that of the oldest machine.
+  if (auto plane = plane_of(layout); plane && needs.queues) {
+    std::vector<PlaneMachine> all = machines_of(layout).machines;
+    if (!all.empty() && all.front().name != plane->member) return;
+  }
   std::vector<std::string> more{"--load-balancer-range",
                                 settings->load_balancer_range,
                                 "--provider",
@@ -143,7 +186,33 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
                  "--queues-address", c.address, "--queues-port", std::to_string(c.queues_port),
                  "--queues-problem", problem});
   }
-  out->push_back(own("cloud", layout, "cloud", std::move(more)));
+  out->push_back(elected("cloud", layout, std::move(more)));
+}
+
+ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
+  std::vector<std::string> more{"--node-grace-seconds", std::to_string(c.node_grace_seconds)};
+  std::string nodes;
+  for (const PlaneMachine& machine : machines_of(layout).machines)
+    nodes += (nodes.empty() ? "" : ",") + machine.name;
+  if (nodes.empty() && c.hollow == 0) nodes = c.node;
+  if (!nodes.empty()) more.insert(more.end(), {"--control-plane", nodes});
+  if (c.schedulable) more.emplace_back("--schedulable");
+  return elected("controllers", layout, std::move(more));
+}
+
+// Agents read their servers only at their start: the changed environment restarts them.
+std::vector<ChildSpec> joined_components(const ClusterConfig& c, const Layout& layout) {
+  std::vector<ChildSpec> out;
+  add_node(c, layout, &out);
+  out.push_back(keeper_with_proxies("machine", layout));
+  std::string servers;
+  if (auto credentials = bus::read_credentials(layout.credentials("kubelet:" + c.node))) {
+    for (const std::string& server : credentials->servers) servers += server + " ";
+  }
+  for (ChildSpec& spec : out) {
+    if (spec.name != "containerd") spec.environment["KUBUS_SERVERS"] = servers;
+  }
+  return out;
 }
 
 }  // namespace
@@ -161,21 +230,16 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
                                 "--service-account-key",
                                 layout.pki("sa.pub")};
   if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
+  if (std::string shared = shared_api_address(layout); !shared.empty())
+    more.insert(more.end(), {"--listen", shared + port});
   ChildSpec spec = own("gateway", layout, "gateway", std::move(more));
   spec.niceness = kFirst;
   return spec;
 }
 
 std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layout) {
+  if (c.joined()) return joined_components(c, layout);
   std::vector<ChildSpec> out;
-  if (c.joined()) {
-    add_node(c, layout, &out);
-    // After an upgrade containerd inherits its proxies from this one.
-    out.push_back({.name = "machine",
-                   .argv = {find_program("kubus"), "keep-machine", "--state", layout.dir},
-                   .uses_proxies = true});
-    return out;
-  }
   // Its heap is small and its garbage grows with each message: collecting less often saves a third
   // of its CPU time under load. With thousands of nodes the heap isn't small any more.
   out.push_back({.name = "nats-server",
@@ -186,33 +250,34 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   if (c.nodes_port != 0) {
     // A server takes a link only at its start: the changed environment restarts it.
     out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
+  }
+  if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
     out.push_back({.name = "nats-nodes",
                    .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
                    .reload_signal = SIGHUP,
                    .niceness = kFirst});
   }
-  out.push_back(store_of(c, layout));
-  out.push_back(
-      {.name = "users", .argv = {find_program("kubus"), "keep-users", "--state", layout.dir}});
-  if (exists(layout.backup_schedule())) {
-    out.push_back({.name = "backups",
-                   .argv = {find_program("kubus"), "keep-backups", "--state", layout.dir},
-                   .uses_proxies = true});
+  bool replicated = is_replicated(layout);
+  if (replicated) {
+    out.push_back(keeper("member", layout));
+    out.back().niceness = kFirst;
+  } else {
+    out.push_back(store_of(c, layout));
   }
+  out.push_back(keeper("users", layout));
+  if (exists(layout.backup_schedule())) out.push_back(keeper_with_proxies("backups", layout));
   if (c.stream) {
     out.push_back(own("stream", layout, "stream",
                       {"--stream-credentials", layout.credentials("stream-writer"), "--max-bytes",
                        std::to_string(c.stream_max_bytes)}));
   }
   if (!c.node.empty()) add_node(c, layout, &out);
+  if (replicated && !c.node.empty()) out.push_back(keeper_with_proxies("machine", layout));
   out.push_back(gateway_of(c, layout));
-  out.push_back(own("scheduler", layout, "scheduler", {}));
-  std::vector<std::string> controllers{"--node-grace-seconds",
-                                       std::to_string(c.node_grace_seconds)};
-  if (!c.node.empty() && c.hollow == 0)
-    controllers.insert(controllers.end(), {"--control-plane", c.node});
-  if (c.schedulable) controllers.emplace_back("--schedulable");
-  out.push_back(own("controllers", layout, "controllers", std::move(controllers)));
+  // A member stops before its gateway, so the API's address moves to one that runs.
+  if (replicated) out.push_back(store_of(c, layout));
+  out.push_back(elected("scheduler", layout, {}));
+  out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
   if (c.hollow > 0) {
     out.push_back(

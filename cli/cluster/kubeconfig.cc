@@ -8,7 +8,8 @@
 namespace kubus::cli {
 
 std::string render_kubeconfig(const ClusterConfig& config, const Layout& layout,
-                              const std::string& ca_pem, const pki::KeyPair& user) {
+                              const std::string& api_address, const std::string& ca_pem,
+                              const pki::KeyPair& user) {
   namespace json = boost::json;
   auto encoded = [](const std::string& pem) { return codec::base64(as_bytes(pem)); };
   std::string name = "kubus-" + config.name;
@@ -18,7 +19,7 @@ std::string render_kubeconfig(const ClusterConfig& config, const Layout& layout,
   json::object cluster{
       {"certificate-authority-data", encoded(ca_pem)},
       {"extensions", {{{"extension", std::move(bus)}, {"name", "kubus"}}}},
-      {"server", "https://" + config.listen + ":" + std::to_string(config.api_port)}};
+      {"server", "https://" + api_address + ":" + std::to_string(config.api_port)}};
   json::object credentials{{"client-certificate-data", encoded(user.certificate_pem)},
                            {"client-key-data", encoded(user.key_pem)}};
   json::object root{

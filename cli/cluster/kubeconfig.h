@@ -10,6 +10,7 @@
 namespace kubus::cli {
 
 std::string render_kubeconfig(const ClusterConfig& config, const Layout& layout,
-                              const std::string& ca_pem, const pki::KeyPair& user);
+                              const std::string& api_address, const std::string& ca_pem,
+                              const pki::KeyPair& user);
 
 }  // namespace kubus::cli

@@ -24,7 +24,10 @@ std::vector<bus::BusUser> node_users(const std::string& node, bool ingress) {
   std::vector<bus::LaneId> lanes = {{.group = "", .resource = "services"},
                                     {.group = "discovery.k8s.io", .resource = "endpointslices"}};
   std::vector<bus::BusUser> out = {
-      {.actor = "kubelet:" + node, .role = bus::Role::kKubelet, .node = node},
+      {.actor = "kubelet:" + node,
+       .role = bus::Role::kKubelet,
+       .node = node,
+       .follows_machines = true},
       {.actor = "dns:" + node, .role = bus::Role::kReader, .lanes = lanes}};
   out.push_back({.actor = "images:" + node,
                  .role = bus::Role::kReader,

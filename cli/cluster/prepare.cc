@@ -7,6 +7,7 @@
 #include "cli/cluster/bus_config.h"
 #include "cli/cluster/certificates.h"
 #include "cli/cluster/files.h"
+#include "cli/cluster/founding.h"
 #include "cli/cluster/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/containerd/containerd.h"
@@ -51,6 +52,7 @@ int pod_mtu(const ClusterConfig& config) {
 Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
   if (Status s = make_layout(layout); !s) return s;
   if (!config.joined()) {
+    if (Status s = prepare_member(config, layout, now); !s) return s;
     if (Status s = prepare_certificates(config, layout, now); !s) return s;
     if (Status s = write_bus_config(config, layout); !s) return s;
     if (Status s = prepare_secrets_keys(layout, now); !s) return s;

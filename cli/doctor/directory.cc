@@ -2,6 +2,7 @@
 
 #include "cli/backups/schedule.h"
 #include "cli/cluster/certificates.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/doctor/checks.h"
 #include "cli/joining/membership.h"
@@ -28,7 +29,9 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
   pid_t supervisor = lock_owner(layout.lock());
   if (supervisor == 0) {
     out.problems = check_machine(config, layout);
-    out.problems.push_back({"the cluster is not running", "`kubus up`"});
+    Status member = check_not_removed(layout);
+    out.problems.push_back(
+        {"the cluster is not running", member ? "`kubus up`" : member.error().message});
     return out;
   }
   if (runs_replaced_program(supervisor))

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cli/doctor/checks.h"
+#include "cli/members/health.h"
 #include "cli/supervisor/supervisor.h"
 
 namespace kubus::cli {
@@ -30,6 +31,14 @@ void add_to_report(const Check& check, DoctorReport* report) {
   report->problems += count;
 }
 
+Check check_members(Session& session) {
+  Roster roster(session.host().ports(), session.client().subjects());
+  session.run_until([&] { return roster.complete(); });
+  Check out{"members", member_problems(roster), std::to_string(roster.listed().size()) + " vote"};
+  for (Finding& risk : member_risks(roster)) out.problems.push_back(std::move(risk));
+  return out;
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
@@ -44,6 +53,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
         &out);
     return out;
   }
+  if (is_replicated(layout)) add_to_report(check_members(**session), &out);
   for (const Check& check : check_objects(**session)) add_to_report(check, &out);
   return out;
 }

@@ -67,9 +67,9 @@ std::string ca_hash(const std::string& certificate_pem) {
   return certificate ? hash_of(certificate.get()) : "";
 }
 
-Result<FirstAnswer> post_first(const ClusterAddress& server, const std::string& hash,
-                               const std::string& token, const std::string& path,
-                               const json::object& body) {
+Result<FirstAnswer> request_first(const ClusterAddress& server, const std::string& hash,
+                                  const std::string& token, const std::string& path,
+                                  const json::object& body) {
   constexpr int kFirstFailure = 400;
   std::string ca;
   auto trusts = [&](const std::string& sent) {
@@ -79,7 +79,7 @@ Result<FirstAnswer> post_first(const ClusterAddress& server, const std::string& 
   auto answer =
       request_https({.trusts = trusts}, server.str(), path,
                     {{"Content-Type", "application/json"}, {"Authorization", "Bearer " + token}},
-                    json::serialize(body));
+                    body.empty() ? "" : json::serialize(body));
   if (!ca.empty() && ca_hash(ca) != hash) {
     return Error(Code::kUnauthorized, "the server at " + server.str() +
                                           " has another certificate authority, " + ca_hash(ca) +

@@ -24,10 +24,10 @@ struct FirstAnswer {
   boost::json::object object;
   std::string ca_pem;  // the authority that signed the server's certificate
 };
-// Creates an object at `path` with a bearer token. kUnauthorized: the server's authority has
-// another hash; else the error of the API.
-Result<FirstAnswer> post_first(const ClusterAddress& server, const std::string& hash,
-                               const std::string& token, const std::string& path,
-                               const boost::json::object& body);
+// Creates an object at `path` with a bearer token, or reads one if `body` is empty. kUnauthorized:
+// the server's authority has another hash; else the error of the API.
+Result<FirstAnswer> request_first(const ClusterAddress& server, const std::string& hash,
+                                  const std::string& token, const std::string& path,
+                                  const boost::json::object& body);
 
 }  // namespace kubus::cli

@@ -2,7 +2,9 @@
 
 #include <boost/json.hpp>
 #include <charconv>
+#include <filesystem>
 
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/node_users.h"
 #include "cli/cluster/passwords.h"
@@ -16,6 +18,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr const char* kPath = "/apis/kubus.io/v1/nodecredentials";
+constexpr int kSecretDirectory = 0700;
 
 struct Access {
   std::string password, certificate;
@@ -52,7 +55,7 @@ Error explain(const Error& error, const ClusterConfig& config) {
                                     " has joined already. If it is this one, `kubus up` starts it; "
                                     "else choose another name with --node, or run `kubus node "
                                     "remove " +
-                                    config.node + "` on the cluster's first machine");
+                                    config.node + "` on a machine of the control plane");
 }
 
 Status take_facts(const json::object& status, ClusterConfig* config, Access* access) {
@@ -74,9 +77,29 @@ Status take_facts(const json::object& status, ClusterConfig* config, Access* acc
   return {};
 }
 
+// Moves the files of a former member to DIR/former-N: its store may have changes that were lost in
+// a recovery. Removes a node's list of machines.
+Status leave_control_plane(const Layout& layout) {
+  std::error_code code;
+  if (!is_replicated(layout)) {
+    std::filesystem::remove_all(PlaneFiles(layout).dir, code);
+    return {};
+  }
+  std::string aside;
+  for (int n = 1; aside.empty() || exists(aside); ++n)
+    aside = layout.dir + "/former-" + std::to_string(n) + "/";
+  if (Status s = make_directories(aside, kSecretDirectory); !s) return s;
+  for (const char* name : {"store", "pki", "credentials", "bus", "queues", "kubeconfig",
+                           "backups.json", "control-plane"}) {
+    std::string from = layout.dir + "/" + name;
+    if (exists(from)) std::filesystem::rename(from, aside + name, code);
+    if (code) return Error(Code::kInternal, "cannot move " + from + ": " + code.message());
+  }
+  return {};
+}
+
 Status write_access(const Layout& layout, const ClusterConfig& config, const Access& access,
                     const std::string& ca_pem) {
-  constexpr int kSecretDirectory = 0700;
   for (const std::string& dir : {layout.dir + "/pki", layout.dir + "/credentials"}) {
     if (Status s = make_directories(dir, kSecretDirectory); !s) return s;
   }
@@ -103,12 +126,13 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   auto signing = pki::make_request("system:node:" + config->node);
   if (!signing) return signing.error();
   access.request = *std::move(signing);
-  auto answer = post_first(request.server, request.ca_hash, request.token, kPath,
-                           credential(*config, *hash, access.request.certificate_pem));
+  auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
+                              credential(*config, *hash, access.request.certificate_pem));
   if (!answer) return explain(answer.error(), *config);
   if (Status s = take_facts(object_field(answer->object, "status"), config, &access); !s) return s;
   config->server = request.server.str();
   config->api_port = request.server.port;
+  if (Status s = leave_control_plane(layout); !s) return s;
   return write_access(layout, *config, access, answer->ca_pem);
 }
 

@@ -150,7 +150,7 @@ void Supervisor::start_due() {
   for (Child& child : children_) {
     if (child.removed) stop(child);
     if (child.pid != 0 || child.removed || child.start_at_ms > now) continue;
-    ++child.restarts;
+    if (!std::exchange(child.replaced, false)) ++child.restarts;
     start(child);
     any = true;
   }
@@ -180,7 +180,7 @@ void Supervisor::reap() {
 
 void Supervisor::on_end(Child& child, int wait_status) {
   int64_t now = now_ms();
-  bool was_well = now - child.started_ms >= kWellAfterMs;
+  bool was_well = child.replaced || now - child.started_ms >= kWellAfterMs;
   child.pid = 0;
   child.last_end = describe_end(wait_status);
   child.backoff_ms = was_well || child.backoff_ms == 0
@@ -231,6 +231,7 @@ void Supervisor::on_reload() {
     bool same = spec->argv == child.spec.argv && spec->environment == child.spec.environment;
     int signal = same ? spec->reload_signal : SIGTERM;
     child.spec = *spec;
+    child.replaced = child.replaced || !same;
     if (child.pid != 0 && signal != 0) ::kill(child.pid, signal);
     specs.erase(spec);
   }
@@ -301,6 +302,11 @@ pid_t lock_owner(const std::string& lock_file) {
   bool asked = ::fcntl(fd, F_GETLK, &lock) == 0;
   ::close(fd);
   return asked && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+}
+
+void signal_supervisor(const std::string& lock_file, int signal) {
+  pid_t parent = ::getppid();
+  if (lock_owner(lock_file) == parent) ::kill(parent, signal);
 }
 
 bool runs_replaced_program(pid_t pid) {

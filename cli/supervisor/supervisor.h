@@ -64,6 +64,7 @@ class Supervisor {
     int64_t start_at_ms = 0;  // when to start again; meaningful while pid is 0
     int64_t kill_at_ms = 0;   // stopping: when SIGKILL follows
     bool removed = false;     // stopped, and not started again
+    bool replaced = false;    // stopped to get new arguments, which is no failure
     std::string last_end;     // "exit code 1", "signal 9"
   };
 
@@ -99,6 +100,8 @@ std::vector<ChildState> read_children(const std::string& status_file);
 
 // Returns the pid of the supervisor that holds this lock file, or 0.
 pid_t lock_owner(const std::string& lock_file);
+// Sends the signal to this process's parent, if that is the supervisor with this lock file.
+void signal_supervisor(const std::string& lock_file, int signal);
 // Whether the supervisor that writes this status file has been told to end.
 bool is_stopping(const std::string& status_file);
 // Whether this process's program has been replaced since it started, by an upgrade or a build.

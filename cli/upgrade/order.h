@@ -9,10 +9,10 @@
 
 namespace kubus::cli {
 
-// Annotations of the Node. The order is "PORT/DIGEST": GET /programs/DIGEST on that port of the
-// first machine returns the archive. It names no host, so the permission to change Nodes isn't
-// enough to have a machine run other programs. The machine removes the order when it has finished,
-// and sets the error if it has failed.
+// Annotations of the Node. The order is "PORT/DIGEST": GET /programs/DIGEST on that port of a
+// machine of the control plane returns the archive. It names no host, so the permission to change
+// Nodes isn't enough to have a machine run other programs. The machine removes the order when it
+// has finished, and sets the error if it has failed.
 inline constexpr const char* kUpgradeOrder = "kubus.io/upgrade";
 inline constexpr const char* kUpgradeError = "kubus.io/upgrade-error";
 inline constexpr const char* kProgramsPath = "/programs/";

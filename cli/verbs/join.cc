@@ -1,11 +1,13 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/leftovers.h"
 #include "cli/cluster/preflight.h"
 #include "cli/cluster/prepare.h"
 #include "cli/joining/joining.h"
+#include "cli/joining/plane_token.h"
 #include "cli/node_options.h"
 #include "cli/starting.h"
 #include "cli/supervisor/supervisor.h"
@@ -18,6 +20,8 @@ void declare(Options* options) {
   options->text("token", "TOKEN", "Token that `kubus token create` printed").require();
   options->text("ca-hash", "HASH", "Hash of the cluster's certificate authority, sha256:…")
       .require();
+  options->flag("control-plane", "Also run the control plane here; needs a token for that");
+  options->text("key", "KEY", "Key that `kubus token create --control-plane` printed");
   options->text("address", "ADDRESS",
                 "IPv4 address at which the other machines reach this one (default: the one from "
                 "which it reaches the cluster)");
@@ -30,6 +34,12 @@ Status check_new(const Layout& layout) {
   auto config = read_config(layout);
   if (!config) return config.error().code == Code::kNotFound ? Status() : Status(config.error());
   if (config->joined()) return {};
+  if (is_replicated(layout)) {
+    pid_t supervisor = lock_owner(layout.lock());
+    if (supervisor == 0) return {};
+    if (!check_not_removed(layout)) return stop_supervisor(supervisor);
+    return Error(Code::kConflict, "this machine is part of a control plane; remove it there first");
+  }
   return Error(Code::kConflict,
                layout.dir + " has a cluster of its own; choose another directory with --state");
 }
@@ -72,6 +82,34 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   return out;
 }
 
+// Empty unless the machine joins the control plane. Changes nothing.
+Result<SharedFiles> shared_files(const Invocation& call, const JoinRequest& request,
+                                 const ClusterConfig& config) {
+  if (call.options.flag("control-plane") == call.options.text("key").empty())
+    return Error(Code::kBadRequest, "--control-plane and --key must be given together");
+  if (!call.options.flag("control-plane")) return SharedFiles();
+  uint16_t port = request.server.port;
+  if (free_port(config.listen, config.address, port) != port) {
+    return Error(Code::kConflict, "port " + std::to_string(port) +
+                                      " is in use; the API needs it on each control-plane machine");
+  }
+  return fetch_shared_files(request, call.options.text("key"));
+}
+
+// Returns a warning, or "".
+Result<std::string> take_places(const SharedFiles& files, const Layout& layout,
+                                ClusterConfig* config, Claims* claims) {
+  constexpr uint16_t kBusPort = 4222;
+  if (files.empty()) return keep_places({}, config, claims);
+  uint16_t nodes_port = std::exchange(config->bus_port, kBusPort);
+  if (Status s = install_shared_files(files, layout, config); !s) return s.error();
+  auto warning = keep_places({.bus_port = 0}, config, claims);
+  if (!warning) return warning;
+  if (Status s = accept_machines(nodes_port, config, claims); !s) return s.error();
+  if (Status s = choose_queues_port(config, claims); !s) return s.error();
+  return warning;
+}
+
 Status run(const Invocation& call) {
   if (call.words.size() != 1)
     return Error(Code::kBadRequest, "usage: kubus join ADDRESS --token … --ca-hash …");
@@ -91,13 +129,15 @@ Status run(const Invocation& call) {
   if (!note->empty()) std::printf("  note       %s\n", note->c_str());
   if (Status s = check_ready(*config, layout); !s) return s;
   JoinRequest request{*server, call.options.text("token"), call.options.text("ca-hash")};
+  auto files = shared_files(call, request, *config);
+  if (!files) return files.error();
   if (Status s = join_cluster(request, layout, &*config); !s) return s;
   if (Status s = end_previous_node(layout); !s) return s;
   std::printf("node %s of the cluster %s\n", config->node.c_str(), config->name.c_str());
   std::fflush(stdout);
   std::string taken = inherited ? keep_ingress(ingress, &*config, &claims) : "";
   if (!taken.empty()) std::printf("  note       %s\n", taken.c_str());
-  auto shared = keep_places({}, &*config, &claims);
+  auto shared = take_places(*files, layout, &*config, &claims);
   if (!shared) return shared.error();
   if (!shared->empty()) std::printf("  note       %s\n", shared->c_str());
   if (Status s = choose_stream_port(&*config, &claims); !s) return s;
@@ -116,7 +156,8 @@ extern const Verb kVerb{
     .usage = {"join ADDRESS --token TOKEN --ca-hash HASH [options]"},
     .details =
         "`kubus token create` prints the command with its values. Afterwards `up`, `down` "
-        "and `status` work on this machine's part of the cluster.",
+        "and `status` work on this machine's part of the cluster; with `--control-plane`, all "
+        "verbs work here.",
     .examples = {{"kubus join 10.0.0.1:6443 --token abc123.0123456789abcdef --ca-hash sha256:…"}},
     .declare = declare,
     .run = run,

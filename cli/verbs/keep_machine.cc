@@ -5,6 +5,7 @@
 
 #include "bus/kit/informer.h"
 #include "cli/joining/membership.h"
+#include "cli/joining/servers.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/upgrade/order.h"
 #include "cli/upgrade/programs.h"
@@ -30,8 +31,7 @@ Status announce(Session& session, const std::string& node) {
     if (!session.run_for(kRetryAfter)) return {};
     s = report_release(session, node, *digest);
   }
-  pid_t parent = ::getppid();
-  if (!s && lock_owner(session.layout().lock()) == parent) ::kill(parent, SIGTERM);
+  if (!s) signal_supervisor(session.layout().lock(), SIGTERM);
   return s;
 }
 
@@ -50,7 +50,9 @@ void start_upgrade(Session& session) {
   if (!started) note(session, "upgrade not started: " + started.error().message);
 }
 
-void serve(Session& session, const std::string& node) {
+// On the control plane's machines the supervisor renews the certificates.
+void serve(Session& session, const ClusterConfig& config) {
+  const std::string& node = config.node;
   kit::Informer nodes(
       session.host().ports(), session.client(),
       {.kind = node_key(node).kind, .field_selector = "metadata.name=" + node, .node = node});
@@ -60,7 +62,7 @@ void serve(Session& session, const std::string& node) {
     return own && own.annotation(kUpgradeOrder).has_value();
   };
   while (!session.interrupted()) {
-    Deadline check(session, renew(session, node));
+    Deadline check(session, config.joined() ? std::optional(renew(session, node)) : std::nullopt);
     while (session.run_until([&] { return check.passed() || ordered(); }) && !check.passed()) {
       start_upgrade(session);
       session.run_for(kRetryAfter);
@@ -74,8 +76,12 @@ Status run(const Invocation& call) {
   if (!config) return config.error();
   auto session = open_as_node(layout, *config);
   if (!session) return session.error();
-  if (Status s = announce(**session, config->node); !s) return s;
-  serve(**session, config->node);
+  std::optional<ServerKeeper> servers;
+  if (config->joined()) {
+    servers.emplace(**session, [&] { signal_supervisor(layout.lock(), SIGHUP); });
+    if (Status s = announce(**session, config->node); !s) return s;
+  }
+  serve(**session, *config);
   return {};
 }
 
@@ -84,7 +90,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "keep-machine",
     .group = VerbGroup::kHidden,
-    .summary = "Renew the certificate of a machine that has joined, and start its upgrades",
+    .summary = "Keep a machine's certificate and bus servers current, and start its upgrades",
     .usage = {"keep-machine --state DIR"},
     .run = run,
 };

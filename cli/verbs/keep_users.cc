@@ -1,5 +1,4 @@
 #include <signal.h>
-#include <unistd.h>
 
 #include "bus/host/host.h"
 #include "cli/supervisor/supervisor.h"
@@ -17,10 +16,8 @@ Status run(const Invocation& call) {
   kit::ClientOptions options{ClusterName(credentials->cluster), Actor(credentials->actor)};
   bus::Host host({.component = "users", .credentials = *std::move(credentials), .workers = 1});
   kit::Client client(host.ports(), std::move(options));
-  UserKeeper keeper(host.ports(), client, layout, [&layout] {
-    pid_t parent = ::getppid();
-    if (lock_owner(layout.lock()) == parent) ::kill(parent, SIGHUP);
-  });
+  UserKeeper keeper(host.ports(), client, layout,
+                    [&layout] { signal_supervisor(layout.lock(), SIGHUP); });
   call.exit_code = host.run();
   return {};
 }

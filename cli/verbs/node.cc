@@ -1,7 +1,9 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/draining.h"
+#include "cli/members/changes.h"
 #include "cli/verb.h"
 
 namespace kubus::cli::verb_node {
@@ -27,12 +29,16 @@ Status drain_if_ready(Session& session, const std::string& name, const Invocatio
 }
 
 Status remove(Session& session, const std::string& name, const Invocation& call) {
+  bool replicated = is_replicated(session.layout());
+  if (Status s = replicated ? check_removable(session.layout(), name) : Status(); !s) return s;
   if (Status s = drain_if_ready(session, name, call); !s) return s;
+  auto member = replicated ? remove_member(session, name) : Result<bool>(false);
+  if (!member) return member.error();
   auto access = remove_object(session, schema::builtin_kind("kubus.io", "nodecredentials"), name);
   if (!access) return access.error();
   auto node = remove_object(session, schema::builtin_kind("", "nodes"), name);
   if (!node) return node.error();
-  if (!*access && !*node) return Error(Code::kNotFound, "there is no node " + name);
+  if (!*member && !*access && !*node) return Error(Code::kNotFound, "there is no node " + name);
   std::printf("node/%s removed; `kubus down` stops what runs on that machine\n", name.c_str());
   return {};
 }
@@ -60,7 +66,9 @@ extern const Verb kVerb{
     .group = VerbGroup::kNodes,
     .summary = "Remove machines from the cluster",
     .usage = {"node remove NAME… [options]"},
-    .details = "Drains the node, deletes it, and disconnects its machine from the cluster at once.",
+    .details =
+        "Drains the node, deletes it, and disconnects its machine from the cluster at once. A "
+        "machine of the control plane also loses its member.",
     .examples = {{"kubus node remove n2 --ignore-daemonsets"}, {"kubus node remove n2 --lost"}},
     .declare = declare,
     .run = run,

@@ -1,6 +1,7 @@
 #include <cstdio>
 
 #include "cli/cluster/config.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/history/points.h"
 #include "cli/history/store_program.h"
@@ -42,9 +43,16 @@ Status run(const Invocation& call) {
   const archive::FileHeader& header = (*reader)->header();
   auto to = parse_point("--to", call.options.text("to"), header.time_ns);
   if (!to) return to.error();
+  if (Status s = check_not_removed(layout); !s) return s;
   if (Status s = require_stopped(layout); !s) return s;
   if (Status s = check_name(layout, header); !s) return s;
   if (Status s = make_directories(layout.dir); !s) return s;
+  if (is_replicated(layout)) {
+    std::printf(
+        "after a restore, `kubus up` makes this machine the control plane's only member; the "
+        "others "
+        "stop and must join again\n");
+  }
   std::vector<std::string> options{"--restore", file};
   if (to->revision != 0)
     options.insert(options.end(), {"--to-revision", std::to_string(to->revision)});

@@ -1,7 +1,8 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/cluster/files.h"
+#include "cli/joining/plane_token.h"
+#include "cli/members/keys.h"
 #include "cli/resources.h"
 #include "cli/session.h"
 #include "schemas/bus/envelope_generated.h"
@@ -11,24 +12,10 @@
 namespace kubus::cli::verb_secrets {
 namespace {
 
-constexpr int kSecret = 0600;
 constexpr int64_t kNanos = 1'000'000'000;
 
 void declare(Options* options) {
   options->flag("drop-old", "rotate: also delete the old keys once every Secret is re-encrypted");
-}
-
-Result<secrets::KeyRing> read_keys(const Layout& layout) {
-  auto text = read_file(layout.pki("secrets.keys"));
-  if (!text) return text.error();
-  auto keys = secrets::KeyRing::parse(*text);
-  if (!keys)
-    return Error(keys.error().code, layout.pki("secrets.keys") + ", " + keys.error().message);
-  return keys;
-}
-
-Status write_keys(const Layout& layout, const secrets::KeyRing& keys) {
-  return write_file(layout.pki("secrets.keys"), keys.render(), kSecret);
 }
 
 struct Progress {
@@ -71,26 +58,21 @@ Status drop_old(Session& session) {
   if (!progress) return progress.error();
   if (!progress->done)
     return Error(Code::kConflict, "the store is still re-encrypting Secrets with the newest key");
-  auto keys = read_keys(session.layout());
-  if (!keys) return keys.error();
-  size_t old = keys->size() - 1;
-  keys->drop_old();
-  if (Status s = write_keys(session.layout(), *keys); !s) return s;
-  std::printf("%zu old %s deleted from %s; older backups still need them\n", old,
-              old == 1 ? "key was" : "keys were", session.layout().pki("secrets.keys").c_str());
+  auto old = drop_old_keys(session);
+  if (!old) return old.error();
+  std::printf("%zu old %s deleted from %s; older backups still need them\n", *old,
+              *old == 1 ? "key was" : "keys were", session.layout().pki("secrets.keys").c_str());
   return {};
 }
 
 Status rotate(Session& session, bool drop) {
-  auto keys = read_keys(session.layout());
-  if (!keys) return keys.error();
   bus::Ports ports = session.host().ports();
   secrets::Key key =
       secrets::make_key(ports.random, codec::format_time(ports.clock.wall_ns() / kNanos));
   std::string id = secrets::id_text(key.id);
-  keys->add_newest(std::move(key));
-  if (Status s = write_keys(session.layout(), *keys); !s) return s;
+  if (Status s = add_key(session, key); !s) return s;
   std::printf("added key %s to %s\n", id.c_str(), session.layout().pki("secrets.keys").c_str());
+  if (Status s = delete_plane_tokens(session); !s) return s;
   if (Status s = wait_until_done(session); !s) return s;
   if (drop) return drop_old(session);
   std::printf("`kubus secrets drop-old` deletes the old keys\n");

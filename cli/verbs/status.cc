@@ -7,6 +7,7 @@
 #include "cli/cluster/config.h"
 #include "cli/cluster/files.h"
 #include "cli/joining/membership.h"
+#include "cli/members/health.h"
 #include "cli/stats.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/verb.h"
@@ -65,12 +66,33 @@ void print_notes(const Layout& layout, pid_t supervisor) {
   print(note_on_certificates(layout, ::time(nullptr)));
 }
 
+// kUnavailable: there is no majority.
+Status print_members(const Layout& layout) {
+  auto machines = read_machine_list(layout);
+  if (!machines) return machines.error();
+  auto session = Session::open(layout);
+  if (!session) return session.error();
+  Roster roster((*session)->host().ports(), (*session)->client().subjects());
+  (*session)->run_until([&] { return roster.complete(); });
+  const char* label = "members";
+  for (const std::string& line : member_table(roster, *machines))
+    std::printf("  %-10s %s\n", std::exchange(label, ""), line.c_str());
+  for (const auto& findings : {member_problems(roster), member_risks(roster)}) {
+    for (const Finding& f : findings)
+      std::printf("  note       %s; %s\n", f.what.c_str(), f.remedy.c_str());
+  }
+  return roster.leader() ? Status() : Error(Code::kUnavailable, "the store has no majority");
+}
+
 Status run(const Invocation& call) {
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
   pid_t pid = lock_owner(layout.lock());
-  Status member = config->joined() ? check_membership(layout, *config, ::time(nullptr)) : Status();
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  Status member = config->joined() ? check_membership(layout, *config, ::time(nullptr))
+                                   : check_not_removed(layout);
   if (pid == 0 && !member) return member;
   if (pid == 0)
     return Error(Code::kUnavailable,
@@ -87,11 +109,16 @@ Status run(const Invocation& call) {
   if (config->address != config->listen)
     std::printf("             https://%s:%d   for Pods and other machines\n",
                 config->address.c_str(), config->api_port);
+  if (*plane && !(*plane)->api_address.empty())
+    std::printf("             https://%s:%d   at the machine that leads\n",
+                (*plane)->api_address.c_str(), config->api_port);
   std::printf("  bus        nats://%s:%d   credentials %s\n", config->listen.c_str(),
               config->bus_port, layout.credentials("admin").c_str());
   print_history(layout);
+  Status majority = *plane ? print_members(layout) : Status();
   print_notes(layout, pid);
-  return print_components(layout);
+  Status running = print_components(layout);
+  return running ? majority : running;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/nats/jetstream.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/session.h"
 #include "cli/supervisor/supervisor.h"
@@ -116,6 +117,8 @@ Status rebuild(const Invocation& call) {
 }
 
 Status enable(const Invocation& call, const Layout& layout, ClusterConfig config) {
+  if (is_replicated(layout))
+    return Error(Code::kBadRequest, "a control plane on several machines can't have the stream");
   config.stream = true;
   if (call.options.has("max-bytes"))
     config.stream_max_bytes = static_cast<uint64_t>(call.options.number("max-bytes"));

@@ -35,18 +35,25 @@ std::vector<ChildSpec> reload(const Layout& layout) {
   return components_of(*config, layout);
 }
 
-// The gateway picks up a new certificate by itself; the bus server for other machines reads its
-// files again after SIGHUP.
+std::string bus_certificates(const Layout& layout) {
+  std::string out;
+  for (const char* name : {"node.crt", "route.crt"}) {
+    if (auto text = read_file(layout.pki(name))) out += *text;
+  }
+  return out;
+}
+
+// The gateway picks up a new certificate by itself; the bus servers read their files again after
+// SIGHUP.
 void renew(const Layout& layout) {
-  auto before = read_file(layout.pki("node.crt"));
+  std::string before = bus_certificates(layout);
   auto config = read_config(layout);
-  if (config && config->joined()) return;  // only the first machine has the CA
+  if (config && config->joined()) return;  // only the control plane has the CA
   Status renewed =
       config ? renew_certificates(*config, layout, ::time(nullptr)) : Status(config.error());
   if (!renewed)
     std::fprintf(stderr, "certificates not renewed: %s\n", renewed.error().message.c_str());
-  auto now = read_file(layout.pki("node.crt"));
-  if (now && (!before || *now != *before)) ::kill(::getpid(), SIGHUP);
+  if (bus_certificates(layout) != before) ::kill(::getpid(), SIGHUP);
 }
 
 // Makes this process the supervisor of the directory.

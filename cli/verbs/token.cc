@@ -4,10 +4,13 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
 #include "cli/cluster/places.h"
 #include "cli/cluster/preflight.h"
 #include "cli/joining/api.h"
+#include "cli/joining/plane_token.h"
+#include "cli/members/changes.h"
 #include "cli/session.h"
 #include "cli/supervisor/supervisor.h"
 #include "schemas/lib/base/duration.h"
@@ -27,6 +30,10 @@ void declare(Options* options) {
   options->text("ttl", "DURATION", "create: how long machines can join with it", "24h");
   options->number("nodes", "N", "create: how many machines can join with it; 0: any number", 0)
       .range(0, INT32_MAX);
+  options->flag("control-plane", "create: the machines also run the control plane");
+  options->text("api-address", "ADDRESS",
+                "With the first --control-plane: an unused IPv4 address of the machines' network, "
+                "which moves to one that works");
 }
 
 const schema::KindInfo& secrets() {
@@ -53,13 +60,22 @@ Status accept_others(Session& session, ClusterConfig* config) {
   return {};
 }
 
+Status accept_members(Session& session, ClusterConfig* config, const std::string& api_address) {
+  if (config->nodes_port == 0) {
+    Claims claims;
+    if (Status s = accept_machines(kNodesPort, config, &claims); !s) return s;
+  }
+  return replicate(session, *config, api_address);
+}
+
 // What a machine needs to know about the cluster.
-std::string facts_of(const ClusterConfig& c) {
-  return json::serialize(
-      json::object{{"name", c.name},
-                   {"bus", {"tls://" + c.address + ":" + std::to_string(c.nodes_port)}},
-                   {"podCIDR", c.pod_cidr},
-                   {"serviceCIDR", c.service_cidr}});
+std::string facts_of(const ClusterConfig& c, const MachineList& plane) {
+  std::vector<std::string> servers = plane.nodes_urls();
+  if (servers.empty()) servers = {"tls://" + c.address + ":" + std::to_string(c.nodes_port)};
+  return json::serialize(json::object{{"name", c.name},
+                                      {"bus", json::array(servers.begin(), servers.end())},
+                                      {"podCIDR", c.pod_cidr},
+                                      {"serviceCIDR", c.service_cidr}});
 }
 
 std::string random_text(bus::Random& random, size_t length) {
@@ -73,24 +89,36 @@ Status create(const Invocation& call) {
   auto ttl = parse_duration(call.options.text("ttl"));
   if (!ttl || ttl->count() <= 0)
     return Error(Code::kBadRequest, "--ttl must be a duration such as 24h");
+  bool for_plane = call.options.flag("control-plane");
+  const std::string& api_address = call.options.text("api-address");
+  if (!for_plane && !api_address.empty())
+    return Error(Code::kBadRequest, "--api-address needs --control-plane");
   auto session = Session::open(call);
   if (!session) return session.error();
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   if (!ca) return ca.error();
+  if (Status s = for_plane ? accept_members(**session, &*config, api_address) : Status(); !s)
+    return s;
   if (Status s = accept_others(**session, &*config); !s) return s;
+  auto machines = read_machine_list((*session)->layout());
+  if (!machines) return machines.error();
   bus::Ports ports = (*session)->host().ports();
   token::JoinToken token{random_text(ports.random, 6), random_text(ports.random, 16)};
   token.expires =
       ports.clock.wall_seconds() + std::chrono::duration_cast<std::chrono::seconds>(*ttl).count();
   token.nodes = call.options.number("nodes");
-  token.cluster = facts_of(*config);
-  auto request = kit::create_request(secrets(), "kube-system", token::secret_of(token), {});
+  token.cluster = facts_of(*config, *machines);
+  json::object secret = token::secret_of(token);
+  auto key = for_plane ? add_shared_files(**session, &secret) : std::string();
+  if (!key) return key.error();
+  auto request = kit::create_request(secrets(), "kube-system", secret, {});
   if (!request) return request.error();
   if (auto answer = (*session)->call(*std::move(request)); !answer) return answer.error();
-  std::printf("kubus join %s:%d --token %s --ca-hash %s\n", config->address.c_str(),
-              config->api_port, token.text().c_str(), ca_hash(*ca).c_str());
+  std::printf("kubus join %s:%d --token %s --ca-hash %s%s%s\n", config->address.c_str(),
+              config->api_port, token.text().c_str(), ca_hash(*ca).c_str(),
+              for_plane ? " --control-plane --key " : "", key->c_str());
   return {};
 }
 
@@ -104,9 +132,10 @@ Status list(const Invocation& call) {
   for (const Object& secret : page->items) {
     auto token = token::read_join_token(secret);
     if (!token) continue;
-    std::printf("%-8s %-22s %s\n", token->id.c_str(),
+    std::printf("%-8s %-22s %s%s\n", token->id.c_str(),
                 token->expires == 0 ? "never" : codec::format_time(token->expires).c_str(),
-                token->nodes == 0 ? "any" : std::to_string(token->nodes).c_str());
+                token->nodes == 0 ? "any" : std::to_string(token->nodes).c_str(),
+                is_plane_token(secret) ? " (control plane)" : "");
   }
   return {};
 }
@@ -141,11 +170,15 @@ extern const Verb kVerb{
     .name = "token",
     .group = VerbGroup::kNodes,
     .summary = "Manage the tokens with which machines join the cluster",
-    .usage = {"token create [--ttl DURATION] [--nodes N]", "token list", "token delete ID…"},
+    .usage = {"token create [--ttl DURATION] [--nodes N] [--control-plane [--api-address ADDRESS]]",
+              "token list", "token delete ID…"},
     .details =
         "`token create` prints the command to run on the other machine. The first one starts "
-        "a second bus server, which accepts TLS connections on this machine's address.",
-    .examples = {{"kubus token create"}, {"kubus token create --ttl 1h --nodes 3"}},
+        "a second bus server, which accepts TLS connections on this machine's address. The first "
+        "one with `--control-plane` makes the store replicated, which restarts the components.",
+    .examples = {{"kubus token create"},
+                 {"kubus token create --ttl 1h --nodes 3"},
+                 {"kubus token create --control-plane --api-address 10.0.0.100"}},
     .declare = declare,
     .run = run,
 };

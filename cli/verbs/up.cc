@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "cli/cluster/cloud_settings.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/cluster/history_limits.h"
 #include "cli/cluster/places.h"
 #include "cli/cluster/preflight.h"
@@ -358,6 +359,7 @@ Status run(const Invocation& call) {
   auto config = read_config(layout);
   if (!config && config.error().code != Code::kNotFound) return config.error();
   if (config) {
+    if (Status s = check_not_removed(layout); !s) return s;
     if (Status s = check_fixed_settings(call.options, *config); !s) return s;
     if (Status s = check_ingress(call, !config->node.empty()); !s) return s;
   }

@@ -4,6 +4,7 @@
 #include "bus/kit/informer.h"
 #include "cli/conditions.h"
 #include "cli/joining/membership.h"
+#include "cli/members/health.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/upgrade/order.h"
 #include "cli/upgrade/programs.h"
@@ -20,6 +21,7 @@ constexpr uint16_t kProgramsPort = 4225;
 
 struct Machine {
   std::string name, release, digest;
+  bool member = false;  // of the control plane
 };
 
 void declare(Options* options) {
@@ -49,12 +51,44 @@ Result<std::vector<Machine>> joined_machines(Session& session, const ClusterConf
   return out;
 }
 
-// Returns the named machines in that order, or all. The first machine's name selects no other.
+// Blocks until no member is silent or behind: then the store keeps its majority through a restart.
+Status await_members(Session& session, const Roster& roster) {
+  constexpr auto kPatience = std::chrono::seconds(10);
+  auto reported = [&](const ListedMember& m) { return roster.machine(m.name) != nullptr; };
+  auto healthy = [&] {
+    return member_problems(roster).empty() && std::ranges::all_of(roster.listed(), reported);
+  };
+  Deadline deadline(session, kPatience);
+  session.run_until([&] { return healthy() || deadline.passed(); });
+  if (healthy()) return {};
+  std::vector<Finding> problems = member_problems(roster);
+  return Error(Code::kUnavailable, problems.empty()
+                                       ? "a machine of the control plane doesn't report"
+                                       : problems[0].what + "; " + problems[0].remedy);
+}
+
+// Puts the control plane's other machines first, as they report themselves.
+Status add_members(Session& session, std::vector<Machine>* all) {
+  auto plane = read_control_plane(session.layout());
+  if (!plane || !*plane) return plane ? Status() : Status(plane.error());
+  Roster roster(session.host().ports(), session.client().subjects());
+  if (Status s = await_members(session, roster); !s) return s;
+  for (const ListedMember& member : roster.listed()) {
+    std::erase_if(*all, [&](const Machine& m) { return m.name == member.name; });
+    const MachineStatus* status = roster.machine(member.name);
+    if (status != nullptr && member.name != (*plane)->member)
+      all->insert(all->begin(), {member.name, status->release, status->programs, true});
+  }
+  return {};
+}
+
+// Returns the control plane's machines and the named ones in that order, or all.
 Result<std::vector<Machine>> select_machines(const std::vector<Machine>& all,
                                              const std::vector<std::string>& names,
                                              const std::string& first) {
   if (names.empty()) return all;
   std::vector<Machine> out;
+  std::ranges::copy_if(all, std::back_inserter(out), &Machine::member);
   for (const std::string& name : names) {
     if (name == first || std::ranges::count(out, name, &Machine::name) > 0) continue;
     auto found = std::ranges::find(all, name, &Machine::name);
@@ -127,8 +161,21 @@ Status await_report(Session& session, const std::string& name, const std::string
   return reported() ? Status() : Error(Code::kTimeout, "it doesn't report the new programs");
 }
 
-Status upgrade_joined(Session& session, const std::string& name, const UpgradeOrder& order,
+Status await_member(Session& session, const std::string& name, const std::string& digest,
+                    const Deadline& deadline) {
+  Roster roster(session.host().ports(), session.client().subjects());
+  auto reported = [&] {
+    const MachineStatus* status = roster.machine(name);
+    return status != nullptr && status->programs == digest;
+  };
+  session.run_until([&] { return reported() || deadline.passed(); });
+  if (!reported()) return Error(Code::kTimeout, "it doesn't report the new programs");
+  return await_members(session, roster);
+}
+
+Status upgrade_joined(Session& session, const Machine& machine, const UpgradeOrder& order,
                       const Deadline& deadline) {
+  const std::string& name = machine.name;
   auto node = session.get(node_key(name));
   if (!node) return node.error();
   if (!(*parse_condition("condition=Ready"))(*node))
@@ -144,7 +191,7 @@ Status upgrade_joined(Session& session, const std::string& name, const UpgradeOr
     return Error(Code::kTimeout, finished.error().message + "; see logs/upgrade.log there");
   }
   if (!error.empty()) return Error(Code::kUnavailable, error);
-  return await_report(session, name, order.digest, deadline);
+  return (machine.member ? await_member : await_report)(session, name, order.digest, deadline);
 }
 
 Status upgrade_others(Session& session, const Invocation& call, const std::string& address,
@@ -164,7 +211,7 @@ Status upgrade_others(Session& session, const Invocation& call, const std::strin
       server = *std::move(started);
     }
     Deadline deadline(session, *timeout_of(call));
-    if (Status s = upgrade_joined(session, m.name, {server->port(), *digest}, deadline); !s)
+    if (Status s = upgrade_joined(session, m, {server->port(), *digest}, deadline); !s)
       return Error(s.error().code, "stopped at node " + m.name + ": " + s.error().message);
     show(m.name, "upgraded from " + m.release);
   }
@@ -183,6 +230,7 @@ Status run(const Invocation& call) {
                                              : Error(Code::kConflict, "another upgrade is running");
   auto all = joined_machines(session, *config);
   if (!all) return all.error();
+  if (Status s = add_members(session, &*all); !s) return s;
   auto selected = select_machines(*all, call.words, config->node);
   if (!selected) return selected.error();
   std::printf("Kubus %s in %s\n", version(), own_installation().c_str());
@@ -199,7 +247,8 @@ extern const Verb kVerb{
     .summary = "Bring all machines to the programs that are installed on this one",
     .usage = {"upgrade [NODE…] [options]"},
     .details =
-        "Restarts the control plane if it runs other programs, then replaces those of the named "
+        "Restarts this machine if it runs other programs, then replaces those of the control "
+        "plane's other machines and of the named "
         "nodes, or of all, one machine at a time. Containers keep running. It stops at the first "
         "machine that fails; run it again to continue. `--timeout` applies to each node.",
     .examples = {{"kubus upgrade --dry-run"},

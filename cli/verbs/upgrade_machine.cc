@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "cli/cluster/control_plane.h"
 #include "cli/joining/api.h"
 #include "cli/joining/https.h"
 #include "cli/joining/membership.h"
@@ -13,20 +14,33 @@
 namespace kubus::cli::verb_upgrade_machine {
 namespace {
 
+// Any machine of the control plane may have sent the order.
+Result<std::vector<std::string>> sources(const Layout& layout, const ClusterConfig& config) {
+  auto list = read_machine_list(layout);
+  if (!list) return list.error();
+  std::vector<std::string> out;
+  for (const PlaneMachine& machine : list->machines) out.push_back(machine.address);
+  if (out.empty()) out.push_back(config.server.substr(0, config.server.find(':')));
+  return out;
+}
+
 Status fetch(const Layout& layout, const ClusterConfig& config, const UpgradeOrder& order,
              StagedPrograms* staged) {
   constexpr int kOk = 200;
-  auto server = parse_cluster_address(config.server);
-  if (!server) return server.error();
-  server->port = order.port;
-  auto answer = request_https({.ca_file = layout.pki("ca.crt"),
-                               .certificate_file = layout.pki("node.crt"),
-                               .key_file = layout.pki("node.key")},
-                              server->str(), kProgramsPath + order.digest);
-  if (answer && answer->status == kOk) return staged->unpack(answer->body, order.digest);
-  return Error(Code::kUnavailable,
-               "cannot fetch the programs from " + server->str() + ": " +
-                   (answer ? "status " + std::to_string(answer->status) : answer.error().message));
+  auto hosts = sources(layout, config);
+  if (!hosts) return hosts.error();
+  std::string failures;
+  for (const std::string& host : *hosts) {
+    std::string server = ClusterAddress{host, order.port}.str();
+    auto answer = request_https({.ca_file = layout.pki("ca.crt"),
+                                 .certificate_file = layout.pki("node.crt"),
+                                 .key_file = layout.pki("node.key")},
+                                server, kProgramsPath + order.digest);
+    if (answer && answer->status == kOk) return staged->unpack(answer->body, order.digest);
+    failures += (failures.empty() ? "" : "; ") + server + ": " +
+                (answer ? "status " + std::to_string(answer->status) : answer.error().message);
+  }
+  return Error(Code::kUnavailable, "cannot fetch the programs from " + failures);
 }
 
 Status upgrade(Session& session, const ClusterConfig& config, std::string_view order_text) {

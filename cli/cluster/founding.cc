@@ -1,0 +1,56 @@
+#include "cli/cluster/founding.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "cli/cluster/control_plane.h"
+#include "cli/cluster/files.h"
+#include "cli/cluster/preflight.h"
+#include "services/common/image/run_program.h"
+
+namespace kubus::cli {
+namespace {
+
+Status remove_files(const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    std::error_code code;
+    std::filesystem::remove(path, code);
+    if (code) return Error(Code::kInternal, "cannot remove " + path + ": " + code.message());
+  }
+  return {};
+}
+
+Status found_store(const Layout& layout, const std::string& member) {
+  auto ended =
+      agents::run_program({find_program("kubus-store"), "--state", layout.store(), "--member",
+                           member, "--found", "--secrets-keys", layout.pki("secrets.keys")});
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return {};
+  return Error(Code::kInternal, "cannot make this store the only member: " + ended->output);
+}
+
+}  // namespace
+
+Status prepare_member(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  auto plane = read_control_plane(layout);
+  if (!plane || !*plane) return plane ? Status() : Status(plane.error());
+  auto before = read_machine_list(layout);
+  if (!before) return before.error();
+  PlaneFiles files(layout);
+  if (Status s = remove_files({files.isolated()}); !s) return s;
+  bool replicated = exists(layout.store() + "/log");
+  bool single = !replicated && exists(layout.store() + "/journal");
+  // An empty store joins under a new id.
+  if (!single && !exists(files.recover()))
+    return replicated ? Status() : remove_files({files.member_id()});
+  // Each step can be repeated after a crash, until the request is removed.
+  if (Status s = write_file(files.recover(), ""); !s) return s;
+  if (Status s = found_store(layout, (*plane)->member); !s) return s;
+  MachineList alone{std::max(before->epoch + 1, static_cast<uint64_t>(now)),
+                    {own_machine(config, **plane)}};
+  if (Status s = write_machine_list(layout, alone); !s) return s;
+  return remove_files({layout.pki("routes-ca.key"), layout.pki("routes-ca.crt"), files.member_id(),
+                       files.removed(), files.recover()});
+}
+
+}  // namespace kubus::cli

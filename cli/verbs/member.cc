@@ -1,0 +1,85 @@
+#include <cstdio>
+
+#include "cli/joining/plane_token.h"
+#include "cli/members/changes.h"
+#include "cli/members/health.h"
+
+namespace kubus::cli::verb_member {
+namespace {
+
+void declare(Options* options) {
+  options->flag("yes", "recover: confirm that the other members are lost for good");
+}
+
+Status list(Session& session) {
+  auto machines = read_machine_list(session.layout());
+  if (!machines) return machines.error();
+  Roster roster(session.host().ports(), session.client().subjects());
+  if (!session.run_until([&] { return roster.complete(); }))
+    return Error(Code::kTimeout, "interrupted");
+  for (const std::string& line : member_table(roster, *machines)) std::puts(line.c_str());
+  return {};
+}
+
+Status remove(Session& session, const std::string& name) {
+  auto removed = remove_member(session, name);
+  if (!removed) return removed.error();
+  if (!*removed) return Error(Code::kNotFound, "there is no member " + name);
+  std::printf("member %s removed; `kubus node remove %s --lost` removes its node\n", name.c_str(),
+              name.c_str());
+  return {};
+}
+
+Status recover(Session& session, bool confirmed) {
+  if (!confirmed) {
+    return Error(Code::kBadRequest,
+                 "this makes this machine the only member. Changes that haven't reached it are "
+                 "lost, and the others must join again; add --yes to do it");
+  }
+  auto before = read_machine_list(session.layout());
+  if (!before) return before.error();
+  if (Status s = recover_alone(session); !s) return s;
+  auto now = read_machine_list(session.layout());
+  if (!now) return now.error();
+  std::printf("this machine is the only member; the cluster accepts changes again\n");
+  for (const PlaneMachine& former : before->machines) {
+    if (now->find(former.name) != nullptr) continue;
+    std::printf("`kubus node remove %s --lost` removes a former member's node\n",
+                former.name.c_str());
+  }
+  return delete_plane_tokens(session);
+}
+
+Status run(const Invocation& call) {
+  std::string what = call.words.empty() ? "list" : call.words[0];
+  bool valid = what == "remove" ? call.words.size() == 2
+                                : call.words.size() <= 1 && (what == "list" || what == "recover");
+  if (!valid) return Error(Code::kBadRequest, "usage: kubus member list, remove NAME or recover");
+  auto session = Session::open(call);
+  if (!session) return session.error();
+  if (!is_replicated((*session)->layout())) {
+    return Error(Code::kNotFound,
+                 "the control plane runs on this machine alone; `kubus token create "
+                 "--control-plane` adds others");
+  }
+  if (what == "list") return list(**session);
+  if (what == "remove") return remove(**session, call.words[1]);
+  return recover(**session, call.options.flag("yes"));
+}
+
+}  // namespace
+
+extern const Verb kVerb{
+    .name = "member",
+    .group = VerbGroup::kNodes,
+    .summary = "List or remove the machines of the control plane, or recover from their loss",
+    .usage = {"member [list]", "member remove NAME", "member recover --yes"},
+    .details =
+        "A machine whose member is removed stops its components. `member recover` restores "
+        "changes after the majority is lost for good: this machine becomes the only member.",
+    .examples = {{"kubus member list"}, {"kubus member remove m3"}, {"kubus member recover --yes"}},
+    .declare = declare,
+    .run = run,
+};
+
+}  // namespace kubus::cli::verb_member
