@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prometheus, configured as in the example, scrapes the components of two machines, and has data for every alert and panel.
+# Prometheus, configured as in the example, scrapes the components of a replicated cluster, and has data for every alert and panel.
 [[ $EUID == 0 ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
@@ -7,8 +7,10 @@ source "$here/lab.sh"
 cp -r "$here/../../../compose/examples/monitoring" "$work"
 files=$work/monitoring
 
-make_lan a b
+make_lan a b c
 on a kubus up --address 10.77.0.1 >/dev/null
+read -ra join < <(on a kubus token create --control-plane)
+on c "${join[@]}" >/dev/null
 read -ra join < <(on a kubus token create)
 on b "${join[@]}" >/dev/null
 cp "$work/a/pki/ca.crt" "$files"
@@ -34,7 +36,7 @@ say "they count what happens"
 refuse forbidden api /api/v1/secrets
 on a kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {nodeSelector: {a: b}, containers: [{name: c, image: web}]}}'
 holds 'apiserver_request_total{verb="LIST",resource="secrets",code="403"} == 1'
-holds 'apiserver_storage_objects{resource="nodes"} == 2'
+holds 'apiserver_storage_objects{resource="nodes"} == 3'
 holds 'sum(leader_election_master_status) == 2'
 holds 'kubelet_runtime_operations_total{instance="b"} > 0'
 holds 'ALERTS{alertname="KubusPodsUnschedulable"}'
