@@ -35,6 +35,26 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "the store refuses requests for lack of time"}
+      - alert: KubusStoreNoMajority
+        expr: kubus_store_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "the store's members have no majority"}
+      - alert: KubusStoreMemberDown
+        expr: kubus_store_members_responding < kubus_store_members
+        for: 3m
+        labels: {severity: warning}
+        annotations: {summary: "a member of the store doesn't respond"}
+      - alert: KubusStoreMemberBehind
+        expr: kubus_store_member_lag_revisions > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.member }} doesn't keep up with the leader"}
+      - alert: KubusStoreTwoMembers
+        expr: kubus_store_members == 2
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "the loss of either member stops all changes"}
       - alert: KubusAPIErrors
         expr: sum(rate(apiserver_request_total{job=~"kubus-.*",code=~"5.."}[5m])) / sum(rate(apiserver_request_total{job=~"kubus-.*"}[5m])) > 0.05
         for: 10m

@@ -1,4 +1,5 @@
-# Scrapes the components of a cluster through its API. On another machine, replace 127.0.0.1:6443.
+# Scrapes the components of a cluster through its API. On another machine, replace 127.0.0.1:6443; with several
+# control-plane machines, by their --api-address.
 global:
   scrape_interval: 15s
 rule_files: [alerts.yml]
