@@ -62,6 +62,24 @@ check_symbol_exists(natsConnection_ProcessCloseEvent nats/nats.h KUBUS_NATS_CLOS
 unset(CMAKE_REQUIRED_LIBRARIES)
 find_library(KUBUS_ZMQ_LIBRARY zmq REQUIRED)
 
+# kubus_libraft: the core of libraft. It is linked statically, so programs need neither libuv nor a package from backports.
+# Older versions can lose committed entries. The version is read on every run because the package can be upgraded in place.
+find_path(KUBUS_LIBRAFT_INCLUDE_DIR raft.h)
+find_library(KUBUS_LIBRAFT_LIBRARY libraft.a)
+set(libraft_version 0)
+if(EXISTS "${KUBUS_LIBRAFT_LIBRARY}" AND EXISTS "${KUBUS_LIBRAFT_INCLUDE_DIR}/raft.h")
+  file(STRINGS ${KUBUS_LIBRAFT_INCLUDE_DIR}/raft.h libraft_defines REGEX "^#define RAFT_VERSION_(MAJOR|MINOR) ")
+  if(libraft_defines MATCHES "MAJOR ([0-9]+).*MINOR ([0-9]+)")
+    set(libraft_version ${CMAKE_MATCH_1}.${CMAKE_MATCH_2})
+  endif()
+endif()
+if(libraft_version VERSION_LESS 0.22)
+  message(FATAL_ERROR "libraft-dev is missing or older than 0.22; run `compose/install build`, which takes it from backports on Debian 12")
+endif()
+add_library(kubus_libraft STATIC IMPORTED GLOBAL)
+set_target_properties(kubus_libraft PROPERTIES
+  IMPORTED_LOCATION ${KUBUS_LIBRAFT_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${KUBUS_LIBRAFT_INCLUDE_DIR})
+
 # For programs that spend a tenth of their time and more on taking memory and giving it back. Sanitizers have an
 # allocator of their own.
 function(use_tcmalloc PROGRAM)
