@@ -61,7 +61,7 @@ refuse "is not an archive" kubus restore "$0" --replace
 head -c $(($(stat -c %s "$work/x.kubus") / 2)) "$work/x.kubus" >"$work/cut.kubus"
 refuse "$work/cut.kubus" kubus restore "$work/cut.kubus" --replace
 cp "$work/x.kubus" "$work/altered.kubus"
-printf 'x' | dd of="$work/altered.kubus" bs=1 seek=$(($(stat -c %s "$work/x.kubus") / 3)) conv=notrunc 2>/dev/null
+flip "$work/altered.kubus" $(($(stat -c %s "$work/x.kubus") / 3))
 refuse "$work/altered.kubus" kubus restore "$work/altered.kubus" --replace
 mv "$KUBUS_STATE/pki/secrets.keys" "$work/keys"
 (umask 077 && head -c 0 /dev/null >"$KUBUS_STATE/pki/secrets.keys")
@@ -102,14 +102,19 @@ if grep -qE '"value": ?"[0-9]"' "$work/masked"; then say "FAILED: it shows the v
 refuse "KIND[/NAME]:PATH" kubus export "$work/none.kubus" --mask nothing
 refuse "there is no field" kubus export "$work/none.kubus" --mask configmap:nothing
 
-say "restores an earlier state"
+say "the check finds an altered byte in the journal"
+# A later write must follow the altered one: damage to the last batch looks like a torn end, which is valid.
+put a value-to-alter
+put a later-value
 down
 expect "journal segments are consistent" kubus store check
 segment=$(find "$KUBUS_STATE/store/journal" -name '*.seg' | sort | tail -n 1)
 cp "$segment" "$work/segment"
-printf 'x' | dd of="$segment" bs=1 seek=4200 conv=notrunc 2>/dev/null
+flip "$segment" "$(offset_of "$segment" value-to-alter)"
 refuse "journal: $segment" kubus store check
 cp "$work/segment" "$segment"
+
+say "restores an earlier state"
 expect "the former state is now" kubus restore "$work/x.kubus" --to "$second" --replace
 up
 expect '"2"' kubus get cm a -o json

@@ -86,6 +86,19 @@ make_own_network() {
   ip address add 192.0.2.10/24 dev outside
   ip route add default dev outside
 }
+# flip FILE OFFSET: alters that byte, whatever its value is.
+flip() {
+  python3 - "$1" "$2" <<'PY'
+import sys
+with open(sys.argv[1], "r+b") as f:
+    f.seek(int(sys.argv[2]))
+    byte = f.read(1)[0]
+    f.seek(int(sys.argv[2]))
+    f.write(bytes([byte ^ 0x41]))
+PY
+}
+# offset_of FILE TEXT: prints the offset of the first occurrence of the text; fails if there is none.
+offset_of() { python3 -c 'import sys; print(open(sys.argv[1], "rb").read().index(sys.argv[2].encode()))' "$1" "$2"; }
 # pid_of COMPONENT
 pid_of() { sed -n "s/.*\"name\":\"$1\",\"pid\":\([0-9]*\).*/\1/p" "$KUBUS_STATE/run/status.json"; }
 # Kills a component and waits until the supervisor has restarted it.

@@ -5,22 +5,10 @@ source "$(dirname "$0")/lib.sh"
 store=$KUBUS_STATE/store
 
 config() { printf '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"%s"},"data":{"v":"%s"}}\n' "$1" "$2"; }
-# flip FILE OFFSET: alters that byte.
-flip() {
-  python3 - "$1" "$2" <<'PY'
-import sys
-with open(sys.argv[1], "r+b") as f:
-    f.seek(int(sys.argv[2]))
-    byte = f.read(1)[0]
-    f.seek(int(sys.argv[2]))
-    f.write(bytes([byte ^ 0x41]))
-PY
-}
 # try_store DIR: runs only the store, for a few seconds, on a copy of its files. Its output goes to $work/said.
 try_store() {
   timeout 4 "$bin/kubus-store" --credentials "$KUBUS_STATE/credentials/store.json" --state "$1" >"$work/said" 2>&1 || true
 }
-offset_of() { grep -obaF -- "$2" "$1" | head -n 1 | cut -d: -f1; }
 
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 for i in 1 2 3 4 5 6; do expect created kubus create -f - < <(config "c$i" "value-$i-$seed-mark"); done
@@ -30,7 +18,8 @@ kill -STOP "$(pid_of store)"
 cp -a "$store" "$work/disk"
 kill -CONT "$(pid_of store)"
 segment=$(ls "$work"/disk/journal/*.seg | tail -n 1)
-at=$(offset_of "$segment" "value-7-$seed-mark")
+# Later requests follow this one: damage to the last batch would look like a torn end.
+at=$(offset_of "$segment" "value-6-$seed-mark")
 
 say "an altered byte in the middle of the journal"
 cp -a "$work/disk" "$work/middle"
