@@ -1,5 +1,5 @@
 flatbuffer_schema(bus OBJECT_API FILES bus/envelope.fbs bus/event.fbs bus/admission.fbs)
-flatbuffer_schema(members FILES bus/members.fbs)
+flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.
 file(GLOB api RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */v*/*.fbs)
 flatbuffer_schema(api FILES ${api})

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/error_codes.h"
@@ -73,6 +74,8 @@ Calls::Calls(bus::Ports ports, const ClientOptions& options, const bus::Subjects
   replies_ = ports_.bus.subscribe(bus::Pattern::given(reply_to_.str()),
                                   [this](bus::Message m) { on_message(m); });
   states_ = ports_.bus.watch_state([this](bus::BusState s) { on_state(s); });
+  leaders_ = ports_.bus.subscribe(bus::Pattern::given(bus::new_leader(subjects).str()),
+                                  [this](const bus::Message&) { repeat_all(ports_.clock.now()); });
 }
 
 void Calls::call(wire::RequestT request, Done done) {
@@ -160,7 +163,8 @@ void Calls::on_timeout() {
     auto at = pending_.find(due.id);
     if (at->second.deadline <= now) {
       ++stats_.timeouts;
-      finish(at, Error(Code::kTimeout, "no answer before the deadline; the outcome is unknown"));
+      std::string why = at->second.unavailable.empty() ? "" : ": " + at->second.unavailable;
+      finish(at, Error(Code::kTimeout, "no answer before the deadline; the outcome is unknown" + why));
       if (alive.expired()) return;
       continue;
     }
@@ -177,7 +181,10 @@ void Calls::on_state(bus::BusState state) {
   if (state != bus::BusState::kConnected) return;
   auto spread = static_cast<uint64_t>(kSpreadAfterReconnect.count());
   bool waits = std::exchange(was_connected_, true) && !pending_.empty();
-  bus::Instant at = ports_.clock.now() + bus::Duration(waits ? ports_.random.below(spread) : 0);
+  repeat_all(ports_.clock.now() + bus::Duration(waits ? ports_.random.below(spread) : 0));
+}
+
+void Calls::repeat_all(bus::Instant at) {
   for (auto& [id, pending] : pending_) schedule(id, pending, at);
 }
 
@@ -203,6 +210,7 @@ void Calls::on_reply(const wire::Reply& reply, const Payload& payload) {
     return;
   }
   if (unavailable(reply)) {
+    at->second.unavailable = error_of(*reply.failure()).message;
     int doubled = std::min(at->second.attempts, 6);
     schedule(at->first, at->second, in_about(kFirstBackoff * (1 << doubled)));
     return;

@@ -38,6 +38,7 @@ class Calls {
     flatbuffers::DetachedBuffer bytes;
     int attempts = 0;
     bool told_time = false;
+    std::string unavailable;  // the store's last reason
     Done done;
   };
   struct Due {
@@ -55,6 +56,7 @@ class Calls {
   bool correct_deadline(Pending& pending, int64_t store_ms);
   int64_t wall_ms() const { return ports_.clock.wall_ns() / 1'000'000 + skew_ms_; }
   void on_state(bus::BusState state);
+  void repeat_all(bus::Instant at);
   void on_timeout();
   void send(Pending& pending);
   void finish(Map::iterator at, Result<Answer> result);
@@ -79,7 +81,7 @@ class Calls {
   int64_t skew_ms_ = 0;  // how far the store's clock is ahead of ours, once it complained
   ClientStats stats_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::unique_ptr<bus::Subscription> replies_, states_;
+  std::unique_ptr<bus::Subscription> replies_, states_, leaders_;
 };
 
 }  // namespace kubus::kit

@@ -2,6 +2,7 @@
 
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
+#include "services/store/member_program.h"
 #include "services/store/monitoring.h"
 #include "services/store/offline.h"
 #include "services/store/options.h"
@@ -26,14 +27,22 @@ int main(int argc, char** argv) {
   auto options = store::read_options(program);
   if (!options) return program.fail(options.error(), 2);
   bus::HostOptions host_options = program.host_options();
-  host_options.workers = kWorkers;
-  bus::Host host(host_options);
   std::error_code code;
   std::filesystem::create_directories(options->state_directory, code);
   if (code) {
     return program.fail(
         Error(Code::kUnavailable, options->state_directory + ": " + code.message()));
   }
+  if (std::string member = program.values().text("member"); !member.empty()) {
+    Status done = store::run_member(host_options, *options, member);
+    return done ? 0 : program.fail(done.error());
+  }
+  if (store::is_replicated(options->state_directory)) {
+    return program.fail(Error(Code::kConflict, options->state_directory +
+                                                   " is of a replicated store; it needs --member"));
+  }
+  host_options.workers = kWorkers;
+  bus::Host host(host_options);
   // The journal comes first, because its lock excludes other stores.
   auto journal = store::open_segments({.directory = options->state_directory + "/journal"},
                                       host.ports().workers);

@@ -1,19 +1,39 @@
 #include "services/store/monitoring.h"
 
+#include <set>
+
 #include "bus/metrics/metrics.h"
 #include "services/common/pki/pki.h"
 
 namespace kubus::store {
+namespace {
+
+void total(const char* name, const char* help, auto value, const metrics::Labels& labels = {}) {
+  metrics::raise_to(metrics::counter(name, help, labels), static_cast<double>(value));
+}
+void level(const char* name, const char* help, auto value, const metrics::Labels& labels = {}) {
+  metrics::gauge(name, help, labels).Set(static_cast<double>(value));
+}
+
+}  // namespace
+
+void update_metrics(const MemberStats& member) {
+  constexpr const char* kLag = "kubus_store_member_lag_revisions";
+  constexpr const char* kLagHelp = "How far a member that responds is behind.";
+  level("kubus_store_has_leader", "1 if the replicated store has a leader.", member.has_leader);
+  level("kubus_store_is_leader", "1 if the member that answers leads.", member.leads);
+  total("kubus_store_leader_changes_seen_total", "Leaders since this member started.",
+        member.leader_changes);
+  level("kubus_store_members", "Members of the replicated store.", member.members);
+  level("kubus_store_members_responding", "Members that were heard in the last second.",
+        member.responding);
+  static std::set<std::string> ever;
+  for (const auto& [name, lag] : member.lag) ever.insert(name);
+  for (const std::string& name : ever)
+    level(kLag, kLagHelp, member.lag.contains(name) ? member.lag.at(name) : 0, {{"member", name}});
+}
 
 void update_metrics(Store& store, const schema::Registry& kinds, const std::string& cluster_ca) {
-  auto total = [](const char* name, const char* help, auto value,
-                  const metrics::Labels& labels = {}) {
-    metrics::raise_to(metrics::counter(name, help, labels), static_cast<double>(value));
-  };
-  auto level = [](const char* name, const char* help, auto value,
-                  const metrics::Labels& labels = {}) {
-    metrics::gauge(name, help, labels).Set(static_cast<double>(value));
-  };
   const ExecutorStats& executor = store.stats();
   for (auto [result, count] : {std::pair("read", executor.reads),
                                {"write", executor.writes},

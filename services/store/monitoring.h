@@ -3,11 +3,12 @@
 
 #include <string>
 
-#include "services/store/store.h"
+#include "services/store/member/member.h"
 
 namespace kubus::store {
 
 // Sets them to the present figures. `cluster_ca`: PEM, or "".
 void update_metrics(Store& store, const schema::Registry& kinds, const std::string& cluster_ca);
+void update_metrics(const MemberStats& member);
 
 }  // namespace kubus::store

@@ -7,6 +7,7 @@
 
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/check/check.h"
+#include "services/store/member_program.h"
 #include "services/store/options.h"
 #include "services/store/restore/restore.h"
 
@@ -69,6 +70,11 @@ Status run_check(const OptionValues& given) {
   return {};
 }
 
+Status run_found(const OptionValues& given) {
+  if (given.text("member").empty()) return Error(Code::kBadRequest, "--found needs --member NAME");
+  return found_member(given.text("state"), map_bytes(given), given.text("member"));
+}
+
 }  // namespace
 
 void declare_offline_options(Options* options) {
@@ -77,13 +83,18 @@ void declare_offline_options(Options* options) {
   options->number("to-time", "NANOSECONDS", "Restore up to this time, in Unix nanoseconds");
   options->flag("replace", "Restore although a state exists; it is set aside");
   options->flag("check", "Check the consistency of all files, then exit");
+  options->flag("found",
+                "Make this state the only member of a replicated store, named by --member, then "
+                "exit");
   options->flag("quiet", "Show no progress");
 }
 
 std::optional<int> run_offline(const Program& program) {
   const OptionValues& given = program.values();
-  if (!given.flag("check") && !given.has("restore")) return std::nullopt;
-  Status done = given.flag("check") ? run_check(given) : run_restore(given);
+  if (!given.flag("check") && !given.has("restore") && !given.flag("found")) return std::nullopt;
+  Status done = given.flag("check")   ? run_check(given)
+                : given.flag("found") ? run_found(given)
+                                      : run_restore(given);
   return done ? 0 : program.fail(done.error());
 }
 

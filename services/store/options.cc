@@ -61,6 +61,8 @@ void declare_options(Options* options) {
                 "Keys that encrypt Secrets on disk; keep the file apart from the state. Without it "
                 "Secrets are stored in plain text");
   options->text("instance", "NAME", "Name of this store among several", usual.instance);
+  options->text("member", "NAME",
+                "Run as this member of a replicated store; with an empty directory, join it");
   declare_history(options);
   options->number("event-ttl-minutes", "N", "Lifetime of Events in minutes", 60)
       .range(1, INT32_MAX);

@@ -25,7 +25,12 @@ Result<std::unique_ptr<Store>> Store::open(bus::Ports ports, StoreOptions option
   if (!state) return state.error();
   std::unique_ptr<Store> out(new Store(ports, std::move(options), *std::move(state),
                                        *std::move(allocator), std::move(signer)));
-  out->serve();
+  if (out->state_->is_replicated()) {
+    out->state_->set_following(out->executor_->following());
+    out->set_duty(Duty::kFollow);
+  } else {
+    out->serve();
+  }
   return out;
 }
 
@@ -43,7 +48,6 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
       replier_(ports.bus, ports.log) {
   if (auto key = token::Verifier::from_pem(options_.token_key); signer_ && key)
     verifier_ = std::make_unique<token::Verifier>(*std::move(key));
-  allocator_->rebuild(state_->latest());
   keep_audit();
   intake_ = std::make_unique<Intake>(
       ports_, subjects_, replier_, options_.queues,
@@ -71,7 +75,6 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
 }
 
 void Store::keep_audit() {
-  state_->read_audit([this](ByteView value) { audit_.load(value); });
   AuditSource source;
   source.take = [this] {
     std::vector<AuditPut> out;
@@ -103,7 +106,33 @@ void Store::note_purge(const PurgeQuery& query, const PurgeProgress& progress) {
   audit_.note(std::move(e));
 }
 
+void Store::set_duty(Duty duty) {
+  silence();
+  heads_->stop();
+  if (duty == Duty::kLead) state_->lead();
+  executor_->set_duty(duty);
+  if (duty == Duty::kLead) return serve();
+  state_->follow();
+  if (duty == Duty::kNoMajority) listen();
+}
+
+void Store::listen() {
+  audit_ = AuditLog(options_.audit);
+  state_->read_audit([this](ByteView value) { audit_.load(value); });
+  intake_->listen();
+  stats_subscription_ =
+      ports_.bus.subscribe(bus::Pattern::given(subjects_.stats("store", options_.instance).str()),
+                           [this](bus::Message m) { answer_stats(m); });
+}
+
+void Store::silence() {
+  stats_subscription_.reset();
+  maintenance_->stop();
+  intake_->silence();
+}
+
 void Store::serve() {
+  allocator_->rebuild(state_->latest());
   FirstObjects first{allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
                      allocator_->dns_cluster_ip(), options_.ingress};
   std::string id = ports_.random.uuid();
@@ -111,20 +140,15 @@ void Store::serve() {
     intake_->push_own(*std::move(request));
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
     intake_->push_own(std::move(request));
-  intake_->listen();
+  listen();
   heads_->start();
   maintenance_->start();
-  stats_subscription_ =
-      ports_.bus.subscribe(bus::Pattern::given(subjects_.stats("store", options_.instance).str()),
-                           [this](bus::Message m) { answer_stats(m); });
   ports_.log.info("serving from revision " +
                   std::to_string(state_->committed().revision().value()));
 }
 
 void Store::close(std::function<void(Status)> done) {
-  stats_subscription_.reset();
-  maintenance_.reset();
-  intake_->silence();
+  silence();
   state_->flush(std::move(done));
 }
 

@@ -40,7 +40,8 @@ struct StoreOptions {
 
 class Store {
  public:
-  // Opens the state and begins to serve. Errors: State::open's, and kBadRequest for an invalid
+  // Opens the state and begins to serve, or with a shared journal to follow.
+  // Errors: State::open's, and kBadRequest for an invalid
   // range or key.
   static Result<std::unique_ptr<Store>> open(bus::Ports ports, StoreOptions options,
                                              std::unique_ptr<Engine> engine,
@@ -49,6 +50,11 @@ class Store {
 
   // Stops taking requests, writes everything to the tables, then calls `done`.
   void close(std::function<void(Status)> done);
+
+  // For a replicated store. A leader runs no request until it has a lease.
+  void set_duty(Duty duty);
+  Executor& executor() { return *executor_; }
+  Intake& intake() { return *intake_; }
 
   State& state() { return *state_; }
   const ExecutorStats& stats() const { return executor_->stats(); }
@@ -60,6 +66,8 @@ class Store {
   Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> state,
         std::unique_ptr<ClusterAllocator> allocator, std::unique_ptr<token::Signer> signer);
   void serve();
+  void listen();
+  void silence();
   void keep_audit();
   void note_purge(const PurgeQuery& query, const PurgeProgress& progress);
   void answer_stats(const bus::Message& message);

@@ -28,7 +28,7 @@ MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "cli", "schemas", "services
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
-     ["bus/host", "bus/nats", "cli/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream"]),
+     ["bus/host", "bus/nats", "cli/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/member_program.cc"]),
     ("a thread", r"std::(j?thread|async|mutex|condition_variable)\b|\bpthread_create",
      ["bus/host", "bus/nats", "services/common/bytestream", "agents/kubelet/cri", "services/store/engine", "services/store/journal", "tests"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
@@ -37,6 +37,7 @@ BANS = [
      ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "cli/cluster/claims.cc", "cli/cluster/preflight.cc", "cli/forward", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "tests"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
+    ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),
     ("gRPC", r"""#include [<"]grpc""", ["agents/kubelet/cri", "tests/bench"]),
     ("ZeroMQ", r'#include [<"]zmq', ["services/common/bytestream"]),
     ("randomness", r"std::(random_device|mt19937)|\brand\(\)|\bsrand\(", ["bus/host", "tests", "schemas/lib/codec/random_value.h"]),

@@ -103,6 +103,12 @@ bool changes_state(const wire::Operation& op, const schema::Registry& kinds) {
   return !kind || !(*kind)->transient;
 }
 
+bool has_write(const wire::Request& request, const schema::Registry& kinds) {
+  const auto& all = *request.operations();
+  return std::any_of(all.begin(), all.end(),
+                     [&](const wire::Operation* op) { return changes_state(*op, kinds); });
+}
+
 Status authorize_create(const Scope& s) {
   if (s.caller.identity == nullptr) return {};
   Access access;

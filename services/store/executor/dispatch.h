@@ -17,6 +17,7 @@ Status authorize_create(const Scope& s);
 Caller caller_of(const Incoming& incoming);
 // Whether the operation can change the state. Reviews are created, but never stored.
 bool changes_state(const wire::Operation& op, const schema::Registry& kinds);
+bool has_write(const wire::Request& request, const schema::Registry& kinds);
 Status run_verb(Scope& s);
 // The revision that the store must have reached before the request can run.
 Revision needed_revision(const wire::Request& request);

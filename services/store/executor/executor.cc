@@ -28,12 +28,6 @@ std::string key_of(const Incoming& in) {
   return in.actor + '\n' + in.id();
 }
 
-bool has_write(const wire::Request& request, const schema::Registry& kinds) {
-  const auto& all = *request.operations();
-  return std::any_of(all.begin(), all.end(),
-                     [&](const wire::Operation* op) { return changes_state(*op, kinds); });
-}
-
 // Returns how many of the waiting requests a turn may take. Writers that are answered together
 // write again together, and then bus, store and disk work one after the other. Two halves overlap.
 size_t overlap_limit(size_t waiting, const State& state) {
@@ -94,8 +88,8 @@ void Executor::wake() {
 
 void Executor::turn() {
   awake_ = false;
-  if (env_.state.saturated(kReservePercent)) return;
   bus::Instant began = env_.ports.clock.now();
+  if (duty_ == Duty::kLead && (began >= lease_ || env_.state.saturated(kReservePercent))) return;
   ++stats_.turns;
   answer_bytes_ = 0;
   run_parked();
@@ -121,7 +115,7 @@ void Executor::turn() {
 
 // What the store has time and room for.
 Which Executor::choice(bus::Instant now) const {
-  if (env_.state.saturated()) return Which::kUrgent;
+  if (duty_ == Duty::kLead && env_.state.saturated()) return Which::kUrgent;
   return event_share_.wait(now) > bus::Duration(0) ? Which::kWithoutEvents : Which::kAll;
 }
 
@@ -198,7 +192,7 @@ bool Executor::refuse_if_late(const Incoming& incoming) {
 
 bool Executor::run(Incoming incoming) {
   const wire::Request& request = *incoming.request;
-  if (refuse_if_late(incoming)) return true;
+  if (refuse_if_late(incoming) || is_for_another(incoming)) return true;
   Revision needed = needed_revision(request);
   bool own = incoming.reply_to.empty();
   if (!own && needed > env_.state.committed().revision()) {
@@ -239,7 +233,7 @@ bool Executor::run(Incoming incoming) {
     reply = *std::move(done);
   }
   answer_bytes_ += reply.bytes();
-  answers_.push_back({std::move(incoming.reply_to), std::move(reply), std::move(key)});
+  turn_.answers.push_back({std::move(incoming.reply_to), std::move(reply)});
   return true;
 }
 
@@ -292,7 +286,8 @@ std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::stri
     return ReplyData{incoming->id(), std::move(busy), {}};
   }
   ids_.insert(key);
-  if (!incoming->request->dry_run()) refusals_.note(key, reply, env_.ports.clock.now());
+  if (!incoming->request->dry_run() && refusals_.note(key, reply, env_.ports.clock.now()))
+    turn_.refused.push_back(key);
   return reply;
 }
 
@@ -465,9 +460,9 @@ Status Executor::run_operation(const Incoming& incoming, const wire::Operation& 
 
 void Executor::commit() {
   ++stats_.batches;
-  bulk_reads_.note_writes(answers_.size());
-  auto answers = std::make_shared<std::vector<Answer>>(std::move(answers_));
-  answers_.clear();
+  bulk_reads_.note_writes(turn_.answers.size());
+  auto turn = std::make_shared<Turn>(std::exchange(turn_, {}));
+  bool shares = !turn->refused.empty() && env_.state.is_replicated();
   ids_.clear();
   write_quota_status(env_, *tx_);
   env_.allocator.keep();
@@ -476,21 +471,23 @@ void Executor::commit() {
   static metrics::Histogram& duration =
       metrics::durations("kubus_store_commit_duration_seconds", "Time until a batch is durable.");
   bus::Instant began = env_.ports.clock.now();
-  env_.state.commit(std::move(tx), [this, answers, began](Result<Committed> committed) {
+  auto done = [this, turn, began](Result<Committed> committed) {
     metrics::observe(duration, env_.ports.clock.now() - began);
-    on_committed(std::move(committed), answers.get());
-  });
+    on_committed(std::move(committed), turn.get());
+  };
+  env_.state.commit(std::move(tx), done, shares ? refusals_.encode(turn->refused) : Buffer());
   env_.lookups.on_closed();
 }
 
-void Executor::on_committed(Result<Committed> committed, std::vector<Answer>* answers) {
+void Executor::on_committed(Result<Committed> committed, Turn* turn) {
   if (!committed) {
     ++stats_.lost_batches;
+    for (const std::string& key : turn->refused) refusals_.forget(key);
+    if (duty_ != Duty::kLead) return;  // the next leader knows whether it happened
     env_.ports.log.error("a batch was lost: " + committed.error().message);
     env_.allocator.rebuild(env_.state.latest());
     env_.lookups.clear();
-    for (Answer& a : *answers) {
-      refusals_.forget(a.key);
+    for (Answer& a : turn->answers) {
       replier_.refuse(a.to, std::move(a.reply.id),
                       Error(Code::kUnavailable, committed.error().message));
     }
@@ -498,7 +495,7 @@ void Executor::on_committed(Result<Committed> committed, std::vector<Answer>* an
   }
   for (const Published& p : committed->events) subscribers_known_ &= p.kind != &Subscribers::kind();
   // Replies first: writers wait for them.
-  for (Answer& a : *answers) answer(a.to, std::move(a.reply));
+  for (Answer& a : turn->answers) answer(a.to, std::move(a.reply));
   replier_.flush();
   publish(*committed);
   // The loop sends the replies: a turn that is already due moves behind that.

@@ -42,6 +42,13 @@ struct ExecutorStats {
   uint64_t run_ns = 0;  // the loop's time in turns
 };
 
+// What a store does. A single one always leads.
+enum class Duty : uint8_t {
+  kLead,
+  kFollow,     // answers only the reads that the leader passes on
+  kNoMajority  // answers people's reads with a warning, and nothing else
+};
+
 class Executor {
  public:
   Executor(Environment environment, const bus::Subjects& subjects, FairQueues& queues,
@@ -50,6 +57,17 @@ class Executor {
 
   // Schedules a turn.
   void wake();
+
+  // Drops the requests that wait; their clients repeat them. Call before State::follow(), and after
+  // State::lead().
+  void set_duty(Duty duty);
+  // A leader runs no turn after this time: another one might exist.
+  void set_lease(bus::Instant until);
+  // `f` gets the administrator's reads of the history, and returns true if it passes one on.
+  void on_history_read(std::function<bool(const Incoming&)> f) { pass_on_ = std::move(f); }
+  // Keeps caches and refusals in step with the leader.
+  Following following();
+
   const ExecutorStats& stats() const { return stats_; }
   const AskerStats& admission_stats() const { return asker_.stats(); }
 
@@ -57,7 +75,11 @@ class Executor {
   struct Answer {
     std::string to;
     ReplyData reply;
-    std::string key;  // of the request, under which refusals are remembered
+  };
+  // What waits for the batch of a turn.
+  struct Turn {
+    std::vector<Answer> answers;
+    std::vector<std::string> refused;  // keys of the requests that it added to `refusals_`
   };
   struct Parked {
     Incoming incoming;
@@ -77,6 +99,8 @@ class Executor {
   // Returns false if the request must run in the next turn.
   bool run(Incoming incoming);
   void run_read(const Incoming& incoming);
+  // Returns true if this store doesn't run the request.
+  bool is_for_another(const Incoming& incoming);
   bool refuse_if_late(const Incoming& incoming);
   void park(Incoming incoming, Revision needed);
   void answer(const std::string& to, ReplyData reply);
@@ -89,7 +113,7 @@ class Executor {
   void show_again(const wire::Operation& op, OutcomeData* out) const;
   Status check_fence(const wire::Request& request);
   void commit();
-  void on_committed(Result<Committed> committed, std::vector<Answer>* answers);
+  void on_committed(Result<Committed> committed, Turn* turn);
   void publish(const Committed& committed);
 
   Environment env_;
@@ -98,7 +122,7 @@ class Executor {
   Replier& replier_;
   ExecutorOptions options_;
   std::optional<Transaction> tx_;        // of this turn, from its first write on
-  std::vector<Answer> answers_;          // to the writes of this turn
+  Turn turn_;
   std::unordered_set<std::string> ids_;  // of the writes of this turn
   size_t answer_bytes_ = 0;
   Refusals refusals_;
@@ -113,6 +137,9 @@ class Executor {
   std::vector<Incoming> admitted_;          // requests that admission approved
   std::unique_ptr<bus::Timer> turn_timer_, parked_timer_, events_timer_;
   bool awake_ = false;
+  Duty duty_ = Duty::kLead;
+  bus::Instant lease_{INT64_MAX};
+  std::function<bool(const Incoming&)> pass_on_;
   ExecutorStats stats_;
 };
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "bus/kit/client.h"
+#include "schemas/bus/envelope_generated.h"
+
 namespace kubus::store {
 namespace {
 
@@ -25,8 +28,8 @@ size_t size_of(const OutcomeData& o) {
 
 }  // namespace
 
-void Refusals::note(const std::string& key, const ReplyData& reply, bus::Instant now) {
-  if (!decided(reply)) return;
+bool Refusals::note(const std::string& key, const ReplyData& reply, bus::Instant now) {
+  if (!decided(reply)) return false;
   forget(key);
   Entry entry{{}, key.size() * 2 + sizeof(Entry) + sizeof(Age), next_++};
   for (const OutcomeData& o : reply.outcomes) {
@@ -46,6 +49,29 @@ void Refusals::note(const std::string& key, const ReplyData& reply, bus::Instant
       entries_.erase(oldest);
     }
     by_age_.pop_front();
+  }
+  return true;
+}
+
+Buffer Refusals::encode(const std::vector<std::string>& keys) const {
+  std::vector<ReplyData> replies;
+  for (const std::string& key : keys) {
+    if (const Told* told = find(key)) replies.push_back({key, {}, *told});
+  }
+  return encode_replies(replies);
+}
+
+void Refusals::note_encoded(ByteView bytes, bus::Instant now) {
+  flatbuffers::Verifier verifier(bytes.data(), bytes.size());
+  if (!verifier.VerifyBuffer<wire::Replies>(nullptr)) return;
+  for (const wire::Reply* reply : *flatbuffers::GetRoot<wire::Replies>(bytes.data())->replies()) {
+    ReplyData told;
+    for (const wire::Outcome* outcome : *reply->outcomes()) {
+      OutcomeData& kept = told.outcomes.emplace_back();
+      kept.revision = Revision(outcome->revision());
+      if (Status s = kit::status_of(*outcome); !s) kept.failure = std::move(s).error();
+    }
+    note(reply->id()->str(), told, now);
   }
 }
 

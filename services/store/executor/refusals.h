@@ -21,7 +21,11 @@ class Refusals {
 
   // Records an answer that contains a final refusal. If everything failed because the store was
   // unavailable, a repeat may succeed. The oldest answers are dropped beyond the limit of bytes.
-  void note(const std::string& key, const ReplyData& reply, bus::Instant now);
+  // Returns whether it is one.
+  bool note(const std::string& key, const ReplyData& reply, bus::Instant now);
+  // For the other members of a replicated store: the answers that are recorded under these keys.
+  Buffer encode(const std::vector<std::string>& keys) const;
+  void note_encoded(ByteView bytes, bus::Instant now);
   void forget(const std::string& key);
   // nullptr: not remembered.
   const Told* find(const std::string& key) const;

@@ -18,6 +18,7 @@ class Heads {
   Heads(bus::Ports ports, const bus::Subjects& subjects, State& state);
   Heads(const Heads&) = delete;
   void start();
+  void stop() { timer_.reset(); }
   uint64_t sent() const { return sent_; }
 
  private:

@@ -35,11 +35,12 @@ class Intake {
   void silence() { subscription_.reset(); }
   // Queues a request of the store itself, which gets no answer. Returns false if there is no room.
   bool push_own(Payload request);
+  // Takes a request as if it had come from the bus.
+  void on_message(const bus::Message& message);
   FairQueues& queues() { return queues_; }
   const IntakeStats& stats() const { return stats_; }
 
  private:
-  void on_message(const bus::Message& message);
   bus::Duration time_left(const wire::Request& request) const;
   Status check(const wire::Request& request, const bus::ApiSubject& subject) const;
   void refuse(const bus::Message& message, std::string id, Error error);

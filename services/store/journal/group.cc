@@ -32,7 +32,6 @@ GroupCommit::~GroupCommit() {
 
 void GroupCommit::start(JournalHandler handler) {
   handler_ = std::move(handler);
-  handler_.role(Role::kLeader, 1);
 }
 
 void GroupCommit::append(JournalEntry entry) {

@@ -1,6 +1,6 @@
 // The journal: makes batches durable, in order. Append is asynchronous; while one sync runs, the
 // batches that arrive wait and share the next. Adapters: segment.h (files), memory.h (the
-// simulator); a replicated one fits behind the same port. Loop thread only.
+// simulator), ../member/log_journal.h (replicated). Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,9 @@ struct JournalEntry {
   int64_t time_ns = 0;
   std::vector<Payload> parts;     // the bytes, in order
   std::vector<ByteView> records;  // what the chain covers; inside `parts`
+  // Shared journals only: passed to the other members with the batch. An entry with a note may
+  // have no revisions (last < first).
+  Payload note = {};
 };
 
 struct Durable {
@@ -32,15 +35,20 @@ struct Durable {
   Chain chain{};  // after this batch
 };
 
-enum class Role : uint8_t { kLeader, kFollower };
-
 struct JournalHandler {
   std::function<void(std::span<const Durable>)> committed;  // in order of append
-  // Appended batches that are not committed yet never will be by this journal. Nothing can be
-  // appended until `role` is called with kLeader.
+  // Appended batches that are not committed yet never will be, and nothing more can be appended.
   std::function<void(Error)> lost;
-  std::function<void(Role, uint64_t term)> role;  // at start, and when it changes
+
+  // Shared journals only, in the order of the log. An error ends the member.
+  // A committed entry that this store didn't append since it last began to lead. Revisions that it
+  // has already are left out.
+  std::function<Status(const JournalEntry&, const Chain& after)> received;
+  // A committed write of the tables, whoever appended it. The tables may have it already.
+  std::function<Status(ByteView write)> table_write;
 };
+
+class SharedJournal;
 
 class Journal {
  public:
@@ -65,6 +73,18 @@ class Journal {
   // others when they are released.
   virtual void scrub(Revision to, Revision applied) = 0;
   virtual uint64_t syncs() const = 0;
+  // nullptr: this store is the only one.
+  virtual SharedJournal* shared() { return nullptr; }
+};
+
+// The journal of a replicated store. Only the leader appends; committed means durable on a
+// majority. What a former leader appended may still be committed: it arrives as `received`.
+class SharedJournal : public Journal {
+ public:
+  SharedJournal* shared() override { return this; }
+  virtual void append_table_write(uint64_t number, Buffer write) = 0;
+  // The tables have the writes up to this one.
+  virtual void release_table_write(uint64_t number) = 0;
 };
 
 }  // namespace kubus::store

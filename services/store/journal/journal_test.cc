@@ -90,7 +90,6 @@ class SegmentTest : public ::testing::Test {
       }
     };
     handler.lost = [this](const Error& e) { lost_ = e.message; };
-    handler.role = [](Role, uint64_t) {};
     journal_->start(std::move(handler));
     return {};
   }

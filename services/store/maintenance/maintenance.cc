@@ -23,6 +23,7 @@ Maintenance::Maintenance(bus::Ports ports, State& state, Intake& intake, Mainten
     : ports_(ports), state_(state), intake_(intake), options_(options) {}
 
 void Maintenance::start() {
+  removing_ = {};
   timer_ = ports_.clock.after(kMaintenanceInterval, [this] { tick(); });
 }
 

@@ -20,6 +20,7 @@ class Maintenance {
   Maintenance(bus::Ports ports, State& state, Intake& intake, MaintenanceOptions options);
   Maintenance(const Maintenance&) = delete;
   void start();
+  void stop() { timer_.reset(); }
   uint64_t removed() const { return removed_; }
 
  private:

@@ -154,8 +154,21 @@ size_t ReplyData::bytes() const {
   return n;
 }
 
+Buffer encode_replies(const std::vector<ReplyData>& replies) {
+  FlatBufferBuilder builder;
+  Writer writer(builder);
+  std::vector<Offset<wire::Reply>> all;
+  all.reserve(replies.size());
+  for (const ReplyData& reply : replies) all.push_back(writer.reply(reply));
+  builder.Finish(wire::CreateReplies(builder, builder.CreateVector(all)));
+  return {builder.GetBufferPointer(), builder.GetBufferPointer() + builder.GetSize()};
+}
+
 void Replier::add(const std::string& to, ReplyData reply) {
   if (to.empty()) return;
+  if (!warning_.empty()) {
+    for (OutcomeData& outcome : reply.outcomes) outcome.warnings.push_back(warning_);
+  }
   auto [at, fresh] = index_.emplace(to, waiting_.size());
   if (fresh) waiting_.emplace_back(to, std::vector<ReplyData>());
   waiting_[at->second].second.push_back(std::move(reply));

@@ -59,6 +59,9 @@ struct ReplyData {
   size_t bytes() const;
 };
 
+// Returns them as a wire::Replies.
+Buffer encode_replies(const std::vector<ReplyData>& replies);
+
 class Replier {
  public:
   Replier(bus::Bus& bus, bus::Log& log) : bus_(bus), log_(log) {}
@@ -69,6 +72,8 @@ class Replier {
   // Sends all answers in order.
   void flush();
   uint64_t lost() const { return lost_; }
+  // Added to each outcome from now on; "": none.
+  void set_warning(std::string warning) { warning_ = std::move(warning); }
 
  private:
   void send(const std::string& to, std::vector<ReplyData>& replies, size_t begin, size_t end);
@@ -78,6 +83,7 @@ class Replier {
   std::vector<std::pair<std::string, std::vector<ReplyData>>> waiting_;
   std::unordered_map<std::string, size_t> index_;
   uint64_t lost_ = 0;
+  std::string warning_;
 };
 
 }  // namespace kubus::store

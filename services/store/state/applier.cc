@@ -31,6 +31,7 @@ Applier::Applier(StateContext& context, Compactor& compactor, Pruner& pruner, Pu
 
 Applier::~Applier() {
   if (job_) job_->cancelled = true;
+  if (proposed_) proposed_->cancelled = true;
 }
 
 void Applier::add(std::shared_ptr<Batch> batch) {
@@ -41,7 +42,8 @@ void Applier::add(std::shared_ptr<Batch> batch) {
 // ---- when ----
 
 void Applier::schedule() {
-  if (job_ || !failure_.empty()) return;
+  write_committed();
+  if (job_ || proposed_ || !context_.leads || !failure_.empty()) return;
   const StateOptions& options = context_.options;
   uint64_t changes = context_.committed.revision.value() - context_.tables.applied().revision;
   bool due = changes >= options.apply_changes || waiting_bytes_ >= options.apply_bytes ||
@@ -66,7 +68,8 @@ void Applier::schedule() {
 void Applier::on_timeout() {
   timer_.reset();
   failure_.clear();
-  if (job_) return;
+  write_committed();
+  if (job_ || proposed_ || !context_.leads) return;
   if (!waiting_.empty() || re_encrypter_.is_active() || purger_.is_active() || pruner_.due() != 0 ||
       compactor_.target() > context_.tables.compacted().revision)
     return start();
@@ -80,7 +83,8 @@ void Applier::recheck_in(bus::Duration delay) {
 
 void Applier::flush(std::function<void(Status)> done) {
   Revision committed = context_.committed.revision;
-  if (committed.value() == context_.tables.applied().revision && !audit_waits()) return done({});
+  bool written = committed.value() == context_.tables.applied().revision && !audit_waits();
+  if (written || !context_.leads) return done({});
   flushes_.emplace_back(committed, std::move(done));
   schedule();
 }
@@ -89,6 +93,21 @@ void Applier::flush(std::function<void(Status)> done) {
 
 void Applier::start() {
   timer_.reset();
+  if (context_.journal->shared() != nullptr) {
+    proposed_ = next_job();
+    proposed_->number = last_write() + 1;
+    return run(proposed_, [](ApplyJob& job, Engine& engine) { job.plan(engine); },
+               &Applier::on_planned);
+  }
+  job_ = next_job();
+  auto both = [](ApplyJob& job, Engine& engine) {
+    job.plan(engine);
+    if (job.status.ok()) job.write(engine);
+  };
+  run(job_, both, &Applier::on_done);
+}
+
+std::shared_ptr<ApplyJob> Applier::next_job() {
   auto job = std::make_shared<ApplyJob>();
   job->applied = context_.tables.applied();
   job->compacted = context_.tables.compacted();
@@ -110,14 +129,18 @@ void Applier::start() {
   if (audit_.take) {
     for (AuditPut& put : audit_.take()) job->audit.push_back(std::move(put));
   }
-  job_ = job;
+  return job;
+}
+
+void Applier::run(std::shared_ptr<ApplyJob> job, void (*work)(ApplyJob&, Engine&),
+                  void (Applier::*then)(ApplyJob&)) {
   context_.ports.workers.run(
       "apply",
-      [job, engine = context_.engine] {
-        if (!job->cancelled) job->run(*engine);
+      [job, work, engine = context_.engine] {
+        if (!job->cancelled) work(*job, *engine);
       },
-      [this, job] {
-        if (!job->cancelled) on_done(*job);
+      [this, job, then] {
+        if (!job->cancelled) (this->*then)(*job);
       });
 }
 
@@ -135,10 +158,15 @@ void Applier::on_done(ApplyJob& job) {
   context_.stats.applied_changes += job.applied.revision - applied.revision;
   context_.tables.advance(std::move(job.after), job.applied, job.compacted);
   drop_batches(job);
+  if (job.rewrites) context_.tables.clear_events();
   re_encrypter_.on_done(job.re_encryption);
   purger_.on_done(job.purge);
   pruner_.on_done(job.pruning);
   if (!job.batches.empty()) context_.journal->release(Revision(job.applied.revision));
+  if (job.number != 0) {
+    committed_.pop_front();
+    context_.journal->shared()->release_table_write(job.number);
+  }
   if (idle) recheck_in(kRecheck);  // the rest is too recent to be compacted
   schedule();
   finish_flushes();
@@ -149,7 +177,7 @@ void Applier::on_done(ApplyJob& job) {
 }
 
 void Applier::on_failure(ApplyJob& job) {
-  audit_undone_ = std::move(job.audit);
+  if (committed_.empty()) audit_undone_ = std::move(job.audit);
   failure_ = job.status.error().message;
   context_.ports.log.error("writing the tables failed: " + failure_);
   timer_ = context_.ports.clock.after(kRetry, [this] { on_timeout(); });
@@ -167,6 +195,66 @@ void Applier::finish_flushes() {
     at = flushes_.erase(at);
   }
   for (auto& done : finished) done({});
+}
+
+// ---- with a shared journal ----
+
+uint64_t Applier::last_write() const {
+  auto value = context_.tables.snapshot().get(Keyspace::kMeta, as_bytes(kMetaWrites));
+  return value ? decode_revision(*value) : 0;
+}
+
+void Applier::on_planned(ApplyJob& job) {
+  if (job.status.ok()) return context_.journal->shared()->append_table_write(job.number, encode(job));
+  auto keep = std::move(proposed_);
+  on_failure(job);
+}
+
+Status Applier::receive(ByteView bytes) {
+  std::optional<TableWrite> write = decode_table_write(bytes);
+  if (!write) return Error(Code::kInvalid, "a write of the tables is malformed");
+  uint64_t written = last_write(), last = committed_.empty() ? written : committed_.back()->number;
+  if (write->number <= written) {
+    if (write->scrubs) context_.journal->scrub(Revision(write->applied.revision), Revision());
+    context_.journal->shared()->release_table_write(written);
+    return {};
+  }
+  if (write->number != last + 1 || write->applied.revision > context_.committed.revision.value()) {
+    return Error(Code::kInvalid, "write " + std::to_string(write->number) +
+                                     " of the tables follows write " + std::to_string(last));
+  }
+  if (write->rewrites) last_rewrite_ = write->number;
+  for (const Rewritten& row : write->rows) {
+    if (row.space == Keyspace::kSecrets) re_encrypter_.learn_key_of(row.value);
+  }
+  if (proposed_) {
+    committed_.push_back(std::move(proposed_));
+  } else {
+    committed_.push_back(std::make_shared<ApplyJob>());
+    static_cast<TableWrite&>(*committed_.back()) = *std::move(write);
+  }
+  write_committed();
+  return {};
+}
+
+void Applier::write_committed() {
+  if (job_ || committed_.empty() || !failure_.empty()) return;
+  job_ = committed_.front();
+  job_->batches.clear();
+  for (const auto& batch : waiting_) {
+    if (batch->last.value() > job_->applied.revision) break;
+    job_->batches.push_back(batch);
+  }
+  // Before the write: after a crash it would count as done.
+  if (job_->scrubs) context_.scrub_files(Revision(job_->applied.revision));
+  run(job_, [](ApplyJob& job, Engine& engine) { job.write(engine); }, &Applier::on_done);
+}
+
+void Applier::stop_leading() {
+  if (proposed_) proposed_->cancelled = true;
+  proposed_.reset();
+  audit_undone_.clear();
+  for (auto& [revision, done] : std::exchange(flushes_, {})) done({});
 }
 
 // ---- the overlay ----

@@ -1,11 +1,15 @@
 // Moves committed batches into the tables, beside steps of compaction, purging, pruning and
 // re-encryption, and knows how much room is left. Loop thread only; the work runs on workers
 // (apply.h).
+//
+// With a shared journal the leader plans one write at a time and appends it, and each member makes
+// the writes that are committed.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +38,16 @@ class Applier {
   void flush(std::function<void(Status)> done);
   void set_audit_source(AuditSource source) { audit_ = std::move(source); }
 
+  // Takes a committed write from a shared journal. kInvalid: malformed, or out of order.
+  Status receive(ByteView bytes);
+  // Drops the write that is planned and not committed.
+  void stop_leading();
+  // Committed writes that the tables don't have yet.
+  const std::deque<std::shared_ptr<ApplyJob>>& committed_writes() const { return committed_; }
+  uint64_t last_write() const;
+  // The number of the last write that replaced values of the history, or a later one.
+  uint64_t last_rewrite() const { return last_rewrite_.value_or(last_write()); }
+
   // Memory of batches that are in the journal or on their way there.
   void count_bytes(int64_t change) { overlay_bytes_ += static_cast<size_t>(change); }
   size_t overlay_bytes() const { return overlay_bytes_; }
@@ -50,6 +64,11 @@ class Applier {
   void on_timeout();
   void recheck_in(bus::Duration delay);
   void start();
+  std::shared_ptr<ApplyJob> next_job();
+  void run(std::shared_ptr<ApplyJob> job, void (*work)(ApplyJob&, Engine&),
+           void (Applier::*then)(ApplyJob&));
+  void on_planned(ApplyJob& job);
+  void write_committed();
   void on_done(ApplyJob& job);
   void on_failure(ApplyJob& job);
   void drop_batches(const ApplyJob& job);
@@ -67,7 +86,10 @@ class Applier {
   std::deque<std::shared_ptr<Batch>> dropping_;  // in the tables, and still in the overlay
   size_t overlay_bytes_ = 0, waiting_bytes_ = 0;
 
-  std::shared_ptr<ApplyJob> job_;  // running
+  std::shared_ptr<ApplyJob> job_;       // running
+  std::shared_ptr<ApplyJob> proposed_;  // being planned, or on its way through a shared journal
+  std::deque<std::shared_ptr<ApplyJob>> committed_;
+  std::optional<uint64_t> last_rewrite_;
   std::unique_ptr<bus::Timer> timer_, drop_timer_, room_timer_;
   bool rechecking_ = false;  // the timer only checks whether something has become old enough
   std::string failure_;      // of the last write; "": none

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 
 #include "services/store/state/compaction.h"
 #include "services/store/state/deltas.h"
@@ -36,7 +37,7 @@ Put meta(std::string_view key, const std::string& value) {
 
 }  // namespace
 
-void ApplyJob::run(Engine& engine) {
+void ApplyJob::plan(const Engine& engine) {
   auto tables = engine.snapshot();  // its own, because snapshots belong to one thread
   if (!tables.ok()) {
     status = tables.error();
@@ -51,29 +52,40 @@ void ApplyJob::run(Engine& engine) {
     status = erasures.ok() ? pruned.error() : erasures.error();
     return;
   }
-  std::vector<Put> puts;
+  rewrites = !purged.empty() || !pruned->empty();
+  scrubs = !purged.empty() || re_encryption.found_plain;
   // Rewritten values first: compaction erases some of them.
-  for (const ReEncrypted& r : encrypted)
-    puts.push_back({Keyspace::kSecrets, false, as_bytes(r.key), r.value});
-  for (const auto* some : {&purged, &*pruned}) {
-    for (const Rewritten& r : *some)
-      puts.push_back({r.space, r.value.empty(), as_bytes(r.key), r.value});
+  for (ReEncrypted& r : encrypted)
+    rows.push_back({Keyspace::kSecrets, std::move(r.key), std::move(r.value)});
+  for (auto* some : {&purged, &*pruned}) std::ranges::move(*some, std::back_inserter(rows));
+  for (Erasure& e : *erasures) rows.push_back({e.space, std::move(e.key), {}});
+  for (const AuditPut& a : audit) rows.push_back({Keyspace::kAudit, a.key, a.value});
+  if (pruning.at <= pruning.after) return;
+  std::string position = encode_revision(pruning.at);
+  rows.push_back({Keyspace::kMeta, pruned_key(pruning.kind), {position.begin(), position.end()}});
+}
+
+void ApplyJob::write(Engine& engine) {
+  auto tables = engine.snapshot();
+  if (!tables.ok()) {
+    status = tables.error();
+    return;
   }
-  for (const Erasure& e : *erasures) puts.push_back({e.space, true, as_bytes(e.key), {}});
-  DeltaWriter deltas(**tables, *erasures);
+  std::vector<Put> puts;
+  for (const Rewritten& r : rows)
+    puts.push_back({r.space, r.value.empty(), as_bytes(r.key), r.value});
+  DeltaWriter deltas(**tables, puts);
   for (const auto& batch : batches) {
     for (const OverlayPut& put : batch->puts) {
       puts.push_back({put.space, put.erase, put.key, put.value});
       if (put.space == Keyspace::kJournal && !put.erase) deltas.pass(Put(puts.back()), &puts);
     }
   }
-  for (const AuditPut& a : audit)
-    puts.push_back({Keyspace::kAudit, a.value.empty(), as_bytes(a.key), a.value});
   std::string applied_value = encode(applied), compacted_value = encode(compacted);
   puts.push_back(meta(kMetaApplied, applied_value));
   puts.push_back(meta(kMetaCompacted, compacted_value));
-  std::string kind = pruned_key(pruning.kind), pruned_value = encode_revision(pruning.at);
-  if (pruning.at > pruning.after) puts.push_back(meta(kind, pruned_value));
+  std::string number_value = encode_revision(number);
+  if (number != 0) puts.push_back(meta(kMetaWrites, number_value));
   puts = sorted(std::move(puts));
   tables = std::shared_ptr<const Snapshot>();  // it would prevent LMDB from reusing pages
   status = engine.write(puts);

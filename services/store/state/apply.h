@@ -1,6 +1,9 @@
 // The only code that writes the tables: puts of committed batches, one step each of compaction,
 // purging, pruning and re-encryption, and their positions, in one transaction. Runs on the lane
 // "apply" and touches nothing else. Applying a batch again changes nothing.
+//
+// plan() decides the rows of the steps, and write() needs nothing but them and the batches. In a
+// replicated store the leader plans, and every member writes.
 #pragma once
 
 #include <atomic>
@@ -15,14 +18,14 @@
 #include "services/store/state/pruning.h"
 #include "services/store/state/purge.h"
 #include "services/store/state/re_encryption.h"
+#include "services/store/state/table_write.h"
 
 namespace kubus::store {
 
-struct ApplyJob {
+// Before plan(), `applied` is the position after the batches, and `compacted` the one before the job.
+struct ApplyJob : TableWrite {
   // In.
   std::vector<std::shared_ptr<Batch>> batches;
-  Applied applied;              // after these batches
-  Applied compacted;            // before and, once it ran, after this job
   uint64_t compact_to = 0;      // at most what was applied before this job
   int64_t compact_before = 0;   // unix ns; younger records stay …
   uint64_t compact_anyway = 0;  // … except up to this revision
@@ -38,7 +41,8 @@ struct ApplyJob {
   std::shared_ptr<const Snapshot> after;
   EngineUsage usage;
 
-  void run(Engine& engine);
+  void plan(const Engine& engine);
+  void write(Engine& engine);
 };
 
 }  // namespace kubus::store

@@ -2,6 +2,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
 #include "services/store/state/event_builder.h"
 
 namespace kubus::store {
@@ -40,13 +41,17 @@ Commits::Commits(StateContext& context, BatchBuilder& builder, Applier& applier)
       applier_(applier),
       requests_(context.options.remember_requests, context.options.remember_requests_max) {}
 
-void Commits::commit(State::Done done) {
+void Commits::commit(State::Done done, Buffer note) {
   KUBUS_CHECK(builder_.is_open());
   if (builder_.open().changes.empty()) {
     builder_.abandon();
-    if (pending_.empty()) return done(Committed{});
-    pending_.push_back({nullptr, {}, {}, std::move(done)});
-    return;
+    bool journaled = !note.empty();
+    if (pending_.empty() && !journaled) return done(Committed{});
+    pending_.push_back({nullptr, {}, {}, std::move(done), journaled});
+    if (!journaled) return;
+    Revision last = context_.latest.revision;
+    return context_.journal->append(
+        {last.next(), last, context_.ports.clock.wall_ns(), {}, {}, Payload(std::move(note))});
   }
   if (!context_.journal_failure.empty()) {
     builder_.abandon();
@@ -62,22 +67,28 @@ void Commits::commit(State::Done done) {
   requests_.expire(batch.time_ns);
   JournalEntry entry{batch.first, batch.last, batch.time_ns, {}, std::move(finished.records)};
   for (ByteView part : finished.arena->parts()) entry.parts.emplace_back(part, finished.arena);
+  if (!note.empty()) entry.note = Payload(std::move(note));
   pending_.push_back({std::move(finished.batch), std::move(finished.changes),
                       std::move(finished.lanes), std::move(done)});
   context_.journal->append(std::move(entry));
 }
 
 void Commits::finish_empty(Finished* finished) {
-  while (!pending_.empty() && pending_.front().batch == nullptr) {
+  while (!pending_.empty() && !pending_.front().journaled) {
     finished->emplace_back(std::move(pending_.front().done), Committed{});
     pending_.pop_front();
   }
 }
 
 void Commits::finish_front(const Durable& durable, Finished* finished) {
-  KUBUS_CHECK(!pending_.empty() && pending_.front().batch->last == durable.last);
+  KUBUS_CHECK(!pending_.empty());
   Pending p = std::move(pending_.front());
   pending_.pop_front();
+  if (p.batch == nullptr) {
+    finished->emplace_back(std::move(p.done), Committed{});
+    return;
+  }
+  KUBUS_CHECK(p.batch->last == durable.last);
   p.batch->chain = context_.chain = durable.chain;
   context_.committed = {p.batch->number, durable.last, p.batch->time_ns};
   ++context_.stats.batches;
@@ -102,10 +113,41 @@ void Commits::on_committed(std::span<const Durable> durable) {
   for (auto& [done, committed] : finished) done(std::move(committed));
 }
 
+void Commits::add_received(std::shared_ptr<Batch> batch, const Chain& chain,
+                           const Following& following) {
+  KUBUS_CHECK(pending_.empty());
+  batch->chain = context_.chain = chain;
+  context_.committed = context_.latest;
+  ++context_.stats.batches;
+  for (const OverlayPut& put : batch->puts) {
+    if (put.space == Keyspace::kLanes) {
+      moved_[std::string(as_text(put.key))] = {lane_of_key(as_text(put.key), context_.ports.kinds),
+                                               Revision(decode_lane(put.value).revision)};
+    }
+    if (put.space != Keyspace::kJournal) continue;
+    Record record = *decode_record(put.value);
+    const auto* event = flatbuffers::GetRoot<wire::Event>(record.event.data());
+    std::string request =
+        RequestMemory::key_of(text_of(event->actor()), text_of(event->request_id()));
+    if (!request.empty()) requests_.add(request, Revision(event->revision()), batch->time_ns, true);
+    ++context_.stats.changes;
+    if (const schema::KindInfo* kind = context_.ports.kinds.by_number(record.header.kind))
+      following.change(*kind, Revision(event->revision()));
+  }
+  requests_.expire(batch->time_ns);
+  applier_.count_bytes(static_cast<int64_t>(batch->bytes));
+  applier_.add(std::move(batch));
+}
+
 void Commits::on_lost(const Error& error) {
+  std::string reason = "the journal failed: " + error.message;
+  context_.ports.log.error(reason);
+  stop(reason);
+}
+
+void Commits::stop(const std::string& reason) {
   KUBUS_CHECK(!builder_.is_open());
-  context_.journal_failure = "the journal failed: " + error.message;
-  context_.ports.log.error(context_.journal_failure);
+  context_.journal_failure = reason;
   std::vector<State::Done> undone;
   while (!pending_.empty()) {
     Pending p = std::move(pending_.back());

@@ -21,10 +21,14 @@ class Commits {
   Commits(StateContext& context, BatchBuilder& builder, Applier& applier);
 
   // Appends the open batch to the journal; see State::commit().
-  void commit(State::Done done);
+  void commit(State::Done done, Buffer note);
   // The journal's answers.
   void on_committed(std::span<const Durable> durable);
   void on_lost(const Error& error);
+  // Drops the batches that aren't committed, and refuses further ones with that reason.
+  void stop(const std::string& reason);
+  // Makes another member's batch part of the committed state.
+  void add_received(std::shared_ptr<Batch> batch, const Chain& chain, const Following& following);
 
   RequestMemory& requests() { return requests_; }
   // See State::take_moved_lanes().
@@ -36,6 +40,7 @@ class Commits {
     std::vector<ChangeNote> changes;
     TouchedLanes lanes;
     State::Done done;
+    bool journaled = true;  // false: it only waits for those before it
   };
   using Finished = std::vector<std::pair<State::Done, Committed>>;
   void finish_empty(Finished* finished);

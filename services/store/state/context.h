@@ -45,6 +45,7 @@ struct StateContext {
   Chain chain{};       // the chain hash there
   std::optional<Revision> pinned;
 
+  bool leads = true;  // always, unless the journal is shared
   EngineUsage usage;
   std::string journal_failure;  // "": it works
   StateStats stats;

@@ -54,8 +54,8 @@ std::vector<uint64_t> lineage(const Snapshot& tables, uint64_t revision);
 // valid as long as it lives.
 class DeltaWriter {
  public:
-  // Records in `erasures` are no bases: compaction erases them in the same write.
-  DeltaWriter(const Snapshot& tables, const std::vector<Erasure>& erasures);
+  // Records that `others`, puts of the same write, erase are no bases.
+  DeltaWriter(const Snapshot& tables, const std::vector<Put>& others);
 
   // Adds to `puts` what the tables store for a new record. Call in order of revision. Idempotent.
   void pass(const Put& record, std::vector<Put>* puts);

@@ -93,7 +93,7 @@ Applied decode_applied(ByteView value);
 inline constexpr std::string_view kMetaFormat = "format", kMetaCluster = "cluster",
                                   kMetaApplied = "applied", kMetaCompacted = "compacted",
                                   kMetaCausesFrom = "causes-from", kMetaNote = "note/",
-                                  kMetaPruned = "thinned/";
+                                  kMetaPruned = "thinned/", kMetaWrites = "writes";
 // The revision up to which a kind's history is pruned.
 std::string pruned_key(uint16_t kind);
 std::string encode_revision(uint64_t revision);

@@ -4,6 +4,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "services/store/state/journaled.h"
 #include "services/store/state/re_encrypter.h"
 #include "services/store/state/upgrade.h"
 
@@ -95,32 +96,9 @@ class Opening {
 
   // Adds the batch to the overlay. Returns the parts that the hash chain covers.
   Result<std::vector<ByteView>> recover_batch(const JournalEntry& entry) {
-    Position& latest = context_.latest;
-    std::vector<OverlayPut> puts;
-    std::vector<ByteView> records;
-    const Payload& bytes = entry.parts.front();
-    if (entry.first != latest.revision.next())
-      return Error(Code::kInvalid, "revisions are not dense");
-    if (!Overlay::decode(bytes.view(), &puts))
-      return Error(Code::kInvalid, "the batch is malformed");
-    auto batch = std::make_shared<Batch>();
-    latest = {latest.number + 1, entry.last, entry.time_ns};
-    batch->number = latest.number;
-    batch->first = entry.first;
-    batch->last = entry.last;
-    batch->time_ns = entry.time_ns;
-    batch->memory = std::make_shared<Payload>(bytes);
-    batch->bytes = bytes.size();
-    for (const OverlayPut& put : puts) {
-      context_.tables.overlay().add(batch.get(), upgraded(put));
-      if (put.space == Keyspace::kSecrets && !put.erase) records.push_back(put.value);
-      if (put.space != Keyspace::kJournal || put.erase) continue;
-      auto record = decode_record(put.value);
-      if (!record) return Error(Code::kInvalid, "a record has an unknown format");
-      records.push_back(record->event);
-    }
-    batches_.push_back(std::move(batch));
-    return records;
+    auto batch = add_journaled(&context_.tables.overlay(), &context_.latest, entry);
+    if (!batch) return batch.error();
+    return chained_records(*batches_.emplace_back(*std::move(batch)));
   }
 
   StateContext& context_;

@@ -57,7 +57,6 @@ void Pruner::plan(ApplyJob* job) const {
 void Pruner::on_done(const PruningStep& step) {
   if (!step.keys) return;
   context_.stats.pruned += step.changed;
-  if (step.changed > 0) context_.tables.clear_events();
   bus::Duration pause = std::min(kPruneEvery, context_.options.keep_kinds.at(step.kind));
   next_at_[step.kind] = context_.ports.clock.now() + (step.more ? bus::Duration::zero() : pause);
 }

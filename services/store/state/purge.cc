@@ -80,7 +80,8 @@ class PurgeRun {
   }
 
   // Stores the deltas against a version complete, because the version is about to change. Their
-  // headers still name it, which keeps the common bases for later versions.
+  // headers still name it, which keeps the common bases for later versions. Complete ones are
+  // written again too: another member's zstd may have made a delta of them.
   Status free_dependents(uint64_t revision, uint64_t oid) {
     auto at = tables_.cursor(Keyspace::kHistory);
     std::string prefix = with_u64({}, oid);
@@ -91,8 +92,7 @@ class PurgeRun {
       auto value = record_at(later);
       auto record = value ? decode_record(*value) : std::nullopt;
       if (!record || record->header.place == 0) break;  // another group
-      bool hangs = record->header.format == RecordHeader::kDelta && record->header.base == revision;
-      if (!hangs) continue;
+      if (record->header.base != revision || unpacked_.contains(later)) continue;
       Buffer event;
       if (!unpack(&*record, &event)) return malformed(later);
       std::string whole = archive::encode_whole(*record, event);

@@ -6,6 +6,12 @@
 
 namespace kubus::store {
 
+void Purger::cancel() {
+  if (step_.plan) progress_ = PurgeProgress();
+  step_ = PurgeStep();
+  closing_ = false;
+}
+
 Result<PurgeProgress> Purger::start(PurgeQuery query) {
   if (is_active())
     return Error(Code::kConflict, "another purge is running: wait until it has finished");
@@ -61,7 +67,6 @@ void Purger::plan(ApplyJob* job) const {
 void Purger::on_done(const PurgeStep& step) {
   closing_ = false;
   if (!step.plan || step.plan != step_.plan) return;
-  context_.tables.clear_events();
   if (!step.failure.ok()) return end(step.failure);
   progress_.changed += step.changed;
   if (progress_.first == 0) progress_.first = step.first;

@@ -16,6 +16,8 @@ class Purger {
 
   // kConflict: another purge is running; kNotFound: the object has no history.
   Result<PurgeProgress> start(PurgeQuery query);
+  // Ends a running purge halfway; its progress is unknown from then on.
+  void cancel();
   PurgeProgress progress() const;
   // There is a step to run, or one whose result is not in the tables yet.
   bool is_active() const { return step_.plan || closing_; }

@@ -32,9 +32,24 @@ Status ReEncrypter::check_bodies() {
 // Up to the latest revision. The open batch may have bodies under the former key.
 void ReEncrypter::start() {
   active_ = true;
-  found_plain_ = false;
+  found_plain_ = taken_over_ = false;
   at_ = changed_ = 0;
   to_ = context_.latest.revision.value();
+}
+
+void ReEncrypter::take_over() {
+  if (Status s = load_keys(&context_); !s) context_.ports.log.error(s.error().message);
+  if (context_.keys->empty()) return;
+  start();
+  taken_over_ = true;
+}
+
+void ReEncrypter::learn_key_of(ByteView body) {
+  auto header = secrets::header_of(body);
+  if (!header || header->key_id == 0 || context_.keys->find(header->key_id) != nullptr) return;
+  if (load_keys(&context_) && context_.keys->find(header->key_id) != nullptr) return;
+  context_.ports.log.error("the file of encryption keys lacks the key " +
+                           secrets::id_text(header->key_id) + "; copy it from another member");
 }
 
 // What is written from now on is under the newest key, so all other bodies have lower revisions.
@@ -89,6 +104,7 @@ void ReEncrypter::on_done(const ReEncryptionStep& step) {
   found_plain_ |= step.found_plain;
   if (at_ < to_) return;
   active_ = false;
+  if (taken_over_ && changed_ == 0) return;
   context_.ports.log.info("all Secrets are encrypted under the key " +
                           secrets::id_text(context_.keys->newest().id) + "; " +
                           std::to_string(changed_) + " bodies were re-encrypted");

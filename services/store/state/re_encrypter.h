@@ -20,6 +20,11 @@ class ReEncrypter {
   // or one that is still in use is missing.
   Result<ReEncryptionProgress> reload_keys();
   bool is_active() const { return active_; }
+  // For a new leader: reads the keys again, and continues what the former one may have begun.
+  void take_over();
+  void cancel() { active_ = false; }
+  // For a follower: reads the keys again if the body is under an unknown one.
+  void learn_key_of(ByteView body);
 
   void plan(ApplyJob* job) const;
   void on_done(const ReEncryptionStep& step);
@@ -29,7 +34,7 @@ class ReEncrypter {
   ReEncryptionProgress progress() const;
 
   StateContext& context_;
-  bool active_ = false, found_plain_ = false;
+  bool active_ = false, found_plain_ = false, taken_over_ = false;
   uint64_t at_ = 0, to_ = 0;  // revisions: done, and to do
   uint64_t changed_ = 0;
 };

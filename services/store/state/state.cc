@@ -8,10 +8,17 @@
 #include "services/store/state/commits.h"
 #include "services/store/state/context.h"
 #include "services/store/state/event_builder.h"
+#include "services/store/state/journaled.h"
 #include "services/store/state/kind_snapshot.h"
 #include "services/store/state/opening.h"
 
 namespace kubus::store {
+
+namespace {
+
+constexpr const char* kNotLeading = "this member of the store doesn't lead";
+
+}  // namespace
 
 struct State::Parts {
   Parts(bus::Ports ports, std::unique_ptr<Engine> engine, std::unique_ptr<Journal> journal,
@@ -25,6 +32,19 @@ struct State::Parts {
         builder(context),
         commits(context, builder, applier) {}
 
+  Status receive(const JournalEntry& entry, const Chain& chain) {
+    if (!entry.note.empty()) following.note(entry.note, entry.time_ns);
+    if (entry.last < entry.first) return {};
+    auto batch = add_journaled(&context.tables.overlay(), &context.latest, entry);
+    if (!batch) return batch.error();
+    for (const OverlayPut& put : (*batch)->puts) {
+      if (put.space == Keyspace::kSecrets) re_encrypter.learn_key_of(put.value);
+    }
+    commits.add_received(*std::move(batch), chain, following);
+    return {};
+  }
+
+  Following following;
   StateContext context;
   Compactor compactor;
   Pruner pruner;
@@ -50,10 +70,13 @@ Result<std::unique_ptr<State>> State::open(bus::Ports ports, std::unique_ptr<Eng
   JournalHandler handler;
   handler.committed = [p](auto durable) { p->commits.on_committed(durable); };
   handler.lost = [p](const Error& error) { p->commits.on_lost(error); };
-  handler.role = [](Role, uint64_t) {};
+  handler.received = std::bind_front(&Parts::receive, p);
+  handler.table_write = std::bind_front(&Applier::receive, &p->applier);
   p->context.journal->start(std::move(handler));
+  std::unique_ptr<State> state(new State(std::move(parts)));
+  if (state->is_replicated()) state->follow();
   p->applier.schedule();
-  return std::unique_ptr<State>(new State(std::move(parts)));
+  return state;
 }
 
 // ---- reading ----
@@ -121,9 +144,9 @@ Transaction State::begin() {
   parts_->builder.begin();
   return Transaction(&parts_->builder);
 }
-void State::commit(Transaction transaction, Done done) {
+void State::commit(Transaction transaction, Done done, Buffer note) {
   transaction.builder_ = nullptr;
-  parts_->commits.commit(std::move(done));
+  parts_->commits.commit(std::move(done), std::move(note));
 }
 
 const std::string& State::cluster_id() const {
@@ -150,15 +173,45 @@ std::vector<std::pair<Lane, Revision>> State::take_moved_lanes() {
   return parts_->commits.take_moved_lanes();
 }
 
+// ---- replication ----
+
+bool State::is_replicated() const {
+  return parts_->context.journal->shared() != nullptr;
+}
+void State::set_following(Following following) {
+  parts_->following = std::move(following);
+}
+
+void State::lead() {
+  parts_->context.leads = true;
+  parts_->context.journal_failure.clear();
+  parts_->re_encrypter.take_over();
+  parts_->applier.schedule();
+}
+
+void State::follow() {
+  parts_->context.leads = false;
+  parts_->purger.cancel();
+  parts_->re_encrypter.cancel();
+  parts_->commits.stop(kNotLeading);
+  parts_->applier.stop_leading();
+}
+
+TableWrites State::table_writes() const {
+  return {parts_->applier.last_write(), parts_->applier.last_rewrite()};
+}
+
 // ---- maintenance ----
 
 Result<ReEncryptionProgress> State::re_encrypt() {
+  if (!parts_->context.leads) return Error(Code::kUnavailable, kNotLeading);
   auto progress = parts_->re_encrypter.reload_keys();
   if (progress) parts_->applier.schedule();
   return progress;
 }
 
 Result<PurgeProgress> State::purge(PurgeQuery query) {
+  if (!parts_->context.leads) return Error(Code::kUnavailable, kNotLeading);
   auto progress = parts_->purger.start(std::move(query));
   if (progress) parts_->applier.schedule();
   return progress;
@@ -175,7 +228,16 @@ void State::set_audit_source(AuditSource source) {
 }
 void State::read_audit(const std::function<void(ByteView)>& each) const {
   auto at = parts_->context.tables.snapshot().cursor(Keyspace::kAudit);
-  for (at->lower_bound({}); at->valid(); at->next()) each(at->value());
+  std::map<std::string_view, ByteView> rows;
+  for (at->lower_bound({}); at->valid(); at->next()) rows[as_text(at->key())] = at->value();
+  for (const auto& write : parts_->applier.committed_writes()) {
+    for (const Rewritten& row : write->rows) {
+      if (row.space == Keyspace::kAudit) rows[row.key] = row.value;
+    }
+  }
+  for (const auto& [key, value] : rows) {
+    if (!value.empty()) each(value);
+  }
 }
 
 void State::defer_compaction() {

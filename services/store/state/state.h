@@ -90,6 +90,19 @@ struct StateStats {
   uint64_t pruned = 0;                        // versions whose values were too old for their kind
 };
 
+// What a follower of a replicated store is told about the leader's work.
+struct Following {
+  std::function<void(const schema::KindInfo&, Revision)> change;
+  // Of State::commit(), with its time. Also for batches that the tables have already.
+  std::function<void(const Payload& note, int64_t time_ns)> note;
+};
+
+// Numbers of a replicated store's writes of the tables.
+struct TableWrites {
+  uint64_t last = 0;
+  uint64_t last_rewrite = 0;  // values of the history are the same after all later ones
+};
+
 class State {
  public:
   using Done = std::function<void(Result<Committed>)>;
@@ -126,8 +139,18 @@ class State {
   // Closes the batch and journals it. `done` is called once, in the order of the commits: with
   // Committed, or with kUnavailable if the journal failed. Then neither this batch nor any later
   // one happened, and latest() drops them. An empty transaction writes nothing and finishes in
-  // order.
-  void commit(Transaction transaction, Done done);
+  // order. `note`, for the leader of a replicated store only, is committed with the batch.
+  void commit(Transaction transaction, Done done, Buffer note = {});
+
+  // With a shared journal, the state begins as a follower: it takes no writes, purges or
+  // re-encryption, and changes only as the journal says.
+  bool is_replicated() const;
+  void set_following(Following following);
+  // The journal must have delivered all that former leaders committed.
+  void lead();
+  // Commits that are under way fail, although they may still happen.
+  void follow();
+  TableWrites table_writes() const;
 
   const std::string& cluster_id() const;
   Room room() const;
@@ -163,7 +186,7 @@ class State {
   void on_purged(std::function<void(const PurgeQuery&, const PurgeProgress&)> f);
 
   void set_audit_source(AuditSource source);
-  // The audit's rows in the tables, in the order of keys.
+  // The audit's committed rows, in the order of keys.
   void read_audit(const std::function<void(ByteView)>& each) const;
 
   // Defers compaction for some seconds, unless the history is far beyond its bounds: somebody reads

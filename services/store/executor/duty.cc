@@ -1,0 +1,66 @@
+// The executor in a replicated store: what it does as leader, as follower and without a majority.
+#include "schemas/bus/envelope_generated.h"
+#include "services/store/executor/dispatch.h"
+#include "services/store/executor/executor.h"
+
+namespace kubus::store {
+namespace {
+
+constexpr const char* kNoMajority =
+    "the store has no leader, because a majority of its members can't be reached";
+
+// Followers keep no audit, so they get only requests that nobody is refused.
+bool is_own_history_read(const Incoming& incoming) {
+  const auto& operations = *incoming.request->operations();
+  wire::Verb verb = operations.Get(0)->verb();
+  return incoming.actor == "admin" && incoming.identity() == nullptr && operations.size() == 1 &&
+         (verb == wire::Verb::Archive || verb == wire::Verb::History || verb == wire::Verb::Trace);
+}
+
+}  // namespace
+
+void Executor::set_duty(Duty duty) {
+  duty_ = duty;
+  lease_ = {};
+  while (queues_.take()) continue;
+  parked_.clear();
+  env_.lookups.clear();
+  env_.quotas = {};
+  subscribers_known_ = false;
+  replier_.set_warning(
+      duty == Duty::kNoMajority ? std::string(kNoMajority) + "; this may be out of date" : "");
+}
+
+void Executor::set_lease(bus::Instant until) {
+  bool expired = lease_ <= env_.ports.clock.now();
+  lease_ = until;
+  if (expired) wake();
+}
+
+Following Executor::following() {
+  auto change = [this](const schema::KindInfo& kind, Revision revision) {
+    env_.roles.on_write(kind, revision);
+    env_.lookups.clear();
+  };
+  auto note = [this](const Payload& refusals, int64_t time_ns) {
+    if (bus::Duration(env_.ports.clock.wall_ns() - time_ns) < options_.remember_refusals)
+      refusals_.note_encoded(refusals.view(), env_.ports.clock.now());
+  };
+  return {change, note};
+}
+
+bool Executor::is_for_another(const Incoming& incoming) {
+  if (duty_ == Duty::kLead) {
+    return pass_on_ && is_own_history_read(incoming) &&
+           needed_revision(*incoming.request) <= env_.state.committed().revision() &&
+           pass_on_(incoming);
+  }
+  // Components must not act on a state that may be out of date.
+  bool of_people = incoming.actor == "admin" || incoming.actor == "gateway";
+  if (of_people && !has_write(*incoming.request, env_.ports.kinds)) return false;
+  if (duty_ == Duty::kNoMajority)
+    replier_.refuse(incoming.reply_to, incoming.id(), Error(Code::kUnavailable, kNoMajority));
+  return true;
+}
+
+}  // namespace kubus::store

@@ -1,0 +1,1 @@
+component(store_member DEPS kubus_store kubus_store_replication)

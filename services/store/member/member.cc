@@ -1,0 +1,164 @@
+#include "services/store/member/member.h"
+
+#include <algorithm>
+
+#include "bus/member_subjects.h"
+
+namespace kubus::store {
+namespace {
+
+constexpr bus::Duration kConfirmInterval = std::chrono::milliseconds(50);
+constexpr size_t kConfirmBytes = 512 << 10;
+constexpr bus::Duration kCloseStep = std::chrono::seconds(1);
+
+}  // namespace
+
+Member::Member(MemberPorts ports, const ClusterName& cluster, std::string name)
+    : ports_(std::move(ports)), subjects_(cluster), name_(std::move(name)) {}
+
+Result<std::unique_ptr<Member>> Member::open(MemberPorts ports, const StoreOptions& store,
+                                             const ReplicaOptions& replica,
+                                             std::unique_ptr<Engine> engine,
+                                             std::unique_ptr<RaftLog> log) {
+  std::unique_ptr<Member> out(new Member(std::move(ports), store.cluster, replica.name));
+  Member* m = out.get();
+  auto opened_replica = Replica::open(m->ports_.replica, store.cluster, replica, std::move(log));
+  if (!opened_replica) return opened_replica.error();
+  m->replica_ = *std::move(opened_replica);
+  auto journal = std::make_unique<LogJournal>([m](uint64_t term, Payload record) {
+    m->ports_.to_replica([m, term, record] { m->replica_->append(term, record); });
+  });
+  m->journal_ = journal.get();
+  const Engine& tables = *engine;
+  auto opened_store = Store::open(m->ports_.store, store, std::move(engine), std::move(journal));
+  if (!opened_store) return opened_store.error();
+  m->store_ = *std::move(opened_store);
+  m->sender_ = std::make_unique<TablesSender>(
+      m->ports_.store, m->subjects_, m->name_, m->replica_->id(), tables,
+      [m] { m->ports_.to_replica([m] { m->replica_->hold_log(); }); });
+  m->start();
+  return out;
+}
+
+void Member::start() {
+  receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
+                                               std::bind_front(&Member::end, this));
+  passed_reads_ = std::make_unique<PassedReads>(ports_.store, subjects_, name_, *store_, statuses_);
+  status_subscription_ =
+      ports_.store.bus.subscribe(bus::member_statuses(subjects_), [this](bus::Message m) {
+        if (auto status = decode_member_status(m.payload)) on_status(*std::move(status));
+      });
+  auto on_store_loop = [this](auto f) {
+    return [this, f](auto value) {
+      ports_.to_store([this, f, value = std::move(value)] {
+        if (!ended_) f(value);
+      });
+    };
+  };
+  ReplicaHandler handler{on_store_loop([this](const Standing& s) { on_standing(s); }),
+                         on_store_loop([this](const Delivery& d) { on_committed(d); }),
+                         on_store_loop([this](const CopySource& s) { receiver_->begin(s); }),
+                         on_store_loop([this](const Error& e) { end(e); })};
+  ports_.to_replica([this, handler] { replica_->start(handler); });
+  on_tick();
+}
+
+void Member::on_standing(const Standing& standing) {
+  if (standing.leads == 0 || standing.leads == resigned_term_)
+    return set_duty(standing.no_majority ? Duty::kNoMajority : Duty::kFollow, 0);
+  set_duty(Duty::kLead, standing.leads);
+  store_->executor().set_lease(standing.lease);
+  if (standing.must_resign) resign();
+}
+
+void Member::set_duty(Duty duty, uint64_t term) {
+  if (duty == duty_ && term == term_) return;
+  if (duty_ == Duty::kLead) ports_.store.log.info("no longer leads");
+  if (duty == Duty::kNoMajority)
+    ports_.store.log.warn("no leader: a majority of the members can't be reached; serving reads");
+  duty_ = duty;
+  journal_->set_term(term_ = term);
+  store_->set_duty(duty);
+  if (duty == Duty::kLead) ports_.store.bus.publish(bus::new_leader(subjects_), {});
+}
+
+void Member::resign() {
+  if (duty_ != Duty::kLead) return;
+  resigned_term_ = term_;
+  set_duty(Duty::kFollow, 0);
+  ports_.to_replica([this, term = resigned_term_] { replica_->resign(term); });
+}
+
+void Member::on_committed(const Delivery& delivery) {
+  if (Status s = journal_->deliver(delivery); !s) return end(s.error());
+  if (journal_->unconfirmed_bytes() >= kConfirmBytes) confirm();
+  passed_reads_->run_due();
+}
+
+void Member::confirm() {
+  ports_.to_replica([this, progress = journal_->take_progress()] { replica_->confirm(progress); });
+}
+
+void Member::on_tick() {
+  timer_ = ports_.store.clock.after(kConfirmInterval, [this] { on_tick(); });
+  confirm();
+  passed_reads_->run_due();
+}
+
+void Member::on_status(MemberStatus status) {
+  bool is_new_leader = status.role == wire::MemberRole::Leader && status.term > leader_term_;
+  if (is_new_leader) {
+    leader_term_ = status.term;
+    ++leader_changes_;
+  }
+  statuses_.note(std::move(status), ports_.store.clock.now());
+  if (is_new_leader && closed_ && leader_term_ > resigned_term_) std::exchange(closed_, nullptr)();
+}
+
+void Member::end(Result<LogBase> why) {
+  if (std::exchange(ended_, true)) return;
+  set_duty(Duty::kFollow, 0);
+  timer_.reset();
+  ports_.ended(std::move(why));
+}
+
+// The tables get the audit's last rows first, while it still serves.
+void Member::close(std::function<void()> done) {
+  auto once = std::make_shared<std::function<void()>>(std::move(done));
+  auto hand_over = [this, once] {
+    if (!*once) return;
+    auto finish = std::exchange(*once, nullptr);
+    if (duty_ != Duty::kLead || stats().responding < 2) return finish();
+    closed_ = finish;
+    resign();
+    close_timer_ = ports_.store.clock.after(kCloseStep, [this] {
+      if (closed_) std::exchange(closed_, nullptr)();
+    });
+  };
+  close_timer_ = ports_.store.clock.after(kCloseStep, hand_over);
+  store_->state().flush([this, hand_over](const Status&) {
+    close_timer_ = ports_.store.clock.after(bus::Duration(0), hand_over);
+  });
+}
+
+MemberStats Member::stats() const {
+  MemberStats out{.leads = duty_ == Duty::kLead,
+                  .leader_changes = leader_changes_,
+                  .passed_reads = passed_reads_->answered()};
+  std::vector<const MemberStatus*> all = statuses_.recent(ports_.store.clock.now());
+  auto own = std::ranges::find(all, replica_->id(), &MemberStatus::id);
+  if (own == all.end()) return out;
+  out.has_leader = !(*own)->leader.empty();
+  out.members = (*own)->members.size();
+  uint64_t newest = 0;
+  for (const MemberStatus* status : all) {
+    if (find_member((*own)->members, status->id) == nullptr) continue;
+    out.lag[status->name] = status->revision;
+    newest = std::max(newest, status->revision);
+  }
+  out.responding = out.lag.size();
+  for (auto& [name, lag] : out.lag) lag = newest - lag;
+  return out;
+}
+
+}  // namespace kubus::store
