@@ -55,7 +55,9 @@ struct PlaneFiles {
   // Exists while the machine reaches no leader. It then accepts no nodes, so they try another.
   std::string isolated() const { return dir + "/isolated"; }
   // Exists if the next start must make this machine the only member.
-  std::string recover() const { return dir + "/recover"; }
+  std::string found() const { return dir + "/found"; }
+  // The same, but only if the restore has succeeded.
+  std::string restored() const { return dir + "/restored"; }
 };
 
 bool is_replicated(const Layout& layout);

@@ -39,18 +39,18 @@ Status prepare_member(const ClusterConfig& config, const Layout& layout, int64_t
   PlaneFiles files(layout);
   if (Status s = remove_files({files.isolated()}); !s) return s;
   bool replicated = exists(layout.store() + "/log");
-  bool single = !replicated && exists(layout.store() + "/journal");
+  bool restored = exists(files.restored()) && !replicated && exists(layout.store() + "/tables");
+  if (Status s = restored ? write_file(files.found(), "") : Status(); !s) return s;
+  if (Status s = remove_files({files.restored()}); !s) return s;
   // An empty store joins under a new id.
-  if (!single && !exists(files.recover()))
-    return replicated ? Status() : remove_files({files.member_id()});
+  if (!exists(files.found())) return replicated ? Status() : remove_files({files.member_id()});
   // Each step can be repeated after a crash, until the request is removed.
-  if (Status s = write_file(files.recover(), ""); !s) return s;
   if (Status s = found_store(layout, (*plane)->member); !s) return s;
   MachineList alone{std::max(before->epoch + 1, static_cast<uint64_t>(now)),
                     {own_machine(config, **plane)}};
   if (Status s = write_machine_list(layout, alone); !s) return s;
   return remove_files({layout.pki("routes-ca.key"), layout.pki("routes-ca.crt"), files.member_id(),
-                       files.removed(), files.recover()});
+                       files.removed(), files.found()});
 }
 
 }  // namespace kubus::cli

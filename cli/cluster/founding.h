@@ -7,9 +7,9 @@
 
 namespace kubus::cli {
 
-// Founds it if the store's state isn't replicated yet, as before the first member joins and after a
-// restore, or if a recovery was requested. Former members can't open a route afterwards. The store
-// must be stopped. Does nothing in a cluster with a single store.
+// Founds it if that was requested: by the first token, a recovery or a restore. Former members
+// can't open a route afterwards. The store must be stopped. Does nothing in a cluster with a single
+// store.
 Status prepare_member(const ClusterConfig& config, const Layout& layout, int64_t now_unix_seconds);
 
 }  // namespace kubus::cli

@@ -69,6 +69,8 @@ Status replicate(Session& session, const ClusterConfig& config, const std::strin
                      .ingress = config.ingress,
                      .peer_password = random_password()};
   if (Status s = write_config(layout, config); !s) return s;
+  if (Status s = make_directories(PlaneFiles(layout).dir); !s) return s;
+  if (Status s = write_file(PlaneFiles(layout).found(), ""); !s) return s;
   if (Status s = write_control_plane(layout, plane); !s) return s;
   return restart(session);
 }
@@ -154,7 +156,7 @@ Status recover_alone(Session& session) {
     if (other && other->revision > own->revision)
       return Error(Code::kConflict, member.name + " has newer changes; run the command there");
   }
-  if (Status s = write_file(PlaneFiles(layout).recover(), ""); !s) return s;
+  if (Status s = write_file(PlaneFiles(layout).found(), ""); !s) return s;
   return restart(session);
 }
 

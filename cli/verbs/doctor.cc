@@ -25,7 +25,7 @@ extern const Verb kVerb{
     .summary = "Check the cluster, and name a remedy for each problem",
     .usage = {"doctor"},
     .details =
-        "Checks this machine's processes, disk and certificates and, on the first machine, "
+        "Checks this machine's processes, disk and certificates and, on the control plane, "
         "backups, control plane, nodes, Pods and claims. Changes nothing. The exit code is 1 "
         "if there is a problem.",
     .examples = {{"kubus doctor"}},

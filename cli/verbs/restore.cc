@@ -48,6 +48,7 @@ Status run(const Invocation& call) {
   if (Status s = check_name(layout, header); !s) return s;
   if (Status s = make_directories(layout.dir); !s) return s;
   if (is_replicated(layout)) {
+    if (Status s = write_file(PlaneFiles(layout).restored(), ""); !s) return s;
     std::printf(
         "after a restore, `kubus up` makes this machine the control plane's only member; the "
         "others "
