@@ -1,7 +1,7 @@
 component(cli_cluster
   SRCS cluster/bus_config.cc cluster/certificates.cc cluster/claims.cc cluster/cloud_settings.cc cluster/components.cc cluster/config.cc cluster/control_plane.cc cluster/files.cc cluster/founding.cc cluster/history_limits.cc cluster/known_nodes.cc cluster/known_users.cc cluster/kubeconfig.cc cluster/layout.cc cluster/leftovers.cc cluster/needs.cc cluster/node_users.cc cluster/passwords.cc cluster/places.cc cluster/preflight.cc cluster/prepare.cc cluster/queue_server.cc cluster/ranges.cc supervisor/background.cc supervisor/contained.cc supervisor/log_file.cc supervisor/outputs.cc supervisor/supervisor.cc supervisor/title.cc
   TESTS cluster/certificates_test.cc cluster/config_test.cc cluster/history_limits_test.cc cluster/known_users_test.cc cluster/places_test.cc supervisor/log_file_test.cc supervisor/supervisor_test.cc
-  DEPS Boost::json OpenSSL::Crypto crypt kubus_bus_grants kubus_bus_host kubus_bus_nats kubus_codec kubus_containerd kubus_image kubus_interface kubus_options kubus_pki kubus_retention kubus_secrets)
+  DEPS Boost::json OpenSSL::Crypto crypt kubus_bus_grants kubus_bus_nats kubus_codec kubus_containerd kubus_image kubus_interface kubus_options kubus_pki kubus_retention kubus_secrets)
 # Each file in verbs/ defines a verb; all_verbs.cc includes their list.
 file(GLOB verbs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/verbs ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.cc)
 list(TRANSFORM verbs REPLACE "(.*)\\.cc" "KUBUS_VERB(verb_\\1)\n")

@@ -35,7 +35,8 @@ Result<Credentials> read_credentials(const std::string& path) {
                 .password = text(o, "password"),
                 .ca_file = text(o, "ca"),
                 .cert_file = text(o, "cert"),
-                .key_file = text(o, "key")};
+                .key_file = text(o, "key"),
+                .file = path};
   if (const json::value* servers = o.if_contains("servers"); servers && servers->is_array()) {
     for (const json::value& s : servers->as_array()) {
       if (s.is_string()) c.servers.emplace_back(s.as_string());

@@ -105,6 +105,10 @@ NatsOptions nats_options(const HostOptions& o) {
   const Credentials& c = o.credentials;
   NatsOptions out;
   out.servers = c.servers;
+  out.current_servers = [file = c.file] {
+    auto now = read_credentials(file);
+    return now ? now->servers : std::vector<std::string>();
+  };
   out.user = c.user;
   out.password = c.password;
   out.ca_file = c.ca_file;

@@ -27,6 +27,7 @@ struct Credentials {
   std::vector<std::string> servers;  // "nats://127.0.0.1:4222", "tls://…"
   std::string user, password;
   std::string ca_file, cert_file, key_file;
+  std::string file = {};  // from which `servers` is read again after a lost connection
 };
 Result<Credentials> read_credentials(const std::string& path);
 

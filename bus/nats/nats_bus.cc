@@ -22,6 +22,7 @@ constexpr int kConnectMs = 2000;
 constexpr int kPingMs = 10'000;
 // With several servers: two unanswered pings move the client to the next.
 constexpr int kFailoverPingMs = 1500;
+constexpr auto kCheckServersEvery = std::chrono::seconds(5);
 constexpr size_t kUnknownMaxPayload = 1 << 20;
 constexpr int kIoBytes = 128 << 10;
 constexpr int kMaxReads = 16;  // of that size, before the loop does something else
@@ -105,6 +106,8 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   void drop_connection();
   void on_closed(uint64_t number);
   void schedule_retry();
+  void update_servers();
+  void await_more_servers();
   bool on_loop() const { return options.ca_file.empty(); }
   const std::string& server() const { return options.servers[turn % options.servers.size()]; }
   void read_socket();
@@ -131,7 +134,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   int watched = -1;     // its descriptor
   uint64_t number = 0;  // of the current connection or attempt
   std::shared_ptr<Gate> gate;
-  size_t turn = options.servers.size() > 1 ? random.below(options.servers.size()) : 0;
+  size_t turn = static_cast<uint32_t>(random.next());  // spreads the clients over the servers
   bool up = false, over = false;
   Duration retry = kFirstRetry;
   std::unique_ptr<Timer> retry_timer;
@@ -250,6 +253,7 @@ natsStatus NatsBus::Impl::make_options(natsOptions** out) const {
 
 void NatsBus::Impl::connect() {
   if (over) return;
+  if (number) update_servers();
   retire();
   link = std::make_shared<Link>(weak_from_this(), inbox, gate);
   link->number = number = Numbered<Link>::add(link);
@@ -314,6 +318,7 @@ void NatsBus::Impl::on_flushed(natsStatus status, uint64_t attempt) {
   up = true;
   retry = kFirstRetry;
   last_problem.clear();
+  if (!on_loop() && options.servers.size() == 1) await_more_servers();
   tell(BusState::kConnected);
   drain();
 }
@@ -344,6 +349,20 @@ void NatsBus::Impl::on_closed(uint64_t which) {
   log.warn("bus: the connection was lost; reconnecting");
   tell(BusState::kDisconnected);
   schedule_retry();
+}
+
+void NatsBus::Impl::update_servers() {
+  auto current = options.current_servers ? options.current_servers() : options.servers;
+  if (!current.empty()) options.servers = std::move(current);
+}
+
+// A connection keeps its interval of pings, so it is replaced once there are further servers.
+void NatsBus::Impl::await_more_servers() {
+  retry_timer = clock.after(kCheckServersEvery, [this] {
+    update_servers();
+    if (options.servers.size() == 1) return await_more_servers();
+    on_closed(number);
+  });
 }
 
 void NatsBus::Impl::schedule_retry() {

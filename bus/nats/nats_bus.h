@@ -5,7 +5,7 @@
 // thread for reading and writes at each publish, because its event-loop mode leaves decrypted bytes
 // unread. Reconnecting is done here: a lost connection is replaced by a new one, with backoff, for
 // as long as the process runs, also after authentication errors (the server may be reloading its
-// users).
+// users). Each attempt goes to the next server.
 #pragma once
 
 #include <functional>
@@ -19,6 +19,8 @@ namespace kubus::bus {
 
 struct NatsOptions {
   std::vector<std::string> servers;
+  // Replaces `servers` before each reconnection, unless it is null or returns none.
+  std::function<std::vector<std::string>()> current_servers = {};
   std::string user, password;
   std::string ca_file, cert_file, key_file;
   std::string name;  // shown by the server's monitoring

@@ -5,7 +5,6 @@
 #include <cstdlib>
 
 #include <algorithm>
-#include "bus/host/host.h"
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
@@ -200,21 +199,6 @@ ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   return elected("controllers", layout, std::move(more));
 }
 
-// Agents read their servers only at their start: the changed environment restarts them.
-std::vector<ChildSpec> joined_components(const ClusterConfig& c, const Layout& layout) {
-  std::vector<ChildSpec> out;
-  add_node(c, layout, &out);
-  out.push_back(keeper_with_proxies("machine", layout));
-  std::string servers;
-  if (auto credentials = bus::read_credentials(layout.credentials("kubelet:" + c.node))) {
-    for (const std::string& server : credentials->servers) servers += server + " ";
-  }
-  for (ChildSpec& spec : out) {
-    if (spec.name != "containerd") spec.environment["KUBUS_SERVERS"] = servers;
-  }
-  return out;
-}
-
 }  // namespace
 
 ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
@@ -238,8 +222,12 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
 }
 
 std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layout) {
-  if (c.joined()) return joined_components(c, layout);
   std::vector<ChildSpec> out;
+  if (c.joined()) {
+    add_node(c, layout, &out);
+    out.push_back(keeper_with_proxies("machine", layout));
+    return out;
+  }
   // Its heap is small and its garbage grows with each message: collecting less often saves a third
   // of its CPU time under load. With thousands of nodes the heap isn't small any more.
   out.push_back({.name = "nats-server",

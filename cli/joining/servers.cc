@@ -38,8 +38,7 @@ Status write_servers(const Layout& layout, const MachineList& list) {
 
 }  // namespace
 
-ServerKeeper::ServerKeeper(Session& session, std::function<void()> on_written)
-    : layout_(session.layout()), on_written_(std::move(on_written)) {
+ServerKeeper::ServerKeeper(Session& session) : layout_(session.layout()) {
   if (auto kept = read_machine_list(layout_)) known_ = *std::move(kept);
   lists_ = session.host().ports().bus.subscribe(
       bus::Pattern::given(bus::machine_list(session.client().subjects()).str()),
@@ -54,7 +53,6 @@ void ServerKeeper::on_list(const bus::Message& message) {
     return;
   }
   known_ = *std::move(list);
-  on_written_();
 }
 
 }  // namespace kubus::cli

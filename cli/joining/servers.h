@@ -2,7 +2,6 @@
 // its control plane. Loop thread only.
 #pragma once
 
-#include <functional>
 #include <memory>
 
 #include "cli/cluster/control_plane.h"
@@ -12,15 +11,13 @@ namespace kubus::cli {
 
 class ServerKeeper {
  public:
-  // Calls `on_written` after a change: the agents read their credentials only when they start.
-  ServerKeeper(Session& session, std::function<void()> on_written);
+  explicit ServerKeeper(Session& session);
   ServerKeeper(const ServerKeeper&) = delete;
 
  private:
   void on_list(const bus::Message& message);
 
   Layout layout_;
-  std::function<void()> on_written_;
   MachineList known_;
   std::unique_ptr<bus::Subscription> lists_;
 };

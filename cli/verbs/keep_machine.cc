@@ -78,7 +78,7 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   std::optional<ServerKeeper> servers;
   if (config->joined()) {
-    servers.emplace(**session, [&] { signal_supervisor(layout.lock(), SIGHUP); });
+    servers.emplace(**session);
     if (Status s = announce(**session, config->node); !s) return s;
   }
   serve(**session, *config);

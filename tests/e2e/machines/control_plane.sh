@@ -8,7 +8,7 @@ source "$here/plane.sh"
 trap 'show_logs; stop_lab; cleanup' EXIT
 
 make_plane
-start_plane --node-grace-seconds 20
+start_plane
 step "three members and a node"
 refuse "this token is for nodes" on user "${join_node[@]}" --control-plane --key "${join_plane[-1]}"
 refuse "--key isn't the one" on user "${join_plane[@]:0:9}" wrong
