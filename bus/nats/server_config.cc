@@ -10,6 +10,8 @@
 namespace kubus::bus {
 namespace {
 
+constexpr const char* kRoutesLine = "  routes: ";
+
 struct Permissions {
   std::vector<std::string> publish, subscribe;  // no `publish`: everything
   bool answers = false;  // may publish one reply to each message that it receives
@@ -210,13 +212,19 @@ std::string tls_text(const std::string& cert, const std::string& key, const std:
 std::string routes_text(const ServerRoutes& routes) {
   std::vector<std::string> urls;
   for (const std::string& other : routes.others) urls.push_back("nats-route://" + other);
-  return "ping_interval: \"1s\"\nping_max: 5\ncluster {\n  name: kubus\n  no_advertise: true\n"
-         "  listen: " +
-         in_quotes(routes.listen) + "\n  routes: " + quoted_list(urls) + "\n  " +
-         tls_text(routes.cert_file, routes.key_file, routes.ca_file) + "}\n";
+  std::string out = "ping_interval: \"1s\"\nping_max: 5\n";
+  out += "cluster {\n  name: kubus\n  no_advertise: true\n  connect_retries: 1000000000\n";
+  out += "  listen: " + in_quotes(routes.listen) + "\n";
+  out += kRoutesLine + quoted_list(urls) + "\n";
+  return out + "  " + tls_text(routes.cert_file, routes.key_file, routes.ca_file) + "}\n";
 }
 
 }  // namespace
+
+std::string without_routes(std::string text) {
+  size_t line = text.find(kRoutesLine);
+  return line == text.npos ? text : text.erase(line, text.find('\n', line) - line);
+}
 
 std::string render_server_config(const ServerConfig& c) {
   constexpr size_t kHeaderRoom = 64 << 10;

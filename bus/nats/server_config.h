@@ -64,7 +64,7 @@ struct ServerLink {
 struct ServerRoutes {
   std::string listen;  // "10.0.0.1:4226"
   std::string cert_file, key_file, ca_file;
-  std::vector<std::string> others;  // where they listen
+  std::vector<std::string> others;  // to dial first; they introduce the rest
 };
 
 struct ServerConfig {
@@ -87,5 +87,7 @@ struct ServerConfig {
 constexpr size_t kMaxMessageBytes = 4 << 20;
 
 std::string render_server_config(const ServerConfig& config);
+// Returns such a text without ServerRoutes::others, which a running server doesn't need.
+std::string without_routes(std::string text);
 
 }  // namespace kubus::bus

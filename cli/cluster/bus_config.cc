@@ -155,7 +155,9 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   auto cloud = read_cloud_settings(layout);
   if (!cloud) return cloud.error();
   Needs needs = read_needs(layout);
-  if (cloud->any() || needs.any()) users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
+  // In advance if the server has routes, which a reload can disturb.
+  if (cloud->any() || needs.any() || is_replicated(layout))
+    users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
   if (needs.queues) {
     auto password =
         credentials(config, layout, "queues", url_of(config.address, config.queues_port));

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include <algorithm>
+#include "bus/nats/server_config.h"
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
@@ -188,6 +189,13 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
   out->push_back(elected("cloud", layout, std::move(more)));
 }
 
+// Before 2.9.17, a server's routes can miss a subscription that begins or ends during a reload. So
+// it reloads only for what needs that.
+std::string routed_bus_key(const Layout& layout) {
+  auto config = read_file(layout.bus_config()), certificate = read_file(layout.pki("route.crt"));
+  return config && certificate ? bus::without_routes(*config) + *certificate : "";
+}
+
 ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   std::vector<std::string> more{"--node-grace-seconds", std::to_string(c.node_grace_seconds)};
   std::string nodes;
@@ -235,6 +243,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                  .environment = {{"GOGC", "400"}, {"GOMEMLIMIT", "256MiB"}},
                  .reload_signal = SIGHUP,
                  .niceness = kFirst});
+  bool replicated = is_replicated(layout);
+  if (replicated) out.back().reload_key = routed_bus_key(layout);
   if (c.nodes_port != 0) {
     // A server takes a link only at its start: the changed environment restarts it.
     out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
@@ -245,7 +255,6 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                    .reload_signal = SIGHUP,
                    .niceness = kFirst});
   }
-  bool replicated = is_replicated(layout);
   if (replicated) {
     out.push_back(keeper("member", layout));
     out.back().niceness = kFirst;

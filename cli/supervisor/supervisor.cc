@@ -230,6 +230,7 @@ void Supervisor::on_reload() {
     // A child whose arguments or variables have changed ends and is started with the new ones.
     bool same = spec->argv == child.spec.argv && spec->environment == child.spec.environment;
     int signal = same ? spec->reload_signal : SIGTERM;
+    if (same && !spec->reload_key.empty() && spec->reload_key == child.spec.reload_key) signal = 0;
     child.spec = *spec;
     child.replaced = child.replaced || !same;
     if (child.pid != 0 && signal != 0) ::kill(child.pid, signal);

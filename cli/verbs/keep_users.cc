@@ -1,12 +1,16 @@
 #include <signal.h>
 
 #include "bus/host/host.h"
+#include "cli/cluster/control_plane.h"
 #include "cli/supervisor/supervisor.h"
 #include "cli/users/keeper.h"
 #include "cli/verb.h"
 
 namespace kubus::cli::verb_keep_users {
 namespace {
+
+// A reload can disturb the routes of a server whose clients are just subscribing.
+constexpr bus::Duration kSubscribeFirst = std::chrono::seconds(2);
 
 // The supervisor runs this process; SIGHUP makes it read the users again.
 Status run(const Invocation& call) {
@@ -16,8 +20,12 @@ Status run(const Invocation& call) {
   kit::ClientOptions options{ClusterName(credentials->cluster), Actor(credentials->actor)};
   bus::Host host({.component = "users", .credentials = *std::move(credentials), .workers = 1});
   kit::Client client(host.ports(), std::move(options));
-  UserKeeper keeper(host.ports(), client, layout,
-                    [&layout] { signal_supervisor(layout.lock(), SIGHUP); });
+  std::optional<UserKeeper> keeper;
+  auto start =
+      host.ports().clock.after(is_replicated(layout) ? kSubscribeFirst : bus::Duration(), [&] {
+        keeper.emplace(host.ports(), client, layout,
+                       [&] { signal_supervisor(layout.lock(), SIGHUP); });
+      });
   call.exit_code = host.run();
   return {};
 }
