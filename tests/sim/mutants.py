@@ -2,9 +2,15 @@
 
 MUTANTS = [
     ("acknowledges before the journal is synced", "services/store/executor/executor.cc", "patch-race", 20,
-     "  env_.state.commit(std::move(tx), [this, answers, began]",
-     "  for (Answer& a : *answers) answer(a.to, std::move(a.reply));\n  answers->clear();\n  replier_.flush();\n"
-     "  env_.state.commit(std::move(tx), [this, answers, began]"),
+     "  env_.state.commit(std::move(tx), done,",
+     "  for (Answer& a : turn->answers) answer(a.to, std::move(a.reply));\n  turn->answers.clear();\n  replier_.flush();\n"
+     "  env_.state.commit(std::move(tx), done,"),
+    ("leads without a lease", "services/store/executor/executor.cc", "replication", 300,
+     "(began >= lease_ || env_", "(lease_.ns == 0 || env_"),
+    ("keeps refusals to one member", "services/store/executor/executor.cc", "replication", 300,
+     "!turn->refused.empty() && env_.state.is_replicated()", "false"),
+    ("confirms entries before they are durable", "services/store/replication/raft_log.h", "replication", 300,
+     "durable_index() const { return durable_; }", "durable_index() const { return last_index(); }"),
     ("runs a repeated request again", "services/store/executor/executor.cc", "patch-race", 20,
      "} else if (auto past = env_.state.remembered(incoming.actor, incoming.id())) {",
      "} else if (std::optional<PastRequest> past; past) {"),

@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/batch_rules.h"
 #include "tests/sim/checkers/bridge_rules.h"
 #include "tests/sim/checkers/checkers.h"
+#include "tests/sim/cluster/members.h"
 #include "tests/sim/faults/injector.h"
 #include "tests/sim/workload/user.h"
 
@@ -144,6 +145,7 @@ class Run {
       }
       if (std::string why = unsettled(chronicle_); !why.empty()) return why;
       if (watcher_ && !watcher_->current()) return "a watch through the gateway is behind";
+      if (cluster_.members() && !cluster_.members()->complete()) return "a member is missing";
       if (!bridge_.current()) return "targets of the bridge are behind";
       return followers_.current() ? "" : "followers are behind";
     });
@@ -188,6 +190,22 @@ class Run {
   void pass_second() {
     cluster_.world.run_for(seconds(1));
     runtime_.look();
+    if (cluster_.members()) check_members();
+  }
+
+  void check_members() {
+    constexpr int kCompareEvery = 8;  // seconds
+    for (MemberMachine& machine : cluster_.members()->machines()) {
+      std::string failure = std::exchange(machine.failure, "");
+      for (size_t n = std::exchange(machine.copies, 0); n > 0; --n) story_.count("copy of tables");
+      if (!failure.empty() && failure != "the power was cut" &&
+          !failure.starts_with("this member was removed"))
+        story_.wrong("members", machine.name + " failed: " + failure);
+    }
+    if (++seconds_ % kCompareEvery != 0) return;
+    story_.count("tables of members");
+    if (std::string how = cluster_.members()->divergence(); !how.empty())
+      story_.wrong("members", how);
   }
 
   // Runs until `why_not` has returned "" for three seconds in a row.
@@ -230,7 +248,7 @@ class Run {
   Injector injector_;
   std::vector<std::unique_ptr<User>> users_;
   size_t sieve_writes_ = 0, sieve_events_ = 0;
-  int64_t stale_until_ = 0;
+  int64_t stale_until_ = 0, seconds_ = 0;
   std::unique_ptr<bus::Timer> sieve_timer_;
 };
 

@@ -122,7 +122,8 @@ Progress LogJournal::take_progress() {
   return {.bytes = last_write_ >= written_ + kWritesBehind ? 0 : std::exchange(unconfirmed_, 0),
           .released = unreleased_.empty() ? delivered_ : unreleased_.front().first_index - 1,
           .scrub = scrub_,
-          .revision = revision_.value()};
+          .revision = revision_.value(),
+.table_writes = written_};
 }
 
 }  // namespace kubus::store

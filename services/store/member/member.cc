@@ -41,6 +41,7 @@ Result<std::unique_ptr<Member>> Member::open(MemberPorts ports, const StoreOptio
 }
 
 void Member::start() {
+  store_->state().set_written_everywhere([this] { return written_everywhere(); });
   receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
                                                std::bind_front(&Member::end, this));
   passed_reads_ = std::make_unique<PassedReads>(ports_.store, subjects_, name_, *store_, statuses_);
@@ -141,23 +142,33 @@ void Member::close(std::function<void()> done) {
   });
 }
 
+std::pair<const MemberStatus*, std::vector<const MemberStatus*>> Member::listed_statuses() const {
+  std::vector<const MemberStatus*> all = statuses_.recent(ports_.store.clock.now());
+  auto found = std::ranges::find(all, replica_->id(), &MemberStatus::id);
+  if (found == all.end()) return {};
+  const MemberStatus* own = *found;
+  std::erase_if(all, [&](const MemberStatus* s) { return find_member(own->members, s->id) == nullptr; });
+  return {own, all};
+}
+
+uint64_t Member::written_everywhere() const {
+  auto [own, listed] = listed_statuses();
+  if (own == nullptr || listed.empty() || listed.size() < own->members.size()) return 0;
+  return std::ranges::min(listed, {}, &MemberStatus::table_writes)->table_writes;
+}
+
 MemberStats Member::stats() const {
   MemberStats out{.leads = duty_ == Duty::kLead,
                   .leader_changes = leader_changes_,
                   .passed_reads = passed_reads_->answered()};
-  std::vector<const MemberStatus*> all = statuses_.recent(ports_.store.clock.now());
-  auto own = std::ranges::find(all, replica_->id(), &MemberStatus::id);
-  if (own == all.end()) return out;
-  out.has_leader = !(*own)->leader.empty();
-  out.members = (*own)->members.size();
+  auto [own, listed] = listed_statuses();
+  if (own == nullptr) return out;
+  out.has_leader = !own->leader.empty();
+  out.members = own->members.size();
+  out.responding = listed.size();
   uint64_t newest = 0;
-  for (const MemberStatus* status : all) {
-    if (find_member((*own)->members, status->id) == nullptr) continue;
-    out.lag[status->name] = status->revision;
-    newest = std::max(newest, status->revision);
-  }
-  out.responding = out.lag.size();
-  for (auto& [name, lag] : out.lag) lag = newest - lag;
+  for (const MemberStatus* status : listed) newest = std::max(newest, status->revision);
+  for (const MemberStatus* status : listed) out.lag[status->name] = newest - status->revision;
   return out;
 }
 

@@ -59,6 +59,9 @@ class Member {
   void confirm();
   void on_tick();
   void end(Result<LogBase> why);
+  // Its own recent status, and those of the members that it lists; nullptr: none.
+  std::pair<const MemberStatus*, std::vector<const MemberStatus*>> listed_statuses() const;
+  uint64_t written_everywhere() const;
 
   MemberPorts ports_;
   bus::Subjects subjects_;

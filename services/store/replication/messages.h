@@ -34,6 +34,7 @@ struct MemberStatus {
   bool members_settled = false;
   uint64_t revision = 0;
   bool copying = false;
+  uint64_t table_writes = 0;
 };
 
 flatbuffers::DetachedBuffer encode(const RaftMessage& message);

@@ -204,6 +204,11 @@ uint64_t Applier::last_write() const {
   return value ? decode_revision(*value) : 0;
 }
 
+void Applier::begin_shared() {
+  last_rewrite_ = last_write();
+  context_.journal->shared()->release_table_write(last_write());
+}
+
 void Applier::on_planned(ApplyJob& job) {
   if (job.status.ok()) return context_.journal->shared()->append_table_write(job.number, encode(job));
   auto keep = std::move(proposed_);
@@ -216,7 +221,6 @@ Status Applier::receive(ByteView bytes) {
   uint64_t written = last_write(), last = committed_.empty() ? written : committed_.back()->number;
   if (write->number <= written) {
     if (write->scrubs) context_.journal->scrub(Revision(write->applied.revision), Revision());
-    context_.journal->shared()->release_table_write(written);
     return {};
   }
   if (write->number != last + 1 || write->applied.revision > context_.committed.revision.value()) {

@@ -9,7 +9,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,6 +37,8 @@ class Applier {
   void flush(std::function<void(Status)> done);
   void set_audit_source(AuditSource source) { audit_ = std::move(source); }
 
+  // Call first if the journal is shared.
+  void begin_shared();
   // Takes a committed write from a shared journal. kInvalid: malformed, or out of order.
   Status receive(ByteView bytes);
   // Drops the write that is planned and not committed.
@@ -46,7 +47,7 @@ class Applier {
   const std::deque<std::shared_ptr<ApplyJob>>& committed_writes() const { return committed_; }
   uint64_t last_write() const;
   // The number of the last write that replaced values of the history, or a later one.
-  uint64_t last_rewrite() const { return last_rewrite_.value_or(last_write()); }
+  uint64_t last_rewrite() const { return last_rewrite_; }
 
   // Memory of batches that are in the journal or on their way there.
   void count_bytes(int64_t change) { overlay_bytes_ += static_cast<size_t>(change); }
@@ -89,7 +90,7 @@ class Applier {
   std::shared_ptr<ApplyJob> job_;       // running
   std::shared_ptr<ApplyJob> proposed_;  // being planned, or on its way through a shared journal
   std::deque<std::shared_ptr<ApplyJob>> committed_;
-  std::optional<uint64_t> last_rewrite_;
+  uint64_t last_rewrite_ = 0;
   std::unique_ptr<bus::Timer> timer_, drop_timer_, room_timer_;
   bool rechecking_ = false;  // the timer only checks whether something has become old enough
   std::string failure_;      // of the last write; "": none

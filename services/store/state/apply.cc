@@ -52,7 +52,7 @@ void ApplyJob::plan(const Engine& engine) {
     status = erasures.ok() ? pruned.error() : erasures.error();
     return;
   }
-  rewrites = !purged.empty() || !pruned->empty();
+  rewrites = !encrypted.empty() || !purged.empty() || !pruned->empty();
   scrubs = !purged.empty() || re_encryption.found_plain;
   // Rewritten values first: compaction erases some of them.
   for (ReEncrypted& r : encrypted)

@@ -45,6 +45,7 @@ struct State::Parts {
   }
 
   Following following;
+  std::function<uint64_t()> written_everywhere;
   StateContext context;
   Compactor compactor;
   Pruner pruner;
@@ -74,7 +75,10 @@ Result<std::unique_ptr<State>> State::open(bus::Ports ports, std::unique_ptr<Eng
   handler.table_write = std::bind_front(&Applier::receive, &p->applier);
   p->context.journal->start(std::move(handler));
   std::unique_ptr<State> state(new State(std::move(parts)));
-  if (state->is_replicated()) state->follow();
+  if (state->is_replicated()) {
+    p->applier.begin_shared();
+    state->follow();
+  }
   p->applier.schedule();
   return state;
 }
@@ -182,6 +186,10 @@ void State::set_following(Following following) {
   parts_->following = std::move(following);
 }
 
+void State::set_written_everywhere(std::function<uint64_t()> f) {
+  parts_->written_everywhere = std::move(f);
+}
+
 void State::lead() {
   parts_->context.leads = true;
   parts_->context.journal_failure.clear();
@@ -206,7 +214,11 @@ TableWrites State::table_writes() const {
 Result<ReEncryptionProgress> State::re_encrypt() {
   if (!parts_->context.leads) return Error(Code::kUnavailable, kNotLeading);
   auto progress = parts_->re_encrypter.reload_keys();
-  if (progress) parts_->applier.schedule();
+  if (!progress) return progress;
+  parts_->applier.schedule();
+  // A member whose tables still need the old keys couldn't start without them.
+  if (parts_->written_everywhere)
+    progress->done &= parts_->written_everywhere() >= parts_->applier.last_rewrite();
   return progress;
 }
 

@@ -146,6 +146,8 @@ class State {
   // re-encryption, and changes only as the journal says.
   bool is_replicated() const;
   void set_following(Following following);
+  // `f` returns the last write of the tables that all members are known to have.
+  void set_written_everywhere(std::function<uint64_t()> f);
   // The journal must have delivered all that former leaders committed.
   void lead();
   // Commits that are under way fail, although they may still happen.

@@ -11,6 +11,7 @@
 #include "services/store/store.h"
 #include "tests/sim/cluster/bridge_targets.h"
 #include "tests/sim/cluster/gateway_program.h"
+#include "tests/sim/cluster/members.h"
 
 namespace kubus::sim {
 namespace {
@@ -36,10 +37,7 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
   choose_from_ranges();
   keys.add_newest(secrets::make_key(world.random(), ""));
   world.faults().connect_most = std::chrono::milliseconds(500);
-  log_->tear([this] {
-    return world.random().next();
-  });  // a part of the store's last writes may survive its crash
-  add("store", [this](bus::Ports ports) { return make_store(ports); });
+  add_stores();
   for (int i = 0; i < spec_.schedulers; ++i) {
     std::string name = "scheduler-" + std::to_string(i);
     add(name, [this, name](bus::Ports ports) {
@@ -77,6 +75,7 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
 
 Cluster::~Cluster() {
   processes_.clear();
+  members_.reset();
   machines_.clear();
   bridge_targets_.reset();
   std::error_code code;
@@ -94,6 +93,22 @@ void Cluster::choose_from_ranges() {
   spec_.keep_revisions = choose(spec_.keep_revisions, spec_.keep_revisions_most);
   spec_.keep_time = choose_time(spec_.keep_time, spec_.keep_time_most);
   spec_.store_cost = choose_time(spec_.store_cost, spec_.store_cost_most);
+}
+
+void Cluster::add_stores() {
+  if (spec_.members == 0) {
+    // A part of the store's last writes may survive its crash.
+    log_->tear([this] { return world.random().next(); });
+    return add("store", [this](bus::Ports ports) { return make_store(ports); });
+  }
+  members_ = std::make_unique<Members>(*this, spec_.members);
+  for (MemberMachine& machine : members_->machines())
+    add(machine.name, [this, &machine](bus::Ports ports) { return members_->run(machine, ports); });
+}
+
+store::Store* Cluster::store() const {
+  MemberMachine* leader = members_ ? members_->leader() : nullptr;
+  return leader != nullptr ? &leader->member->store() : store_;
 }
 
 void Cluster::add(const std::string& name, Process::Make make) {
@@ -151,8 +166,7 @@ secrets::KeyRing Cluster::all_keys() const {
   return out;
 }
 
-std::shared_ptr<void> Cluster::make_store(bus::Ports ports) {
-  process("store").host()->set_clock_cost(spec_.store_cost);
+store::StoreOptions Cluster::store_options() {
   store::StoreOptions options;
   options.cluster = ClusterName(kCluster);
   options.state.cluster_id = kCluster;
@@ -164,7 +178,12 @@ std::shared_ptr<void> Cluster::make_store(bus::Ports ports) {
     options.state.keep_least = ClusterSpec::kKeepLeast;
   }
   options.state.read_keys = [this] { return Result<secrets::KeyRing>(keys); };
-  auto opened = store::Store::open(ports, std::move(options), store::open_memory(tables_),
+  return options;
+}
+
+std::shared_ptr<void> Cluster::make_store(bus::Ports ports) {
+  process("store").host()->set_clock_cost(spec_.store_cost);
+  auto opened = store::Store::open(ports, store_options(), store::open_memory(tables_),
                                    store::open_memory_journal(log_, ports.workers));
   if (!opened) {
     ports.log.error("the store does not start: " + opened.error().message);

@@ -23,11 +23,13 @@
 
 namespace kubus::store {
 class Store;
-}
+struct StoreOptions;
+}  // namespace kubus::store
 
 namespace kubus::sim {
 
 struct BridgeTargets;
+class Members;
 
 // Where the bridge sends the events of a kind.
 struct RouteSpec {
@@ -40,6 +42,7 @@ struct RouteSpec {
 
 struct ClusterSpec {
   int nodes = 3, schedulers = 1, controllers = 1, gateways = 1;
+  int members = 0;  // of a replicated store; 0: a single one
   int cpus = 4;
   std::vector<RouteSpec> routes;  // without any there is no bridge
   // If a `most` below is greater than its value, the seed chooses one up to it.
@@ -72,7 +75,8 @@ class Cluster {
   ~Cluster();
 
   void start();
-  // "store", "scheduler-0", "controllers-1", "gateway-0", "kubelet-n1" and "bridge", in this order.
+  // "store" or "store-0", "scheduler-0", "controllers-1", "gateway-0", "kubelet-n1" and "bridge",
+  // in this order.
   const std::vector<std::unique_ptr<Process>>& processes() const { return processes_; }
   Process& process(const std::string& name);
   const std::vector<std::unique_ptr<Machine>>& machines() const { return machines_; }
@@ -84,7 +88,9 @@ class Cluster {
   static constexpr size_t kFollowers = 4;
   bus::sim::Host& outside(const std::string& name);
   kit::ClientOptions client_options(const std::string& actor) const;
-  store::Store* store() const { return store_; }  // null while it doesn't run
+  store::Store* store() const;  // null while it doesn't run, or no member leads
+  store::StoreOptions store_options();
+  Members* members() const { return members_.get(); }  // null with a single store
   store::MemoryLog& disk() { return *log_; }
   BridgeTargets* bridge_targets() { return bridge_targets_.get(); }  // null without a bridge
   const std::string& directory() const { return directory_; }        // for files on the real disk
@@ -99,6 +105,7 @@ class Cluster {
 
  private:
   void choose_from_ranges();
+  void add_stores();
   void add(const std::string& name, Process::Make make);
   std::shared_ptr<void> make_store(bus::Ports ports);
   std::shared_ptr<void> make_kubelet(bus::Ports ports, Machine& machine);
@@ -111,6 +118,7 @@ class Cluster {
   std::shared_ptr<store::MemoryLog> log_ = std::make_shared<store::MemoryLog>();
   store::Store* store_ = nullptr;
   std::map<std::string, bus::sim::Host*> outside_;
+  std::unique_ptr<Members> members_;
   std::unique_ptr<BridgeTargets> bridge_targets_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<std::unique_ptr<Process>> processes_;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "tests/sim/cluster/bridge_targets.h"
+#include "tests/sim/cluster/members.h"
 
 namespace kubus::sim {
 namespace {
@@ -15,7 +16,9 @@ bool is_meant(const std::string& name, const std::string& which) {
 
 }  // namespace
 
-Injector::~Injector() = default;
+Injector::~Injector() {
+  cluster_.world.faults().lose = nullptr;
+}
 
 void Injector::begin(const std::vector<Step>& steps) {
   auto& faults = cluster_.world.faults();
@@ -87,6 +90,10 @@ void Injector::strike(const Step& step) {
   if (step.word == "disk-full") return disk_full(step);
   if (step.word == "restart-bus") return restart_bus(step);
   if (step.word == "target") return target(step);
+  if (step.word == "partition") return partition(step);
+  if (step.word == "power-cut") return power_cut(step);
+  if (step.word == "restart") return restart_member(step);
+  if (step.word == "replace") return replace_member(step);
   on_host(step);
 }
 
@@ -118,16 +125,31 @@ void Injector::on_host(const Step& step) {
   size_t life = p ? p->lives() : 0;
   count(step, name);
   auto lives = [p, life] { return !p || (p->runs() && p->lives() == life); };
+  // Of a member: its store, its Replica, or both.
+  MemberMachine* member = cluster_.members() ? cluster_.members()->find(name) : nullptr;
+  uint64_t part = member != nullptr ? ports().random.below(3) : 0;
+  if (part != 1) afflict(step, *host, lives);
+  if (part != 0) afflict(step, *member->replica_host, lives);
+}
+
+void Injector::afflict(const Step& step, bus::sim::Host& victim, std::function<bool()> lives) {
+  bus::sim::Host* host = &victim;
+  auto slow_disk = [host, replicated = cluster_.members() != nullptr](bus::Duration by) {
+    host->slow_lane("journal", by);
+    for (const char* lane : {"log", "log-files", "apply"}) {
+      if (replicated) host->slow_lane(lane, by);
+    }
+  };
   if (step.word == "overrun") return host->overrun();
   if (step.word == "clock") return jump(step, *host);
-  if (step.word == "slow-disk") host->slow_lane("journal", step.range("by", "500ms").second);
+  if (step.word == "slow-disk") slow_disk(step.range("by", "500ms").second);
   if (step.word == "pause") host->pause();
   if (step.word == "cut") host->cut(true);
   if (step.word == "disconnect") host->set_connected(false);
-  repair_later(step, [this, step, name, host, lives] {
+  repair_later(step, [this, step, host, lives, slow_disk] {
     if (!lives()) return;
-    story_.log("faults", name + " recovers after " + step.word);
-    if (step.word == "slow-disk") host->slow_lane("journal", bus::Duration(0));
+    story_.log("faults", host->name() + " recovers after " + step.word);
+    if (step.word == "slow-disk") slow_disk(bus::Duration(0));
     if (step.word == "pause") host->resume();
     if (step.word == "cut") host->cut(false);
     if (step.word == "disconnect") host->set_connected(true);

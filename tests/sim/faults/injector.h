@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,8 @@
 #include "tests/sim/story.h"
 
 namespace kubus::sim {
+
+struct MemberMachine;
 
 class Injector {
  public:
@@ -42,6 +45,13 @@ class Injector {
   void target(const Step& step);
   void slow_down(const Step& step, unsigned permille);
   void jump(const Step& step, bus::sim::Host& host);
+  void afflict(const Step& step, bus::sim::Host& host, std::function<bool()> lives);
+
+  MemberMachine* pick_member();
+  void partition(const Step& step);
+  void power_cut(const Step& step);
+  void restart_member(const Step& step);
+  void replace_member(const Step& step);
 
   bus::Ports ports() { return cluster_.outside("faults").ports(); }
   template <class T>
@@ -55,6 +65,8 @@ class Injector {
   std::map<size_t, std::unique_ptr<bus::Timer>> timers_;  // the next fault of each step
   std::map<size_t, std::pair<std::unique_ptr<bus::Timer>, std::function<void()>>> repairs_;
   size_t next_ = 0;
+  std::multiset<std::pair<std::string, std::string>> cut_links_;  // from, to
+  bool replacing_ = false;
 };
 
 }  // namespace kubus::sim

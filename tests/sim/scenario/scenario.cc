@@ -52,6 +52,10 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"runtime", {P::kFault, {"every", "for"}, {}}},
       {"disk-full", {P::kFault, {"every", "for"}, {}}},
       {"slow-disk", {P::kFault, {"every", "for", "by"}, {}}},
+      {"partition", {P::kFault, {"every", "for"}, {}}},
+      {"power-cut", {P::kFault, {"every"}, {}}},
+      {"restart", {P::kFault, {"every", "for"}, {}}},
+      {"replace", {P::kFault, {"every", "for"}, {}}},
       {"target", {P::kFault, {"every", "for"}, {}}},
       {"clock", {P::kFault, {"every", "by"}, {}}},
       {"lose", {P::kFault, {}, {"permille"}}},
@@ -166,6 +170,7 @@ Status read_cluster(const Step& step, ClusterSpec* out) {
                                                           {"controllers", &out->controllers},
                                                           {"gateways", &out->gateways},
                                                           {"cpus", &out->cpus},
+                                                          {"members", &out->members},
                                                           {"keep-kib", &out->keep_kib}};
   for (const auto& [key, value] : step.options) {
     Status read;
