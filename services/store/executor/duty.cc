@@ -1,4 +1,6 @@
 // The executor in a replicated store: what it does as leader, as follower and without a majority.
+#include <algorithm>
+
 #include "schemas/bus/envelope_generated.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/executor.h"
@@ -15,6 +17,14 @@ bool is_own_history_read(const Incoming& incoming) {
   wire::Verb verb = operations.Get(0)->verb();
   return incoming.actor == "admin" && incoming.identity() == nullptr && operations.size() == 1 &&
          (verb == wire::Verb::Archive || verb == wire::Verb::History || verb == wire::Verb::Trace);
+}
+
+// A feed that is ahead of the answer would take the store for a restored one, and start again.
+bool follows_beyond(const wire::Request& request, Revision revision) {
+  return std::any_of(
+      request.operations()->begin(), request.operations()->end(), [&](const wire::Operation* op) {
+        return op->verb() == wire::Verb::EventsAfter && op->after() > revision.value();
+      });
 }
 
 }  // namespace
@@ -57,7 +67,9 @@ bool Executor::is_for_another(const Incoming& incoming) {
   }
   // Components must not act on a state that may be out of date.
   bool of_people = incoming.actor == "admin" || incoming.actor == "gateway";
-  if (of_people && !has_write(*incoming.request, env_.ports.kinds)) return false;
+  if (of_people && !has_write(*incoming.request, env_.ports.kinds) &&
+      !follows_beyond(*incoming.request, env_.state.committed().revision()))
+    return false;
   if (duty_ == Duty::kNoMajority)
     replier_.refuse(incoming.reply_to, incoming.id(), Error(Code::kUnavailable, kNoMajority));
   return true;

@@ -123,7 +123,7 @@ Progress LogJournal::take_progress() {
           .released = unreleased_.empty() ? delivered_ : unreleased_.front().first_index - 1,
           .scrub = scrub_,
           .revision = revision_.value(),
-.table_writes = written_};
+          .table_writes = written_};
 }
 
 }  // namespace kubus::store

@@ -147,7 +147,8 @@ std::pair<const MemberStatus*, std::vector<const MemberStatus*>> Member::listed_
   auto found = std::ranges::find(all, replica_->id(), &MemberStatus::id);
   if (found == all.end()) return {};
   const MemberStatus* own = *found;
-  std::erase_if(all, [&](const MemberStatus* s) { return find_member(own->members, s->id) == nullptr; });
+  std::erase_if(all,
+                [&](const MemberStatus* s) { return find_member(own->members, s->id) == nullptr; });
   return {own, all};
 }
 

@@ -88,7 +88,7 @@ std::optional<MemberStatus> decode_member_status(const Payload& payload) {
                    .members_settled = s->members_settled(),
                    .revision = s->revision(),
                    .copying = s->copying(),
-.table_writes = s->table_writes()};
+                   .table_writes = s->table_writes()};
   for (const wire::ListedMember* m : *s->members())
     out.members.push_back({m->id(), string_of(m->name()), m->votes()});
   return out;

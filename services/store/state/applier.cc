@@ -96,8 +96,8 @@ void Applier::start() {
   if (context_.journal->shared() != nullptr) {
     proposed_ = next_job();
     proposed_->number = last_write() + 1;
-    return run(proposed_, [](ApplyJob& job, Engine& engine) { job.plan(engine); },
-               &Applier::on_planned);
+    return run(
+        proposed_, [](ApplyJob& job, Engine& engine) { job.plan(engine); }, &Applier::on_planned);
   }
   job_ = next_job();
   auto both = [](ApplyJob& job, Engine& engine) {
@@ -210,7 +210,8 @@ void Applier::begin_shared() {
 }
 
 void Applier::on_planned(ApplyJob& job) {
-  if (job.status.ok()) return context_.journal->shared()->append_table_write(job.number, encode(job));
+  if (job.status.ok())
+    return context_.journal->shared()->append_table_write(job.number, encode(job));
   auto keep = std::move(proposed_);
   on_failure(job);
 }
@@ -251,7 +252,8 @@ void Applier::write_committed() {
   }
   // Before the write: after a crash it would count as done.
   if (job_->scrubs) context_.scrub_files(Revision(job_->applied.revision));
-  run(job_, [](ApplyJob& job, Engine& engine) { job.write(engine); }, &Applier::on_done);
+  run(
+      job_, [](ApplyJob& job, Engine& engine) { job.write(engine); }, &Applier::on_done);
 }
 
 void Applier::stop_leading() {
