@@ -18,8 +18,8 @@ add_subdirectory(oracle)
 add_subdirectory(policy)
 add_subdirectory(sim)
 
-# e2e_test(NAME SCRIPT [SKIP] [LABEL label]): a flow on real parts. One at a time: each is a cluster of its own on two cores. SKIP:
-# it may find that it cannot run here (exit code 77).
+# e2e_test(NAME SCRIPT [SKIP] [LABEL label]): a flow on real parts. It runs alone unless a lane below lists it. SKIP: it may find
+# that it cannot run here (exit code 77). Programs that it runs must be part of the target e2e-programs.
 function(e2e_test NAME SCRIPT)
   cmake_parse_arguments(E "SKIP" "LABEL" "" ${ARGN})
   if(NOT E_LABEL)
@@ -84,5 +84,17 @@ foreach(fault bus_away corrupt disk_full kills network pause)
   e2e_test(faults_${fault} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/faults/${fault}.sh SKIP LABEL faults)
 endforeach()
 e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
+
+# Two lanes run at the same time, each one test at a time. They share no ports, address ranges or mounts: the first has control planes
+# without a node on this machine's network, the second has network namespaces of its own. Tests that measure time belong in neither.
+set_tests_properties(
+  e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events
+  e2e_examples e2e_kubectl e2e_manifests e2e_operations e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
+  e2e_secrets_at_rest e2e_subscriber e2e_users e2e_windows golden
+  PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
+set_tests_properties(
+  e2e_nfs e2e_queues machines_access machines_certificates machines_dual_stack machines_images machines_join machines_monitoring
+  machines_network machines_plugin machines_upgrade
+  PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 
 check_every_test_is_built()
