@@ -64,9 +64,8 @@ Status Segments::read_file(const std::string& path, uint64_t first) {
     next = frame->header.last + 1;
     offset = frame->end;
   }
-  auto later = find_frame(file, header->id, offset);
-  bool knew = later && later->header.synced > offset;
-  gaps_.push_back({place(path, offset), next, knew ? later->header.last : 0});
+  auto later = find_later_group(file, header->id, offset);
+  gaps_.push_back({place(path, offset), next, later ? later->header.last : 0});
   return {};
 }
 

@@ -299,6 +299,19 @@ TEST_F(SegmentTest, damage_before_acknowledged_batches_is_an_error) {
       << s.error().message;
 }
 
+TEST_F(SegmentTest, damage_in_the_middle_of_an_acknowledged_group_is_an_error) {
+  must_open();
+  append(4);  // the last three share a sync
+  workers_.run_all();
+  append_synced(1);
+  journal_.reset();
+  std::string file = segments().back();
+  damage(file, offset_of(file, 2) + sizeof(FrameHeader), "\xff\xfe");
+  Status s = open();
+  ASSERT_FALSE(s.ok());
+  EXPECT_NE(s.error().message.find("up to revision 5 follow"), std::string::npos);
+}
+
 TEST_F(SegmentTest, damage_before_a_later_segment_is_an_error_unless_applied) {
   segment_bytes_ = 8 << 10;
   must_open();

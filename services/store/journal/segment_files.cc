@@ -192,8 +192,8 @@ Status SegmentFiles::recover_segment(const Segment& segment, bool is_last, Recov
 // was written when these bytes were already durable, they have been damaged since.
 Status SegmentFiles::check_tail(const Segment& segment, ByteView file, uint64_t id,
                                 size_t offset) const {
-  auto later = find_frame(file, id, offset);
-  if (!later || later->header.synced <= offset) return {};
+  auto later = find_later_group(file, id, offset);
+  if (!later) return {};
   return Error(Code::kInvalid,
                fmt::format("{} is damaged at offset {}: sound batches up to revision {} follow",
                            segment.path, offset, later->header.last));

@@ -82,12 +82,13 @@ std::optional<Frame> read_frame(ByteView file, uint64_t segment_id, size_t offse
   return frame;
 }
 
-std::optional<Frame> find_frame(ByteView file, uint64_t segment_id, size_t offset) {
+std::optional<Frame> find_later_group(ByteView file, uint64_t segment_id, size_t offset) {
   for (size_t at = padded(offset + 1); at + sizeof(FrameHeader) <= file.size(); at += 8) {
     uint32_t magic;
     std::memcpy(&magic, file.data() + at, sizeof(magic));
     if (magic != kFrameMagic) continue;
-    if (auto frame = read_frame(file, segment_id, at)) return frame;
+    auto frame = read_frame(file, segment_id, at);
+    if (frame && frame->header.synced > offset) return frame;
   }
   return std::nullopt;
 }

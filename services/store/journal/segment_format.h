@@ -55,7 +55,7 @@ struct Frame {
 };
 // The frame at `offset` of a whole file; nullopt: there is no sound one.
 std::optional<Frame> read_frame(ByteView file, uint64_t segment_id, size_t offset);
-// The first sound frame behind `offset`.
-std::optional<Frame> find_frame(ByteView file, uint64_t segment_id, size_t offset);
+// The first sound frame behind `offset` that was written when the bytes there were durable.
+std::optional<Frame> find_later_group(ByteView file, uint64_t segment_id, size_t offset);
 
 }  // namespace kubus::store
