@@ -164,7 +164,8 @@ void Calls::on_timeout() {
     if (at->second.deadline <= now) {
       ++stats_.timeouts;
       std::string why = at->second.unavailable.empty() ? "" : ": " + at->second.unavailable;
-      finish(at, Error(Code::kTimeout, "no answer before the deadline; the outcome is unknown" + why));
+      finish(at,
+             Error(Code::kTimeout, "no answer before the deadline; the outcome is unknown" + why));
       if (alive.expired()) return;
       continue;
     }

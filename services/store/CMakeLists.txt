@@ -4,7 +4,7 @@ add_subdirectory(journal)
 add_subdirectory(state)
 add_subdirectory(kinds)
 add_subdirectory(power)
-component(store EXCEPT member_program.cc monitoring.cc offline.cc options.cc main.cc audit/audit_log_test.cc auth/rules_test.cc
+component(store EXCEPT audit/audit_log_test.cc auth/rules_test.cc
   DEPS kubus_store_state kubus_store_kinds kubus_patch kubus_selectors kubus_validation kubus_codec kubus_object kubus_pods kubus_writer
     kubus_schema_bus kubus_schema_api kubus_token kubus_pki kubus_bus kubus_bus_kit kubus_bus_grants kubus_bus_metrics kubus_bytestream_keys)
 component(store_testing
@@ -16,9 +16,5 @@ add_subdirectory(replication)
 add_subdirectory(member)
 add_subdirectory(restore)
 add_subdirectory(check)
-component(store_program
-  SRCS member_program.cc monitoring.cc offline.cc options.cc
-  DEPS kubus_store kubus_store_member kubus_store_check kubus_store_restore kubus_bus_host
-  MAIN main.cc PROGRAM kubus-store SEPARATE)
-use_tcmalloc(kubus-store)
+add_subdirectory(program)
 add_subdirectory(replay)

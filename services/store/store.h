@@ -1,4 +1,4 @@
-// The store: the cluster's state behind its subjects. main.cc gives it files and NATS, tests give
+// The store: the cluster's state behind its subjects. program/ gives it files and NATS, tests give
 // it memory and the simulator. Loop thread only.
 #pragma once
 

@@ -50,8 +50,7 @@ void write(const Folder& folder, size_t count, size_t size) {
   };
   KUBUS_CHECK(journal->recover(Revision(), {}, none));
   size_t done = 0;
-  journal->start(
-      {[&](std::span<const Durable> d) { done += d.size(); }, [](Error) {}, [](Role, uint64_t) {}});
+  journal->start({[&](std::span<const Durable> d) { done += d.size(); }, [](Error) {}});
   for (uint64_t r = 1; r <= count; ++r) {
     Payload body(body_of(r, size));
     journal->append({Revision(r), Revision(r), static_cast<int64_t>(r), {body}, {body.view()}});
@@ -110,7 +109,7 @@ void check_bytes(ByteView file) {
     KUBUS_CHECK(frame->end > at && frame->end <= file.size());
     at = frame->end;
   }
-  find_frame(file, id, 0);
+  find_later_group(file, id, 0);
 }
 
 }  // namespace

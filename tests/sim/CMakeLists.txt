@@ -5,7 +5,7 @@ component(sim
        checkers/acknowledged.cc checkers/api_watcher.cc checkers/batch_rules.cc checkers/bridge_rules.cc checkers/chronicle.cc checkers/followers.cc checkers/past.cc checkers/pod_rules.cc
        checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/restored.cc checkers/runtime_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/user.cc workload/workloads.cc
-  TESTS scenario/scenario_test.cc
+  TESTS cluster/members_test.cc scenario/scenario_test.cc
   MAIN main.cc PROGRAM kubus-sim
   DEPS kubus_sim_exchange kubus_linearizable kubus_retention kubus_history_fetch kubus_bridge_route kubus_cloudevents kubus_bus_sim kubus_bus_kit kubus_controllers kubus_gateway kubus_kubelet kubus_kubelet_fake kubus_scheduler kubus_store kubus_store_member kubus_store_replication_testing kubus_store_check kubus_store_replay_testing
        kubus_schema_api kubus_quantity kubus_options Boost::json)

@@ -28,7 +28,7 @@ MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "cli", "schemas", "services
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
-     ["bus/host", "bus/nats", "cli/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/member_program.cc"]),
+     ["bus/host", "bus/nats", "cli/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/program/replicated.cc"]),
     ("a thread", r"std::(j?thread|async|mutex|condition_variable)\b|\bpthread_create",
      ["bus/host", "bus/nats", "services/common/bytestream", "agents/kubelet/cri", "services/store/engine", "services/store/journal", "tests"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",

@@ -121,7 +121,7 @@ class Executor {
   FairQueues& queues_;
   Replier& replier_;
   ExecutorOptions options_;
-  std::optional<Transaction> tx_;        // of this turn, from its first write on
+  std::optional<Transaction> tx_;  // of this turn, from its first write on
   Turn turn_;
   std::unordered_set<std::string> ids_;  // of the writes of this turn
   size_t answer_bytes_ = 0;

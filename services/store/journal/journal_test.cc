@@ -418,7 +418,7 @@ TEST(MemoryJournal, keeps_a_prefix_when_its_disk_fails) {
   journal->start({[&](auto all) {
                     for (const Durable& d : all) committed.push_back(d.last.value());
                   },
-                  [&](const Error& e) { lost = e.message; }, [](Role, uint64_t) {}});
+                  [&](const Error& e) { lost = e.message; }});
   log->fail_after(2);
   for (uint64_t i = 1; i <= 4; ++i) {
     journal->append({Revision(i), Revision(i), 0, {Payload::copy_of(as_bytes("x"))}, {}});
@@ -439,7 +439,7 @@ struct OnMemory {
     auto recovered = journal->recover(Revision(), Chain{}, [](const JournalEntry& e) {
       return Result<std::vector<ByteView>>(std::vector<ByteView>{e.parts[0].view()});
     });
-    journal->start({[](auto) {}, [](const Error&) {}, [](Role, uint64_t) {}});
+    journal->start({[](auto) {}, [](const Error&) {}});
     return recovered;
   }
   void append(uint64_t from, uint64_t to) {

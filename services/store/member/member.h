@@ -1,6 +1,6 @@
 // A member of a replicated store: a Store on one loop, its Replica on another, and what passes
-// between them. main.cc gives it files and threads, tests give it memory and the simulator. On the
-// store's loop. Both loops must stand still when it is destroyed, and run none of its callbacks
+// between them. ../program gives it files and threads, tests give it memory and the simulator. On
+// the store's loop. Both loops must stand still when it is destroyed, and run none of its callbacks
 // afterwards.
 #pragma once
 

@@ -66,7 +66,7 @@ struct Opened {
                       note(all);
                       on_committed();
                     },
-                    [this](const Error&) { lost = true; }, [](Role, uint64_t) {}});
+                    [this](const Error&) { lost = true; }});
     return {};
   }
   void note(std::span<const Durable> all) {

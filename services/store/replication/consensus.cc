@@ -298,8 +298,12 @@ void Consensus::step_message(const RaftMessage& m, std::span<const LogEntry> ent
 
 // ---- other events ----
 
+// libraft goes back to probing a member that hasn't answered since the last round: each must get a
+// message.
 void Consensus::tick() {
+  raft_set_heartbeat_timeout(raft_.get(), 0);
   step(event_of(RAFT_TIMEOUT));
+  raft_set_heartbeat_timeout(raft_.get(), kProbeMs);
 }
 
 bus::Duration Consensus::timeout() const {
@@ -330,7 +334,14 @@ bool Consensus::submit(std::span<LogEntry> entries) {
   std::vector<raft_entry> all = raft_entries(entries, this);
   raft_event event = event_of(RAFT_SUBMIT);
   event.submit = {all.data(), static_cast<unsigned>(all.size())};
-  return step(event, entries);
+  // An idle member stays in probing, and must not wait for the next round.
+  bool idle = std::ranges::all_of(members_, [this](const ListedMember& m) {
+    return !options_.responds(m.id) || match(m.id) == log_.last_index();
+  });
+  if (idle) raft_set_heartbeat_timeout(raft_.get(), 0);
+  bool taken = step(event, entries);
+  raft_set_heartbeat_timeout(raft_.get(), kProbeMs);
+  return taken;
 }
 
 void Consensus::transfer(uint64_t id) {

@@ -22,7 +22,8 @@
 
 namespace kubus::store {
 
-// Before plan(), `applied` is the position after the batches, and `compacted` the one before the job.
+// Before plan(), `applied` is the position after the batches, and `compacted` the one before the
+// job.
 struct ApplyJob : TableWrite {
   // In.
   std::vector<std::shared_ptr<Batch>> batches;

@@ -83,8 +83,7 @@ std::vector<uint64_t> lineage(const Snapshot& tables, uint64_t revision) {
   return all;
 }
 
-DeltaWriter::DeltaWriter(const Snapshot& tables, const std::vector<Put>& others)
-    : tables_(tables) {
+DeltaWriter::DeltaWriter(const Snapshot& tables, const std::vector<Put>& others) : tables_(tables) {
   for (const Put& put : others) {
     if (put.erase && put.space == Keyspace::kJournal) erased_.insert(read_u64(put.key, 0));
   }

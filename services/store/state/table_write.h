@@ -12,11 +12,11 @@
 namespace kubus::store {
 
 struct TableWrite {
-  uint64_t number = 0;    // counts those of a replicated store from 1; 0 in a single store
-  Applied applied;        // the last batch that goes in
-  Applied compacted;      // afterwards
-  bool rewrites = false;  // `rows` replace values of the history
-  bool scrubs = false;    // what they replace must leave the files
+  uint64_t number = 0;          // counts those of a replicated store from 1; 0 in a single store
+  Applied applied;              // the last batch that goes in
+  Applied compacted;            // afterwards
+  bool rewrites = false;        // `rows` replace values of the history
+  bool scrubs = false;          // what they replace must leave the files
   std::vector<Rewritten> rows;  // of one key, the last counts
 };
 

@@ -1,4 +1,4 @@
-#include "services/store/options.h"
+#include "services/store/program/options.h"
 
 #include <algorithm>
 #include <fstream>

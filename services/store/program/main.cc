@@ -2,10 +2,10 @@
 
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
-#include "services/store/member_program.h"
-#include "services/store/monitoring.h"
-#include "services/store/offline.h"
-#include "services/store/options.h"
+#include "services/store/program/monitoring.h"
+#include "services/store/program/offline.h"
+#include "services/store/program/options.h"
+#include "services/store/program/replicated.h"
 
 namespace {
 

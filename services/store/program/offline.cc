@@ -1,4 +1,4 @@
-#include "services/store/offline.h"
+#include "services/store/program/offline.h"
 
 #include <unistd.h>
 
@@ -7,8 +7,8 @@
 
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/check/check.h"
-#include "services/store/member_program.h"
-#include "services/store/options.h"
+#include "services/store/program/options.h"
+#include "services/store/program/replicated.h"
 #include "services/store/restore/restore.h"
 
 namespace kubus::store {

@@ -1,4 +1,4 @@
-#include "services/store/member_program.h"
+#include "services/store/program/replicated.h"
 
 #include <fcntl.h>
 #include <openssl/rand.h>
@@ -14,7 +14,7 @@
 #include "services/store/files/durable.h"
 #include "services/store/journal/segment.h"
 #include "services/store/member/member.h"
-#include "services/store/monitoring.h"
+#include "services/store/program/monitoring.h"
 #include "services/store/replication/founding.h"
 #include "services/store/state/journaled.h"
 

@@ -1,4 +1,4 @@
-#include "services/store/monitoring.h"
+#include "services/store/program/monitoring.h"
 
 #include <set>
 

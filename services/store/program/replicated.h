@@ -4,7 +4,7 @@
 #include <string>
 
 #include "bus/host/program.h"
-#include "services/store/options.h"
+#include "services/store/program/options.h"
 
 namespace kubus::store {
 
