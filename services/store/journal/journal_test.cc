@@ -299,6 +299,19 @@ TEST_F(SegmentTest, damage_before_acknowledged_batches_is_an_error) {
       << s.error().message;
 }
 
+TEST_F(SegmentTest, damage_in_the_middle_of_an_acknowledged_group_is_an_error) {
+  must_open();
+  append(4);  // the last three share a sync
+  workers_.run_all();
+  append_synced(1);
+  journal_.reset();
+  std::string file = segments().back();
+  damage(file, offset_of(file, 2) + sizeof(FrameHeader), "\xff\xfe");
+  Status s = open();
+  ASSERT_FALSE(s.ok());
+  EXPECT_NE(s.error().message.find("up to revision 5 follow"), std::string::npos);
+}
+
 TEST_F(SegmentTest, damage_before_a_later_segment_is_an_error_unless_applied) {
   segment_bytes_ = 8 << 10;
   must_open();
@@ -405,7 +418,7 @@ TEST(MemoryJournal, keeps_a_prefix_when_its_disk_fails) {
   journal->start({[&](auto all) {
                     for (const Durable& d : all) committed.push_back(d.last.value());
                   },
-                  [&](const Error& e) { lost = e.message; }, [](Role, uint64_t) {}});
+                  [&](const Error& e) { lost = e.message; }});
   log->fail_after(2);
   for (uint64_t i = 1; i <= 4; ++i) {
     journal->append({Revision(i), Revision(i), 0, {Payload::copy_of(as_bytes("x"))}, {}});
@@ -426,7 +439,7 @@ struct OnMemory {
     auto recovered = journal->recover(Revision(), Chain{}, [](const JournalEntry& e) {
       return Result<std::vector<ByteView>>(std::vector<ByteView>{e.parts[0].view()});
     });
-    journal->start({[](auto) {}, [](const Error&) {}, [](Role, uint64_t) {}});
+    journal->start({[](auto) {}, [](const Error&) {}});
     return recovered;
   }
   void append(uint64_t from, uint64_t to) {

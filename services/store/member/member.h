@@ -1,6 +1,6 @@
 // A member of a replicated store: a Store on one loop, its Replica on another, and what passes
-// between them. main.cc gives it files and threads, tests give it memory and the simulator. On the
-// store's loop. Both loops must stand still when it is destroyed, and run none of its callbacks
+// between them. ../program gives it files and threads, tests give it memory and the simulator. On
+// the store's loop. Both loops must stand still when it is destroyed, and run none of its callbacks
 // afterwards.
 #pragma once
 
@@ -59,6 +59,9 @@ class Member {
   void confirm();
   void on_tick();
   void end(Result<LogBase> why);
+  // Its own recent status, and those of the members that it lists; nullptr: none.
+  std::pair<const MemberStatus*, std::vector<const MemberStatus*>> listed_statuses() const;
+  uint64_t written_everywhere() const;
 
   MemberPorts ports_;
   bus::Subjects subjects_;

@@ -96,8 +96,8 @@ void Applier::start() {
   if (context_.journal->shared() != nullptr) {
     proposed_ = next_job();
     proposed_->number = last_write() + 1;
-    return run(proposed_, [](ApplyJob& job, Engine& engine) { job.plan(engine); },
-               &Applier::on_planned);
+    return run(
+        proposed_, [](ApplyJob& job, Engine& engine) { job.plan(engine); }, &Applier::on_planned);
   }
   job_ = next_job();
   auto both = [](ApplyJob& job, Engine& engine) {
@@ -204,8 +204,14 @@ uint64_t Applier::last_write() const {
   return value ? decode_revision(*value) : 0;
 }
 
+void Applier::begin_shared() {
+  last_rewrite_ = last_write();
+  context_.journal->shared()->release_table_write(last_write());
+}
+
 void Applier::on_planned(ApplyJob& job) {
-  if (job.status.ok()) return context_.journal->shared()->append_table_write(job.number, encode(job));
+  if (job.status.ok())
+    return context_.journal->shared()->append_table_write(job.number, encode(job));
   auto keep = std::move(proposed_);
   on_failure(job);
 }
@@ -216,7 +222,6 @@ Status Applier::receive(ByteView bytes) {
   uint64_t written = last_write(), last = committed_.empty() ? written : committed_.back()->number;
   if (write->number <= written) {
     if (write->scrubs) context_.journal->scrub(Revision(write->applied.revision), Revision());
-    context_.journal->shared()->release_table_write(written);
     return {};
   }
   if (write->number != last + 1 || write->applied.revision > context_.committed.revision.value()) {
@@ -247,7 +252,8 @@ void Applier::write_committed() {
   }
   // Before the write: after a crash it would count as done.
   if (job_->scrubs) context_.scrub_files(Revision(job_->applied.revision));
-  run(job_, [](ApplyJob& job, Engine& engine) { job.write(engine); }, &Applier::on_done);
+  run(
+      job_, [](ApplyJob& job, Engine& engine) { job.write(engine); }, &Applier::on_done);
 }
 
 void Applier::stop_leading() {
