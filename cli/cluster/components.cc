@@ -244,7 +244,10 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                  .reload_signal = SIGHUP,
                  .niceness = kFirst});
   bool replicated = is_replicated(layout);
-  if (replicated) out.back().reload_key = routed_bus_key(layout);
+  if (replicated) {
+    out.back().reload_key = routed_bus_key(layout);
+    out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
+  }
   if (c.nodes_port != 0) {
     // A server takes a link only at its start: the changed environment restarts it.
     out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);

@@ -33,8 +33,8 @@ alive=$(other "$lost")
 start_writes
 power_off "$lost"
 stop_writes
-as_user create deployment web --image kubus.local/web:1 >/dev/null
-eventually 60 Running as_user get pods
+as_user create deployment web --image kubus.local/web:1 -- /bin/busybox sleep 3600 >/dev/null
+eventually 60 1/1 as_user get deployment web
 step "a new Pod runs"
 expect "$(printf horse | base64)" as_user get secret db -o yaml
 expect "the member $lost doesn't respond" on "$alive" kubus status
@@ -73,10 +73,12 @@ refuse "the store works" on c kubus member recover --yes
 eventually 20 "$(tail -n 1 "$work/acknowledged")" on c kubus get configmaps -l load
 power_off a
 power_off b
+refuse majority on c kubus label node n a=b &
+refused=$!
 eventually 20 Warning on c kubus get nodes
 expect Warning as_user --server https://10.77.0.3:6443 get nodes
-refuse majority on c kubus label node n a=b
 refuse "no majority" on c kubus status
+wait $refused
 expect "only member" on c kubus member recover --yes
 check_writes c
 eventually 20 scaled as_user scale deployment web --replicas 2
