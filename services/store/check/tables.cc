@@ -66,7 +66,7 @@ class Check {
     auto format = value(kMetaFormat, sizeof(uint32_t));
     uint32_t number = 0;
     if (format) std::memcpy(&number, format->data(), sizeof(number));
-    if (number != kStateFormat) {
+    if (number != kStateFormat && number != kReplicatedFormat) {
       return differs("meta", "the format is " + std::to_string(number) + ", not " +
                                  std::to_string(kStateFormat) +
                                  "; an older store is upgraded at its next start");

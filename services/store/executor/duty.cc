@@ -11,7 +11,7 @@ namespace {
 constexpr const char* kNoMajority =
     "the store has no leader, because a majority of its members can't be reached";
 
-// Followers keep no audit, so they get only requests that nobody is refused.
+// Followers keep no audit, so they get only requests that are always permitted.
 bool is_own_history_read(const Incoming& incoming) {
   const auto& operations = *incoming.request->operations();
   wire::Verb verb = operations.Get(0)->verb();
@@ -66,8 +66,8 @@ bool Executor::is_for_another(const Incoming& incoming) {
            pass_on_(incoming);
   }
   // Components must not act on a state that may be out of date.
-  bool of_people = incoming.actor == "admin" || incoming.actor == "gateway";
-  if (of_people && !has_write(*incoming.request, env_.ports.kinds) &&
+  bool from_people = incoming.actor == "admin" || incoming.actor == "gateway";
+  if (from_people && !has_write(*incoming.request, env_.ports.kinds) &&
       !follows_beyond(*incoming.request, env_.state.committed().revision()))
     return false;
   if (duty_ == Duty::kNoMajority)

@@ -40,7 +40,7 @@ Result<PurgeProgress> look(Scope& s, std::string_view token) {
   if (code == std::errc() && end == token.data() + token.size() && id == progress.id)
     return progress;
   return Error(Code::kConflict,
-               "the purge is unknown: the store was restarted before it finished, or another "
+               "the purge is unknown: the store was restarted or changed its leader, or another "
                "purge has started since. Repeat it: purged values stay purged");
 }
 

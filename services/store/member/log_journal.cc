@@ -60,10 +60,6 @@ void LogJournal::append_table_write(uint64_t number, Buffer write) {
   append_(term_, record_of({.kind = RecordKind::kTableWrite, .first = number}, {&body, 1}, {}));
 }
 
-void LogJournal::scrub(Revision, Revision) {
-  scrub_ = delivered_;
-}
-
 Status LogJournal::deliver(const Delivery& delivery) {
   delivered_ = delivery.through;
   unconfirmed_ += delivery.bytes;
@@ -95,6 +91,8 @@ Status LogJournal::deliver(const LogRecord& record) {
                      .last = Revision(head.last),
                      .time_ns = head.time_ns,
                      .note = record.bytes.part(bytes.last(head.note_size))};
+  if (entry.last == revision_ && entry.first <= entry.last && head.chain != chain_)
+    return Error(Code::kInvalid, "the tables have another history; replace this member");
   if (entry.last > revision_) {
     revision_ = entry.last;
     chain_ = head.chain;

@@ -23,7 +23,8 @@ class LogJournal : public SharedJournal {
   void append_table_write(uint64_t number, Buffer write) override;
   void release(Revision applied) override { applied_ = applied; }
   void release_table_write(uint64_t number) override { written_ = number; }
-  void scrub(Revision to, Revision applied) override;
+  // Erases all that was delivered so far, once the tables have it.
+  void scrub(Revision, Revision) override { scrub_ = delivered_; }
   uint64_t syncs() const override { return deliveries_; }
 
   // The term in which this store leads; 0: none.

@@ -65,11 +65,19 @@ void Member::start() {
 }
 
 void Member::on_standing(const Standing& standing) {
-  if (standing.leads == 0 || standing.leads == resigned_term_)
-    return set_duty(standing.no_majority ? Duty::kNoMajority : Duty::kFollow, 0);
+  no_majority_ = standing.no_majority;
+  if (standing.leads == 0 || standing.leads == resigned_term_) return follow();
   set_duty(Duty::kLead, standing.leads);
   store_->executor().set_lease(standing.lease);
   if (standing.must_resign) resign();
+}
+
+// Requests arrive on the store's connection: if that reaches a leader, they are the leader's.
+void Member::follow() {
+  bus::Instant now = ports_.store.clock.now();
+  if (!ports_.store.bus.connected()) leader_known_ = now;
+  bool alone = no_majority_ && now - leader_known_ >= kNoMajorityAfter;
+  set_duty(alone ? Duty::kNoMajority : Duty::kFollow, 0);
 }
 
 void Member::set_duty(Duty duty, uint64_t term) {
@@ -97,11 +105,14 @@ void Member::on_committed(const Delivery& delivery) {
 }
 
 void Member::confirm() {
-  ports_.to_replica([this, progress = journal_->take_progress()] { replica_->confirm(progress); });
+  Progress progress = journal_->take_progress();
+  progress.impaired = store_->state().is_impaired() || !ports_.store.bus.connected();
+  ports_.to_replica([this, progress] { replica_->confirm(progress); });
 }
 
 void Member::on_tick() {
   timer_ = ports_.store.clock.after(kConfirmInterval, [this] { on_tick(); });
+  if (duty_ != Duty::kLead) follow();
   confirm();
   passed_reads_->run_due();
 }
@@ -112,6 +123,8 @@ void Member::on_status(MemberStatus status) {
     leader_term_ = status.term;
     ++leader_changes_;
   }
+  if (!status.leader.empty()) leader_known_ = ports_.store.clock.now();
+  if (duty_ == Duty::kNoMajority) follow();
   statuses_.note(std::move(status), ports_.store.clock.now());
   if (is_new_leader && closed_ && leader_term_ > resigned_term_) std::exchange(closed_, nullptr)();
 }

@@ -1,6 +1,6 @@
 // A member of a replicated store: a Store on one loop, its Replica on another, and what passes
 // between them. ../program gives it files and threads, tests give it memory and the simulator. On
-// the store's loop. Both loops must stand still when it is destroyed, and run none of its callbacks
+// the store's loop. Both loops must be stopped when it is destroyed, and run none of its callbacks
 // afterwards.
 #pragma once
 
@@ -55,6 +55,7 @@ class Member {
   void on_committed(const Delivery& delivery);
   void on_status(MemberStatus status);
   void set_duty(Duty duty, uint64_t term);
+  void follow();
   void resign();
   void confirm();
   void on_tick();
@@ -78,6 +79,8 @@ class Member {
   uint64_t term_ = 0;           // in which it leads
   uint64_t resigned_term_ = 0;  // it never serves in this one again
   uint64_t leader_term_ = 0, leader_changes_ = 0;
+  bool no_majority_ = false;   // as the Replica sees it
+  bus::Instant leader_known_;  // on the store's connection: last heard of, or last disconnected
   bool ended_ = false;
   std::function<void()> closed_;  // set while it hands over
   std::unique_ptr<bus::Timer> timer_, close_timer_;

@@ -138,7 +138,11 @@ void TablesReceiver::begin(CopySource source) {
 }
 
 void TablesReceiver::request() {
-  if (++copy_->requests > kMaxRepeats) return copy_.reset();
+  if (++copy_->requests > kMaxRepeats) {
+    copy_.reset();
+    if (auto emptied = open_(); !emptied) done_(emptied.error());  // no purge would reach its rows
+    return;
+  }
   flatbuffers::FlatBufferBuilder b;
   b.Finish(
       wire::CreateTablesRequestDirect(b, name_.c_str(), copy_->source.id, copy_->id, copy_->page));

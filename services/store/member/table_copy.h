@@ -37,7 +37,7 @@ class TablesSender {
 
 class TablesReceiver {
  public:
-  // Returns new, empty tables.
+  // Returns new, empty tables in place of earlier ones.
   using Open = std::function<Result<std::unique_ptr<Engine>>()>;
   // The tables are complete, with everything up to the base; or they couldn't be written.
   using Done = std::function<void(Result<LogBase>)>;
@@ -46,7 +46,7 @@ class TablesReceiver {
                  Done done);
   TablesReceiver(const TablesReceiver&) = delete;
 
-  // Does nothing while a copy is under way. One that stands still for some seconds is dropped.
+  // Does nothing while a copy is under way. One without progress for some seconds is dropped.
   void begin(CopySource source);
 
  private:

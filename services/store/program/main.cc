@@ -38,8 +38,9 @@ int main(int argc, char** argv) {
     return done ? 0 : program.fail(done.error());
   }
   if (store::is_replicated(options->state_directory)) {
-    return program.fail(Error(Code::kConflict, options->state_directory +
-                                                   " is of a replicated store; it needs --member"));
+    return program.fail(
+        Error(Code::kConflict,
+              options->state_directory + " belongs to a replicated store; it needs --member"));
   }
   host_options.workers = kWorkers;
   bus::Host host(host_options);

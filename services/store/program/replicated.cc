@@ -72,15 +72,17 @@ std::unique_ptr<bus::Subscription> serve_metrics(bus::Ports ports, const StoreOp
                              answer);
 }
 
-// Returns the base of a copy that is complete; nullopt: it was told to end.
+// Returns the base of a copy that is complete; nullopt: it ended on a signal.
 Result<std::optional<LogBase>> serve(bus::HostOptions host_options, const ProgramOptions& options,
                                      const std::string& name) {
   std::string copy = options.state_directory + "/tables.copy";
   if (Status s = remove_tree(copy); !s) return s.error();
   auto log = open_log(options.state_directory + "/log");
   if (!log) return log.error();
-  auto engine =
-      open_lmdb({.directory = options.state_directory + "/tables", .map_size = options.map_bytes});
+  std::string tables = options.state_directory + "/tables";
+  if ((*log)->base().index > 0 && !fs::exists(tables + "/data.mdb"))
+    return Error(Code::kInvalid, tables + " is missing; replace this member");
+  auto engine = open_lmdb({.directory = tables, .map_size = options.map_bytes});
   if (!engine) return engine.error();
   bool serves_metrics = std::exchange(host_options.serves_metrics, false);
   host_options.workers = kStoreWorkers;

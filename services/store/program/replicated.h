@@ -10,7 +10,7 @@ namespace kubus::store {
 
 bool is_replicated(const std::string& directory);
 
-// Serves until it is told to end. kConflict: the directory has the state of a single store.
+// Serves until SIGTERM. kConflict: the directory has the state of a single store.
 Status run_member(const bus::HostOptions& host, const ProgramOptions& options,
                   const std::string& name);
 

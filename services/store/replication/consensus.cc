@@ -13,8 +13,8 @@ using wire::RaftType;
 
 // To one member, without its confirmation.
 constexpr unsigned kEntriesInFlight = 64;
-// A member whose position is unknown gets at most one message in this time.
-constexpr unsigned kProbeMs = 10;
+// libraft sends a member whose position is unknown at most one message in this time.
+constexpr unsigned kHeartbeatMs = 50;
 constexpr size_t kAppendBytes = 512 << 10;
 constexpr unsigned char kResultVersion = 2;
 
@@ -83,7 +83,7 @@ Consensus::Consensus(RaftLog& log, ConsensusOptions options)
   raft_seed(raft_.get(), options_.seed);
   raft_set_election_timeout(raft_.get(),
                             static_cast<unsigned>(options_.election_timeout / milliseconds(1)));
-  raft_set_heartbeat_timeout(raft_.get(), kProbeMs);
+  raft_set_heartbeat_timeout(raft_.get(), kHeartbeatMs);
   raft_set_max_inflight_entries(raft_.get(), kEntriesInFlight);
   raft_set_pre_vote(raft_.get(), true);
 }
@@ -237,6 +237,13 @@ void Consensus::send_entries(const std::string& name, RaftMessage message, uint6
 void Consensus::receive(RaftMessage m) {
   if (m.type == RaftType::Append || m.type == RaftType::Snapshot)
     return receive_append(std::move(m));
+  if (m.type == RaftType::Vote) return receive_vote(m);
+  if (m.type == RaftType::Seen) {
+    // Or libraft would take a member with a slow disk for a silent one, and send everything again.
+    if (m.term != term()) return;
+    m.type = RaftType::AppendResult;
+    m.index = match(m.from);
+  }
   // libraft reads a candidate's variables in other states too.
   if (m.type == RaftType::VoteResult && !campaigns()) return;
   if (m.type == RaftType::AppendResult && m.rejected != 0 && m.term == term()) {
@@ -245,6 +252,19 @@ void Consensus::receive(RaftMessage m) {
     m.index = std::max(m.index, match(m.from));
   }
   step_message(m);
+}
+
+// libraft lets no member vote that has missed the entry that gave it a vote. The others may need it
+// to elect the leader that sends this entry.
+void Consensus::receive_vote(const RaftMessage& m) {
+  std::span<raft_server> servers(raft_->configuration.servers, raft_->configuration.n);
+  auto self = std::ranges::find(servers, raft_->id, &raft_server::id);
+  if (self == servers.end()) return;
+  int role = std::exchange(self->role, RAFT_VOTER);
+  step_message(m);
+  if (role == RAFT_VOTER) return;
+  self->role = role;
+  read_members();
 }
 
 void Consensus::receive_append(RaftMessage m) {
@@ -298,12 +318,20 @@ void Consensus::step_message(const RaftMessage& m, std::span<const LogEntry> ent
 
 // ---- other events ----
 
+// After two elections without a result, votes may be late because of slow disks.
+void Consensus::advance(bus::Duration time) {
+  constexpr uint64_t kQuickElections = 2;
+  constexpr int kSlower = 4;
+  if (!campaigns()) settled_term_ = term();
+  now_ += term() > settled_term_ + kQuickElections ? time / kSlower : time;
+}
+
 // libraft goes back to probing a member that hasn't answered since the last round: each must get a
 // message.
 void Consensus::tick() {
   raft_set_heartbeat_timeout(raft_.get(), 0);
   step(event_of(RAFT_TIMEOUT));
-  raft_set_heartbeat_timeout(raft_.get(), kProbeMs);
+  raft_set_heartbeat_timeout(raft_.get(), kHeartbeatMs);
 }
 
 bus::Duration Consensus::timeout() const {
@@ -340,7 +368,7 @@ bool Consensus::submit(std::span<LogEntry> entries) {
   });
   if (idle) raft_set_heartbeat_timeout(raft_.get(), 0);
   bool taken = step(event, entries);
-  raft_set_heartbeat_timeout(raft_.get(), kProbeMs);
+  raft_set_heartbeat_timeout(raft_.get(), kHeartbeatMs);
   return taken;
 }
 
@@ -373,6 +401,9 @@ uint64_t Consensus::term() const {
 }
 uint64_t Consensus::commit() const {
   return raft_commit_index(raft_.get());
+}
+uint64_t Consensus::members_index() const {
+  return raft_->configuration_committed_index;
 }
 bool Consensus::members_settled() const {
   return raft_->configuration_uncommitted_index == 0;

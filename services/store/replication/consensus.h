@@ -1,5 +1,5 @@
 // Raft for one member: drives libraft's pure core, keeps its log and vote, and passes on its
-// messages. It keeps the inputs away that libraft 0.22 handles wrongly. Snapshots never reach the
+// messages. It filters the inputs that libraft 0.22 handles wrongly. Snapshots never reach the
 // core: a member that needs one is started again on the copy. One thread.
 #pragma once
 
@@ -38,12 +38,12 @@ class Consensus {
   void start();
   const Status& status() const { return status_; }
 
-  void advance(bus::Duration time) { now_ += time; }
+  void advance(bus::Duration time);
   // Call when timeout() has passed, and as leader for each round of heartbeats.
   void tick();
   // How long a member that doesn't lead can wait for messages.
   bus::Duration timeout() const;
-  // Takes everything but a Seen, and a Snapshot that the log doesn't cover.
+  // Takes everything but a Snapshot that the log doesn't cover.
   void receive(RaftMessage message);
   // Lets it vote again before its own timeout.
   void forget_leader();
@@ -65,11 +65,13 @@ class Consensus {
   uint64_t commit() const;
   const Members& members() const { return members_; }
   bool members_settled() const;
+  uint64_t members_index() const;  // of the last committed change
 
  private:
   // Returns false if libraft refuses the event. `entries` are those that the event has.
   bool step(raft_event event, std::span<const LogEntry> entries = {});
   void step_message(const RaftMessage& message, std::span<const LogEntry> entries = {});
+  void receive_vote(const RaftMessage& message);
   void receive_append(RaftMessage message);
   void store(const raft_update& update, const raft_event& event, std::span<const LogEntry> entries);
   void commit_members();
@@ -82,6 +84,7 @@ class Consensus {
   ConsensusOptions options_;
   std::unique_ptr<raft> raft_;
   bus::Duration now_{};
+  uint64_t settled_term_ = 0;  // the last in which it wasn't a candidate
   Members members_;
   Status status_;
 };

@@ -35,6 +35,7 @@ struct MemberStatus {
   uint64_t revision = 0;
   bool copying = false;
   uint64_t table_writes = 0;
+  bool impaired = false;
 };
 
 flatbuffers::DetachedBuffer encode(const RaftMessage& message);

@@ -15,7 +15,7 @@ namespace kubus::store {
 
 struct LogLimits {
   size_t segment_bytes = 16 << 20, segment_entries = 16'384;
-  // Of what the tables have, so much is kept for members that were away.
+  // Segments that stay although the tables have them, for members that were away.
   size_t kept_segments = 8;
   size_t cached_bytes = 8 << 20;    // of durable entries
   size_t zeroed_bytes = 256 << 10;  // ahead of small writes, whose sync then needs no metadata

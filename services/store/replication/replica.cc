@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "bus/member_subjects.h"
-#include "schemas/lib/base/strings.h"
 
 namespace kubus::store {
 namespace {
@@ -13,12 +12,9 @@ using std::chrono::seconds;
 using wire::MemberRole;
 using wire::RaftType;
 
-constexpr int kTicksInTimeout = 6;
 constexpr bus::Duration kStatusInterval = milliseconds(200);
-constexpr bus::Duration kNoMajorityAfter = seconds(2);
-// For a member to finish its copy and start again, or for all to receive what replaces purged
-// entries.
-constexpr bus::Duration kCopyHold = seconds(10), kScrubDelay = seconds(1);
+// An impaired member starts an election only after this time without a leader.
+constexpr bus::Duration kImpairedWait = seconds(3);
 
 Status check_membership(Membership membership) {
   if (membership == Membership::kRemoved)
@@ -53,17 +49,9 @@ Replica::Replica(bus::Ports ports, const ClusterName& cluster, ReplicaOptions op
            std::bind_front(&Replica::send, this), std::bind_front(&Replica::responds, this)}),
       delivered_(log_->base().index) {}
 
-template <class F>
-void Replica::handle(F&& event) {
-  if (stopped_) return;
-  advance_clock();
-  event();
-  report();
-}
-
 void Replica::start(ReplicaHandler handler) {
   handler_ = std::move(handler);
-  now_ = leader_known_ = ports_.clock.now();
+  now_ = leader_known_ = progress_at_ = ports_.clock.now();
   // It may have confirmed a lease just before it was restarted.
   abstain_until_ = now_ + options_.election_timeout;
   log_->start(ports_.workers, [this](const Status& s) {
@@ -105,13 +93,13 @@ void Replica::report() {
   }
   if (consensus_.leads() && !leadership_) begin_term();
   if (leadership_ && leadership_->resigned) hand_over();
-  auto tell = [this] {
+  auto report_standing = [this] {
     if (Standing now = standing(); now != reported_) handler_.standing(reported_ = now);
   };
-  tell();
+  report_standing();
   deliver();
   if (stopped_) return;
-  tell();
+  report_standing();
   if (was_leading != leadership_.has_value()) publish_status();
 }
 
@@ -122,9 +110,11 @@ void Replica::stop(Error error) {
 }
 
 void Replica::on_tick() {
-  if (consensus_.leads() || consensus_.timeout() == bus::Duration(0)) consensus_.tick();
+  if (leadership_) give_way_if_impaired();
+  bool waits = !consensus_.leads() && is_impaired() && now_ - leader_known_ < kImpairedWait;
+  if (consensus_.leads() || (!waits && consensus_.timeout() == bus::Duration(0))) consensus_.tick();
   bus::Duration next = options_.election_timeout / kTicksInTimeout;
-  if (!consensus_.leads())
+  if (!consensus_.leads() && !waits)
     next = std::clamp<bus::Duration>(consensus_.timeout(), milliseconds(1), next);
   timer_ = ports_.clock.after(next, [this] { handle([this] { on_tick(); }); });
   if (knows_leader()) leader_known_ = now_;
@@ -161,10 +151,8 @@ void Replica::on_message(RaftMessage m) {
   if (m.generation != log_->identity().generation) return;
   contacts_.note(m.from, now_);
   if (of_leader && m.term >= consensus_.term()) return on_leader_message(std::move(m));
-  if (m.type == RaftType::Seen) {
-    if (m.term == consensus_.term()) contacts_.note_seen(m.from, {m.stamp});
-    return;
-  }
+  if (m.type == RaftType::Seen && m.term == consensus_.term())
+    contacts_.note_seen(m.from, {m.stamp});
   if (m.type == RaftType::Vote && !m.handed_over) {
     if (now_ < abstain_until_) return;
     consensus_.forget_leader();
@@ -220,85 +208,6 @@ void Replica::set_membership(Membership membership) {
   if (!s) stop(s.error());
 }
 
-// ---- leading ----
-
-void Replica::begin_term() {
-  LogEntry barrier{.type = EntryType::kBarrier};
-  // libraft appends one itself, unless it knows that everything is committed.
-  if (log_->term_at(log_->last_index()) != consensus_.term()) consensus_.submit({&barrier, 1});
-  leadership_ = {.term = consensus_.term(), .barrier = log_->last_index()};
-  contacts_.forget_seen();
-  ports_.log.info("elected for term " + std::to_string(consensus_.term()));
-}
-
-void Replica::append(uint64_t term, const Payload& record) {
-  handle([&] {
-    if (reported_.leads != term) return;
-    std::vector<LogEntry> entries = split_record(record, options_.entry_bytes);
-    // The store has built on this record: no later one of this term may follow without it.
-    if (!consensus_.submit(entries)) consensus_.step_down();
-  });
-}
-
-void Replica::resign(uint64_t term) {
-  handle([&] {
-    if (leadership_ && leadership_->term == term) leadership_->resigned = now_;
-  });
-}
-
-// A successor could be elected at any later time of this term, so this member never serves in it
-// again.
-void Replica::hand_over() {
-  if (now_ - *leadership_->resigned >= options_.election_timeout) return consensus_.step_down();
-  for (const ListedMember& m : Members(consensus_.members())) {
-    bool fits =
-        m.votes && m.id != id_ && responds(m.id) && consensus_.match(m.id) == log_->last_index();
-    if (fits && !std::exchange(leadership_->transferred, true)) consensus_.transfer(m.id);
-  }
-}
-
-RosterFacts Replica::roster_facts() const {
-  constexpr uint64_t kNear = 128;  // entries
-  auto has_caught_up = [this](uint64_t id) {
-    return consensus_.match(id) >= std::max(leadership_->barrier, log_->base().index) &&
-           consensus_.match(id) + kNear >= log_->last_index();
-  };
-  return {consensus_.members(),
-          id_,
-          log_->identity().generation,
-          statuses_.recent(now_),
-          std::bind_front(&Replica::responds, this),
-          has_caught_up};
-}
-
-// Only after an entry of its own term is committed: else two lists of different leaders could both
-// find a majority.
-bool Replica::may_change_members() const {
-  return consensus_.leads() && reported_.leads == consensus_.term() && consensus_.members_settled();
-}
-
-void Replica::change_members(const Members& members) {
-  LogEntry entry{.type = EntryType::kMembers, .data = encode_members(members)};
-  if (!consensus_.submit({&entry, 1})) return;
-  std::string names;
-  for (const ListedMember& m : members)
-    names += (names.empty() ? "" : ", ") + m.name + (m.votes ? "" : " (no vote yet)");
-  ports_.log.info("the members are now " + names);
-}
-
-void Replica::on_command(Payload payload) {
-  const auto* command = verified_root<wire::MemberCommand>(&payload);
-  if (command == nullptr || !may_change_members()) return;
-  std::string name = string_of(command->remove());
-  std::optional<Members> rest = leadership_->roster.remove(roster_facts(), name);
-  if (!rest) return;
-  if (name == options_.name) {
-    leadership_->must_resign = true;
-  } else {
-    change_members(*rest);
-  }
-}
-
 // ---- reporting ----
 
 bool Replica::knows_leader() const {
@@ -336,48 +245,9 @@ void Replica::publish_status() {
   flatbuffers::DetachedBuffer bytes =
       encode(MemberStatus{options_.name, id_, own.generation, role, consensus_.term(), leader,
                           consensus_.members(), consensus_.members_settled(), progress_.revision,
-                          now_ < copying_until_, progress_.table_writes});
+                          now_ < copying_until_, progress_.table_writes, is_impaired()});
   ports_.bus.publish(bus::member_status(subjects_, options_.name), {bytes.data(), bytes.size()});
   next_status_ = now_ + kStatusInterval;
-}
-
-// ---- the store's side of the log ----
-
-void Replica::deliver() {
-  if (delivered_ >= consensus_.commit() || unconfirmed_ >= options_.delivery_bytes) return;
-  Delivery delivery;
-  while (delivered_ < consensus_.commit() && delivery.bytes < options_.delivery_bytes / 4) {
-    auto entry = log_->entry(++delivered_);
-    if (!entry) return stop(entry.error());
-    delivery.bytes += entry_space(entry->data.size());
-    if (auto record = joiner_.add(delivered_, *entry))
-      delivery.records.push_back(*std::move(record));
-  }
-  delivery.through = joiner_.last_finished(delivered_);
-  unconfirmed_ += delivery.bytes;
-  handler_.committed(std::move(delivery));
-}
-
-void Replica::confirm(const Progress& progress) {
-  handle([&] {
-    unconfirmed_ -= progress.bytes;
-    if (progress.scrub > progress_.scrub) {
-      log_->close_segment();
-      scrub_at_ = now_ + kScrubDelay;
-    }
-    progress_ = progress;
-  });
-}
-
-void Replica::hold_log() {
-  held_until_ = ports_.clock.now() + kCopyHold;
-}
-
-void Replica::trim() {
-  if (stopped_ || now_ < held_until_) return;
-  bool scrubs = progress_.scrub > log_->base().index && now_ >= scrub_at_;
-  log_->trim(progress_.released, scrubs ? 0 : log_->limits().kept_segments);
-  consensus_.on_trimmed();
 }
 
 }  // namespace kubus::store

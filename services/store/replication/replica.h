@@ -1,6 +1,7 @@
 // One member's part in the replicated log: Raft over the bus, the leader's lease, changes of
 // members, and delivery of committed records. It runs on a loop and a bus connection of its own, so
-// nothing that the store does delays a heartbeat. All calls and callbacks are on that loop.
+// the store's long turns and bursts of events delay no heartbeat. All calls and callbacks are on
+// that loop.
 #pragma once
 
 #include <functional>
@@ -13,6 +14,8 @@
 #include "services/store/replication/roster.h"
 
 namespace kubus::store {
+
+inline constexpr bus::Duration kNoMajorityAfter = std::chrono::seconds(2);
 
 struct ReplicaOptions {
   std::string name;
@@ -44,6 +47,7 @@ struct Progress {
   uint64_t released = 0;  // the tables have all records that begin up to this index
   uint64_t scrub = 0;     // entries up to this index must leave the disk
   uint64_t revision = 0, table_writes = 0;
+  bool impaired = false;  // it couldn't serve as leader
 };
 
 // The leader's log begins too late for this member.
@@ -74,8 +78,10 @@ class Replica {
   void start(ReplicaHandler handler);
   // Does nothing unless this member still leads in that term.
   void append(uint64_t term, const Payload& record);
+  // Call several times a second: a member whose store is silent gives way to the others.
   void confirm(const Progress& progress);
-  // Keeps the log from being trimmed for a while: another member is copying the tables.
+  // Another member is copying the tables: keeps the log until all have caught up, for some minutes
+  // at most.
   void hold_log();
   // Passes the leadership of that term on. The store must have stopped to serve.
   void resign(uint64_t term);
@@ -84,9 +90,16 @@ class Replica {
   Replica(bus::Ports ports, const ClusterName& cluster, ReplicaOptions options,
           std::unique_ptr<RaftLog> log);
 
+  static constexpr int kTicksInTimeout = 6;
+
   // Wraps each event: moves Raft's clock before it, and reports what it changed.
   template <class F>
-  void handle(F&& event);
+  void handle(F&& event) {
+    if (stopped_) return;
+    advance_clock();
+    event();
+    report();
+  }
   void advance_clock();
   void report();
   void stop(Error error);
@@ -101,6 +114,10 @@ class Replica {
 
   void begin_term();
   void hand_over();
+  bool is_impaired() const;
+  bool can_take_over(const ListedMember& member) const;
+  void give_way_if_impaired();
+  bool has_caught_up(uint64_t id) const;
   RosterFacts roster_facts() const;
   bool may_change_members() const;
   void change_members(const Members& members);
@@ -132,6 +149,7 @@ class Replica {
   // As leader.
   struct Leadership {
     uint64_t term = 0, barrier = 0;  // its first entry
+    bus::Instant able_at;            // when it was elected, or last wasn't impaired
     Roster roster;
     bool must_resign = false;
     std::optional<bus::Instant> resigned;
@@ -144,7 +162,7 @@ class Replica {
   uint64_t delivered_ = 0;
   size_t unconfirmed_ = 0;
   Progress progress_;
-  bus::Instant held_until_, scrub_at_, next_status_;
+  bus::Instant progress_at_, held_until_, scrub_at_, next_status_;
 
   std::unique_ptr<bus::Timer> timer_;
   std::vector<std::unique_ptr<bus::Subscription>> subscriptions_;

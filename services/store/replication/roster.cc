@@ -35,11 +35,11 @@ std::optional<Members> Roster::admit(const RosterFacts& facts, const MemberStatu
   if (joining.role != wire::MemberRole::Joining || foreign || removed_.contains(joining.id) ||
       find_member(facts.members, joining.id) != nullptr)
     return std::nullopt;
-  auto namesake = std::ranges::find(facts.members, joining.name, &ListedMember::name);
-  if (namesake != facts.members.end()) {
-    auto is_it = [&](const MemberStatus* s) { return s->id == namesake->id; };
-    bool lives = namesake->id == facts.leader || std::ranges::any_of(facts.statuses, is_it);
-    return lives ? std::nullopt : without(facts, namesake->id);
+  auto same_name = std::ranges::find(facts.members, joining.name, &ListedMember::name);
+  if (same_name != facts.members.end()) {
+    auto has_its_id = [&](const MemberStatus* s) { return s->id == same_name->id; };
+    bool runs = same_name->id == facts.leader || std::ranges::any_of(facts.statuses, has_its_id);
+    return runs ? std::nullopt : without(facts, same_name->id);
   }
   if (facts.members.size() >= kMaxMembers) return std::nullopt;
   Members members = facts.members;

@@ -31,7 +31,7 @@ TEST_F(RosterTest, ANewMemberVotesOnceItHasCaughtUp) {
   EXPECT_TRUE(roster_.next(facts()).value().back().votes);
 }
 
-TEST_F(RosterTest, ReplacesANamesakeOnlyIfThatIsGone) {
+TEST_F(RosterTest, ReplacesAMemberOfTheSameNameOnlyIfThatIsGone) {
   statuses_ = {{.name = "c", .id = 4}, {.name = "c", .id = 3, .role = wire::MemberRole::Follower}};
   EXPECT_FALSE(roster_.next(facts()));
   statuses_.pop_back();

@@ -221,7 +221,7 @@ Status Applier::receive(ByteView bytes) {
   if (!write) return Error(Code::kInvalid, "a write of the tables is malformed");
   uint64_t written = last_write(), last = committed_.empty() ? written : committed_.back()->number;
   if (write->number <= written) {
-    if (write->scrubs) context_.journal->scrub(Revision(write->applied.revision), Revision());
+    if (write->scrubs) context_.journal->scrub({}, {});
     return {};
   }
   if (write->number != last + 1 || write->applied.revision > context_.committed.revision.value()) {
@@ -301,9 +301,13 @@ bool Applier::is_saturated(size_t percent) {
 
 // ---- room ----
 
+bool Applier::can_write() const {
+  return failure_.empty() && !is_full(context_.usage);
+}
+
 Room Applier::room() const {
   const EngineUsage& usage = context_.usage;
-  if (!context_.journal_failure.empty() || !failure_.empty() || is_full(usage)) return Room::kNone;
+  if (!context_.journal_failure.empty() || !can_write()) return Room::kNone;
   bool tight = usage.percent() >= kMapDeletesOnly || usage.disk_free < kDiskDeletesOnly;
   return tight ? Room::kDeletesOnly : Room::kOk;
 }

@@ -58,6 +58,7 @@ class Applier {
 
   Room room() const;
   std::string room_reason() const;
+  bool can_write() const;
   // While there is no room, checks for it once a second: no write would show it.
   void watch_room();
 

@@ -84,8 +84,9 @@ void ApplyJob::write(Engine& engine) {
   std::string applied_value = encode(applied), compacted_value = encode(compacted);
   puts.push_back(meta(kMetaApplied, applied_value));
   puts.push_back(meta(kMetaCompacted, compacted_value));
-  std::string number_value = encode_revision(number);
-  if (number != 0) puts.push_back(meta(kMetaWrites, number_value));
+  std::string number_value = encode_revision(number), format = encode_format(kReplicatedFormat);
+  if (number != 0)
+    puts.insert(puts.end(), {meta(kMetaWrites, number_value), meta(kMetaFormat, format)});
   puts = sorted(std::move(puts));
   tables = std::shared_ptr<const Snapshot>();  // it would prevent LMDB from reusing pages
   status = engine.write(puts);

@@ -180,6 +180,9 @@ std::string pruned_key(uint16_t kind) {
   put_u16(&key, kind);
   return key;
 }
+std::string encode_format(uint32_t format) {
+  return std::string(reinterpret_cast<const char*>(&format), sizeof(format));
+}
 std::string encode_revision(uint64_t revision) {
   return raw(revision);
 }

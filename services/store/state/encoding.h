@@ -18,6 +18,8 @@
 namespace kubus::store {
 
 inline constexpr uint32_t kStateFormat = 4;
+// The same tables in a replicated store: older programs would ignore its log.
+inline constexpr uint32_t kReplicatedFormat = 5;
 
 // ---- keys ----
 void put_u16(std::string* key, uint16_t v);
@@ -96,6 +98,7 @@ inline constexpr std::string_view kMetaFormat = "format", kMetaCluster = "cluste
                                   kMetaPruned = "thinned/", kMetaWrites = "writes";
 // The revision up to which a kind's history is pruned.
 std::string pruned_key(uint16_t kind);
+std::string encode_format(uint32_t format);
 std::string encode_revision(uint64_t revision);
 uint64_t decode_revision(ByteView value);
 

@@ -15,11 +15,6 @@ std::string random_id(bus::Random& random) {
   return fmt::format("{:016x}{:016x}", random.next(), random.next());
 }
 
-std::string format_value() {
-  uint32_t format = kStateFormat;
-  return std::string(reinterpret_cast<const char*>(&format), sizeof(format));
-}
-
 class Opening {
  public:
   Opening(StateContext& context, Applier& applier) : context_(context), applier_(applier) {}
@@ -53,8 +48,7 @@ class Opening {
 
   // Raises the format number, because older programs can't read data written from now on.
   Status upgrade_format() {
-    auto kept = context_.tables.snapshot().get(Keyspace::kMeta, as_bytes(kMetaFormat));
-    if (as_text(*kept) == format_value()) return {};
+    if (format_ >= kStateFormat) return {};
     Status s = upgrade_tables(*context_.engine, context_.latest.revision);
     return s.ok() ? context_.tables.load(*context_.engine) : s;
   }
@@ -63,7 +57,8 @@ class Opening {
 
  private:
   Status create_tables() {
-    std::string format = format_value(), none = encode(Applied()), id = context_.options.cluster_id;
+    std::string format = encode_format(kStateFormat), none = encode(Applied()),
+                id = context_.options.cluster_id;
     if (id.empty()) id = random_id(context_.ports.random);
     std::vector<Put> puts = {{Keyspace::kMeta, false, as_bytes(kMetaFormat), as_bytes(format)},
                              {Keyspace::kMeta, false, as_bytes(kMetaCluster), as_bytes(id)},
@@ -76,13 +71,12 @@ class Opening {
   Status check_tables() {
     const Snapshot& tables = context_.tables.snapshot();
     auto format = tables.get(Keyspace::kMeta, as_bytes(kMetaFormat));
-    uint32_t number = 0;
-    if (format && format->size() == sizeof(number))
-      std::memcpy(&number, format->data(), sizeof(number));
-    if (number == 0 || number > kStateFormat) {
-      return Error(Code::kInvalid, "the store has format " + std::to_string(number) +
+    if (format && format->size() == sizeof(format_))
+      std::memcpy(&format_, format->data(), sizeof(format_));
+    if (format_ == 0 || format_ > kReplicatedFormat) {
+      return Error(Code::kInvalid, "the store has format " + std::to_string(format_) +
                                        "; this program reads formats up to " +
-                                       std::to_string(kStateFormat));
+                                       std::to_string(kReplicatedFormat));
     }
     auto cluster = tables.get(Keyspace::kMeta, as_bytes(kMetaCluster));
     const std::string& expected = context_.options.cluster_id;
@@ -103,6 +97,7 @@ class Opening {
 
   StateContext& context_;
   Applier& applier_;
+  uint32_t format_ = 0;
   std::vector<std::shared_ptr<Batch>> batches_;  // recovered
 };
 

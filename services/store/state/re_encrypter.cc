@@ -37,19 +37,32 @@ void ReEncrypter::start() {
   to_ = context_.latest.revision.value();
 }
 
+// A newer key in the file may not have reached the other members yet: it is taken only if the
+// present one is gone.
 void ReEncrypter::take_over() {
-  if (Status s = load_keys(&context_); !s) context_.ports.log.error(s.error().message);
   if (context_.keys->empty()) return;
+  auto present = context_.keys;
+  if (Status s = load_keys(&context_); !s) context_.ports.log.error(s.error().message);
+  if (context_.keys->find(present->newest().id) != nullptr) context_.keys = present;
   start();
   taken_over_ = true;
 }
 
 void ReEncrypter::learn_key_of(ByteView body) {
   auto header = secrets::header_of(body);
-  if (!header || header->key_id == 0 || context_.keys->find(header->key_id) != nullptr) return;
-  if (load_keys(&context_) && context_.keys->find(header->key_id) != nullptr) return;
+  if (!header || header->key_id == 0 || header->key_id == missing_key_ ||
+      context_.keys->find(header->key_id) != nullptr)
+    return;
+  missing_key_ = header->key_id;
+  if (!lacks_key()) return;
   context_.ports.log.error("the file of encryption keys lacks the key " +
                            secrets::id_text(header->key_id) + "; copy it from another member");
+}
+
+bool ReEncrypter::lacks_key() {
+  if (missing_key_ != 0 && load_keys(&context_) && context_.keys->find(missing_key_) != nullptr)
+    missing_key_ = 0;
+  return missing_key_ != 0;
 }
 
 // What is written from now on is under the newest key, so all other bodies have lower revisions.

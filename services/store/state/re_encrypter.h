@@ -20,11 +20,13 @@ class ReEncrypter {
   // or one that is still in use is missing.
   Result<ReEncryptionProgress> reload_keys();
   bool is_active() const { return active_; }
-  // For a new leader: reads the keys again, and continues what the former one may have begun.
+  // For a new leader: continues what the former one may have begun.
   void take_over();
   void cancel() { active_ = false; }
   // For a follower: reads the keys again if the body is under an unknown one.
   void learn_key_of(ByteView body);
+  // Whether such a key is still not in the file.
+  bool lacks_key();
 
   void plan(ApplyJob* job) const;
   void on_done(const ReEncryptionStep& step);
@@ -37,6 +39,7 @@ class ReEncrypter {
   bool active_ = false, found_plain_ = false, taken_over_ = false;
   uint64_t at_ = 0, to_ = 0;  // revisions: done, and to do
   uint64_t changed_ = 0;
+  uint64_t missing_key_ = 0;
 };
 
 }  // namespace kubus::store

@@ -205,6 +205,10 @@ void State::follow() {
   parts_->applier.stop_leading();
 }
 
+bool State::is_impaired() {
+  return !parts_->applier.can_write() || parts_->re_encrypter.lacks_key();
+}
+
 TableWrites State::table_writes() const {
   return {parts_->applier.last_write(), parts_->applier.last_rewrite()};
 }

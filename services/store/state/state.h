@@ -153,6 +153,8 @@ class State {
   // Commits that are under way fail, although they may still happen.
   void follow();
   TableWrites table_writes() const;
+  // Whether it couldn't serve as leader: the tables can't be written, or a key is missing.
+  bool is_impaired();
 
   const std::string& cluster_id() const;
   Room room() const;

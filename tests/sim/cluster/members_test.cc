@@ -196,6 +196,44 @@ TEST_F(Replicated, WithoutAMajorityItServesReadsUntilItIsFoundedAgain) {
   EXPECT_TRUE(get("b"));
 }
 
+TEST_F(Replicated, AMemberThatMissedItsPromotionStillVotes) {
+  MemberMachine &first = leader(), &second = follower();
+  for (MemberMachine& machine : members_.machines()) {
+    if (&machine != &first) members_.wipe(machine);
+  }
+  process(first).kill();
+  ASSERT_TRUE(members_.found(first));
+  process(first).start();
+  process(second).start();
+  // The link breaks just as the leader appends the promotion.
+  world_.on_trace([&](std::string_view line) {
+    if (line.ends_with("the members are now " + first.name + ", " + second.name))
+      second.replica_host->set_connected(false);
+  });
+  ASSERT_TRUE(world_.run_until([&] { return second.copies > 1; }));
+  ASSERT_TRUE(world_.run_until([&] { return members_.leader() == nullptr; }, seconds(10)));
+  world_.on_trace(nullptr);
+  second.replica_host->set_connected(true);
+  EXPECT_TRUE(call(create("a")));
+}
+
+TEST_F(Replicated, ALeaderWhoseTablesFailGivesWay) {
+  MemberMachine& first = leader();
+  first.tables->set_failure("the disk is broken");
+  ASSERT_TRUE(call(create("a")));
+  world_.run_for(seconds(4));
+  EXPECT_NE(&leader(), &first);
+  EXPECT_TRUE(call(create("b", "written meanwhile")));
+  first.tables->set_failure("");
+  world_.run_for(seconds(4));
+  EXPECT_TRUE(holds(first, "written meanwhile"));
+}
+
+TEST_F(Replicated, ALeaderWhoseStoreHangsGivesWay) {
+  process(leader()).host()->pause();
+  EXPECT_TRUE(call(create("a")));
+}
+
 TEST_F(Replicated, TheLeaderCanBeRemoved) {
   MemberMachine& first = leader();
   for (int i = 0; i < 20; ++i) {
