@@ -14,6 +14,8 @@ target_link_libraries(etcd-load PRIVATE PkgConfig::GRPCPP protobuf::libprotobuf)
 
 add_executable(store-load store_load.cc)
 target_link_libraries(store-load PRIVATE kubus_bus_host kubus_bus_kit kubus_codec)
+add_executable(member-load member_load.cc)
+target_link_libraries(member-load PRIVATE kubus_bus_host kubus_bus_kit kubus_codec kubus_schema_members)
 add_executable(https-load https_load.cc https/client.cc)
 target_link_libraries(https-load PRIVATE kubus_codec OpenSSL::SSL Boost::boost Threads::Threads)
 add_executable(subscribers-load subscribers_load.cc)
