@@ -57,6 +57,9 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
     const wire::Operation& op = *incoming.request->operations()->Get(0);
     note_refusal(audit_, incoming, op, why, ports_);
   });
+  intake_->on_busy([this](std::string_view actor, std::string_view id) {
+    return !executor_->has_lease() || state_->remembered(actor, id).has_value();
+  });
   Environment env{.ports = ports_,
                   .state = *state_,
                   .authorizer = *authorizer_,

@@ -42,7 +42,7 @@ void Executor::set_duty(Duty duty) {
 }
 
 void Executor::set_lease(bus::Instant until) {
-  bool expired = lease_ <= env_.ports.clock.now();
+  bool expired = !has_lease();
   lease_ = until;
   if (expired) wake();
 }

@@ -63,6 +63,7 @@ class Executor {
   void set_duty(Duty duty);
   // A leader runs no turn after this time: another one might exist.
   void set_lease(bus::Instant until);
+  bool has_lease() const { return env_.ports.clock.now() < lease_; }
   // `f` gets the administrator's reads of the history, and returns true if it passes one on.
   void on_history_read(std::function<bool(const Incoming&)> f) { pass_on_ = std::move(f); }
   // Keeps caches and refusals in step with the leader.

@@ -93,6 +93,7 @@ void Intake::on_message(const bus::Message& message) {
   bus::Duration left = time_left(*request);
   if (!queues_.push({std::move(payload), request, subject->actor, message.reply}, left)) {
     ++stats_.busy;
+    if (may_have_run_ && may_have_run_(subject->actor, id)) return;
     Error busy(Code::kTooManyRequests, "too many requests of " + subject->actor + " are waiting");
     busy.retry_after_seconds = kBusyDelaySeconds;
     return refuse(message, id, std::move(busy));

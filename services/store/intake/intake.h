@@ -30,6 +30,12 @@ class Intake {
   void on_forbidden(std::function<void(const Incoming&, const Error&)> f) {
     on_forbidden_ = std::move(f);
   }
+  // `f` returns whether a request may have run, here or on another member. If there is no room for
+  // such a request it is dropped, because a refusal would say that it didn't; its client repeats
+  // it.
+  void on_busy(std::function<bool(std::string_view actor, std::string_view id)> f) {
+    may_have_run_ = std::move(f);
+  }
   // Starts taking requests.
   void listen();
   void silence() { subscription_.reset(); }
@@ -52,6 +58,7 @@ class Intake {
   std::function<bool(std::string_view)> may_impersonate_;
   std::function<void()> wake_;
   std::function<void(const Incoming&, const Error&)> on_forbidden_;
+  std::function<bool(std::string_view, std::string_view)> may_have_run_;
   IntakeStats stats_;
   std::unique_ptr<bus::Subscription> subscription_;
 };

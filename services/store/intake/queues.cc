@@ -137,7 +137,9 @@ void FairQueues::charge(bus::Duration time) {
   auto at = by_name_.find(last_role_);
   if (at == by_name_.end()) return;
   constexpr int kRemembered = 8;
-  at->second.average_time += (time - at->second.average_time) / kRemembered;
+  // A single pause of the process must not make all requests look slow.
+  bus::Duration& average = at->second.average_time;
+  average += (std::min(time, 4 * average + std::chrono::milliseconds(5)) - average) / kRemembered;
   at->second.callers.charge(last_caller_, time.count());
   roles_.charge(last_role_, time.count());
 }

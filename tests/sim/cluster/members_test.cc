@@ -234,6 +234,23 @@ TEST_F(Replicated, ALeaderWhoseStoreHangsGivesWay) {
   EXPECT_TRUE(call(create("a")));
 }
 
+TEST_F(Replicated, ALeaderWithoutALeaseRefusesNothing) {
+  constexpr size_t kBeyondTheQueue = 4200;
+  leader().replica_host->pause();
+  world_.run_for(milliseconds(280));
+  size_t answered = 0, created = 0;
+  for (size_t i = 0; i < kBeyondTheQueue; ++i) {
+    client_.call(create("a" + std::to_string(i)), [&](const Result<kit::Answer>& answer) {
+      ++answered;
+      created += answer.ok();
+    });
+  }
+  world_.run_for(milliseconds(10));
+  EXPECT_EQ(answered, 0U);
+  world_.run_until([&] { return answered == kBeyondTheQueue; });
+  EXPECT_GT(created, 4000U);
+}
+
 TEST_F(Replicated, TheLeaderCanBeRemoved) {
   MemberMachine& first = leader();
   for (int i = 0; i < 20; ++i) {
