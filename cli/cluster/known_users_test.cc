@@ -62,9 +62,10 @@ TEST_F(KnownUsers, TheServerLetsThemDoTheirPartAlone) {
             "publish: { allow: [\"kubus.default.api.user:a%2Eb.>\", "
             "\"kubus.replay.*.api.user:a%2Eb.>\"] }");
   EXPECT_EQ(line("subscribe"),
-            "subscribe: { allow: [\"kubus.default.reply.user:a%2Eb.>\", "
+            "subscribe: { allow: [\"kubus.default.reply.user:a%2Eb.>\", \"kubus.default.leader\", "
             "\"kubus.default.event._.pods.shop.*\", \"kubus.default.head.namespace._.pods.shop\", "
-            "\"kubus.replay.*.reply.user:a%2Eb.>\", \"kubus.replay.*.event._.pods.shop.*\", "
+            "\"kubus.replay.*.reply.user:a%2Eb.>\", \"kubus.replay.*.leader\", "
+            "\"kubus.replay.*.event._.pods.shop.*\", "
             "\"kubus.replay.*.head.namespace._.pods.shop\", \"kubus.default.admission.images\"] }");
   EXPECT_EQ(line("allow_responses"), "allow_responses: { max: 1, expires: \"1m\" }");
   EXPECT_EQ(config.find("no-password"), std::string::npos);

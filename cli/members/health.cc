@@ -13,6 +13,7 @@ constexpr uint64_t kMaxLag = 10'000;
 std::string state_of(const Roster& roster, const ListedMember& member) {
   const MemberStatus *status = roster.member(member.id), *leader = roster.leader();
   if (status == nullptr) return "silent";
+  if (status->impaired) return "impaired";
   if (leader == nullptr || status->leader.empty()) return "no leader";
   if (status->id == leader->id) return "leader";
   if (!member.votes) return "joining";
@@ -47,6 +48,9 @@ std::vector<Finding> member_problems(const Roster& roster) {
       out.push_back({"the member " + member.name + " doesn't respond",
                      "run `kubus doctor` on its machine; if that is gone, `kubus node remove " +
                          member.name + " --lost`"});
+    } else if (state == "impaired") {
+      out.push_back({"the member " + member.name + " can't write its tables, lacks a key or hangs",
+                     "run `kubus doctor` and read logs/store.log on its machine"});
     } else if (led && state != "leader" && state != "follower") {
       out.push_back({"the member " + member.name + " hasn't caught up with the leader",
                      "if that lasts, read logs/store.log on its machine"});

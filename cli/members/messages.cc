@@ -58,7 +58,8 @@ std::optional<MemberStatus> decode_member_status(ByteView bytes) {
                      .leader = string_of(s.leader()),
                      .members = {},
                      .members_settled = s.members_settled(),
-                     .copying = s.copying()};
+                     .copying = s.copying(),
+                     .impaired = s.impaired()};
     if (s.members() == nullptr) return out;
     for (const wire::ListedMember* m : *s.members())
       out.members.push_back({m->id(), string_of(m->name()), m->votes()});

@@ -25,7 +25,7 @@ struct MemberStatus {
   wire::MemberRole role{};
   std::string leader;
   std::vector<ListedMember> members;
-  bool members_settled = false, copying = false;
+  bool members_settled = false, copying = false, impaired = false;
 
   const ListedMember* find(const std::string& member) const;
 };
