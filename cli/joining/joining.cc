@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 #include <charconv>
+#include <cstdio>
 #include <filesystem>
 
 #include "cli/cluster/control_plane.h"
@@ -89,6 +90,7 @@ Status leave_control_plane(const Layout& layout) {
   for (int n = 1; aside.empty() || exists(aside); ++n)
     aside = layout.dir + "/former-" + std::to_string(n) + "/";
   if (Status s = make_directories(aside, kSecretDirectory); !s) return s;
+  std::printf("  note       the former member's data and keys are now in %s\n", aside.c_str());
   for (const char* name : {"store", "pki", "credentials", "bus", "queues", "kubeconfig",
                            "backups.json", "control-plane"}) {
     std::string from = layout.dir + "/" + name;

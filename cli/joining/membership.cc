@@ -72,7 +72,7 @@ ObjectKey credential_key(const std::string& node) {
 Status check_membership(const Layout& layout, const ClusterConfig& config, int64_t now) {
   auto lost = [&](const std::string& why) {
     return Error(Code::kForbidden, why + ". To join again, run `kubus node remove " + config.node +
-                                       " --lost` and `kubus token create` on the first machine");
+                                       " --lost` and `kubus token create` on the control plane");
   };
   auto certificate = read_file(layout.pki("node.crt"));
   if (!certificate) return lost(certificate.error().message);
@@ -102,7 +102,7 @@ Result<bool> renew_membership(Session& session, const std::string& node) {
     return Error(Code::kConflict, "the cluster's CA has another key; this machine must join again");
   if (end >= pki::end_of(*ca))
     return Error(Code::kExpired,
-                 "the CA expires as early; see `kubus status` on the first machine");
+                 "the CA expires as early; see `kubus status` on the control plane");
   if (Status s = write_file(layout.pki("ca.crt"), *ca); !s) return s.error();
   if (Status s = replace_pair(session, node); !s) return s.error();
   return true;

@@ -132,7 +132,8 @@ Status delete_plane_tokens(Session& session) {
     if (!token) continue;
     auto answer = session.call(kit::delete_request(secret.key(), std::nullopt, {}));
     if (!answer) return answer.error();
-    std::printf("control-plane token %s deleted: it holds old keys\n", token->id.c_str());
+    std::printf("control-plane token %s deleted: its keys would be out of date\n",
+                token->id.c_str());
   }
   return {};
 }

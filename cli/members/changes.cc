@@ -1,6 +1,7 @@
 #include "cli/members/changes.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "bus/member_subjects.h"
 #include "cli/cluster/files.h"
@@ -57,8 +58,10 @@ Status replicate(Session& session, const ClusterConfig& config, const std::strin
   auto present = read_control_plane(layout);
   if (!present) return present.error();
   if (*present) {
-    if (api_address.empty() || api_address == (*present)->api_address) return {};
-    return Error(Code::kBadRequest, "only the first control-plane token can set --api-address");
+    if (!api_address.empty() && api_address != (*present)->api_address)
+      return Error(Code::kBadRequest, "only the first control-plane token can set --api-address");
+    // The first token's restart has failed.
+    return exists(PlaneFiles(layout).machines()) ? Status() : restart(session);
   }
   if (Status s = api_address.empty() ? Status() : check_api_address(api_address); !s)
     return Error(Code::kBadRequest, "--api-address: " + s.error().message);
@@ -157,7 +160,12 @@ Status recover_alone(Session& session) {
       return Error(Code::kConflict, member.name + " has newer changes; run the command there");
   }
   if (Status s = write_file(PlaneFiles(layout).found(), ""); !s) return s;
-  return restart(session);
+  Status restarted = restart(session);
+  // A later start must not recover, unless this one has stopped in the middle of it.
+  std::error_code ignored;
+  if (exists(PlaneFiles(layout).member_id()))
+    std::filesystem::remove(PlaneFiles(layout).found(), ignored);
+  return restarted;
 }
 
 }  // namespace kubus::cli

@@ -6,6 +6,7 @@
 #include "bus/machine_subjects.h"
 #include "cli/cluster/files.h"
 #include "cli/members/keys.h"
+#include "services/common/secrets/sha256.h"
 
 namespace kubus::cli {
 namespace {
@@ -56,7 +57,7 @@ void MemberKeeper::on_member_status() {
 
 void MemberKeeper::on_list(const bus::Message& message, bool from_peer) {
   auto list = decode_machine_list(message.payload.view());
-  if (!list) return;
+  if (!list || decode_proof(message.payload.view()) != proof_of(list->epoch)) return;
   if (list->epoch > options_.machines.epoch)
     return leave("it was recovered or restored on " + list->machines.front().name);
   if (!from_peer && list->epoch == options_.machines.epoch) keep(*list);
@@ -73,6 +74,11 @@ void MemberKeeper::on_keys(const bus::Message& message) {
 bool MemberKeeper::leads() const {
   const MemberStatus* leader = roster_.leader();
   return !left_ && leader != nullptr && std::to_string(leader->id) == member_id_;
+}
+
+Buffer MemberKeeper::proof_of(uint64_t epoch) const {
+  auto digest = secrets::sha256(as_bytes(std::to_string(epoch)), as_bytes(options_.secret));
+  return {digest.begin(), digest.end()};
 }
 
 void MemberKeeper::report() {
@@ -92,7 +98,7 @@ void MemberKeeper::publish_list() {
     auto known = std::ranges::find(list.machines, member.name, &PlaneMachine::name);
     (known == list.machines.end() ? list.machines.emplace_back() : *known) = status->machine;
   }
-  ports_.bus.publish(bus::machine_list(subjects_), encode(list));
+  ports_.bus.publish(bus::machine_list(subjects_), encode(list, proof_of(list.epoch)));
 }
 
 void MemberKeeper::keep(const MachineList& list) {

@@ -18,6 +18,7 @@ namespace kubus::cli {
 struct MemberKeeperOptions {
   Layout layout;
   std::string cluster;
+  std::string secret;  // that all machines of the control plane have, and no node
   ControlPlane plane;
   MachineList machines;
   MachineStatus status;              // without the keys
@@ -42,6 +43,7 @@ class MemberKeeper {
   void on_list(const bus::Message& message, bool from_peer);
   void on_keys(const bus::Message& message);
   bool leads() const;
+  Buffer proof_of(uint64_t epoch) const;
   void report();
   void publish_list();
   void keep(const MachineList& list);

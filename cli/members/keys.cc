@@ -1,5 +1,8 @@
 #include "cli/members/keys.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "bus/machine_subjects.h"
@@ -16,7 +19,12 @@ constexpr auto kPatience = std::chrono::seconds(10);
 constexpr auto kRepeatEvery = std::chrono::milliseconds(100);
 
 Status write_keys(const Layout& layout, const KeyRing& keys) {
-  return write_file(layout.pki("secrets.keys"), keys.render(), kSecretMode);
+  if (Status s = write_file(layout.pki("secrets.keys"), keys.render(), kSecretMode); !s) return s;
+  // A key must survive a power failure before anything is encrypted with it.
+  int directory = ::open(layout.pki("").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  bool synced = directory >= 0 && ::fsync(directory) == 0;
+  if (directory >= 0) ::close(directory);
+  return synced ? Status() : Error(Code::kInternal, "cannot sync " + layout.pki(""));
 }
 
 // The ring with a further key that can decrypt, but isn't the newest.
@@ -36,10 +44,10 @@ class Distribution {
     if (!session_.run_until([&] { return roster_.complete(); }))
       return Error(Code::kTimeout, "interrupted");
     if (roster_.leader() == nullptr)
-      return Error(Code::kUnavailable, "nothing was changed, because the store has no leader");
+      return Error(Code::kUnavailable, "no key was changed, because the store has no leader");
     for (const ListedMember& member : roster_.listed()) {
       if (roster_.machine(member.name) != nullptr) continue;
-      return Error(Code::kUnavailable, "nothing was changed, because " + member.name +
+      return Error(Code::kUnavailable, "no key was changed, because " + member.name +
                                            " doesn't respond; start it, or remove it with `kubus "
                                            "member remove " +
                                            member.name + "`");
@@ -51,7 +59,7 @@ class Distribution {
     for (const ListedMember& member : roster_.listed()) {
       const MachineStatus* status = roster_.machine(member.name);
       if (status != nullptr && status->keys == key_ids(keys)) continue;
-      return Error(Code::kConflict, "nothing was changed, because " + member.name +
+      return Error(Code::kConflict, "no key was changed, because " + member.name +
                                         " has other keys; run `kubus secrets rotate` first");
     }
     return {};
@@ -105,6 +113,11 @@ Status accept_keys(const Layout& layout, const KeyFile& file) {
   if (ids == key_ids(*next)) return {};
   bool keeps_all = std::ranges::all_of(ids, [&](uint64_t id) { return next->find(id) != nullptr; });
   if (keeps_all || ids == file.replaces) return write_keys(layout, *next);
+  KeyRing all = *present;
+  for (const secrets::Key& key : next->keys()) {
+    if (all.find(key.id) == nullptr) all = with_spare(all, key);
+  }
+  if (Status s = all.size() > ids.size() ? write_keys(layout, all) : Status(); !s) return s;
   return Error(Code::kConflict,
                "this machine has a key that the sender lacks; run `kubus secrets rotate` here");
 }
@@ -122,7 +135,7 @@ Status add_key(Session& session, const secrets::Key& key) {
   if (s) return all.replace(prepared, after);
   // Where this fails too, an unused key stays.
   (void)all.replace(prepared, *before);
-  return Error(s.error().code, "nothing was changed, because " + s.error().message);
+  return Error(s.error().code, "no key was changed, because " + s.error().message);
 }
 
 Result<size_t> drop_old_keys(Session& session) {

@@ -12,7 +12,8 @@ namespace kubus::cli {
 Result<secrets::KeyRing> read_keys(const Layout& layout);
 std::vector<uint64_t> key_ids(const secrets::KeyRing& keys);
 
-// Replaces this machine's file. kConflict: it would lose a key that the sender doesn't expect here.
+// Replaces this machine's file. kConflict: it would lose a key that the sender doesn't expect here;
+// it then only adds the sender's, so a rotation on this machine can succeed.
 Status accept_keys(const Layout& layout, const KeyFile& file);
 
 // These change the file on every machine. kUnavailable names one that doesn't confirm it.

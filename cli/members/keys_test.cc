@@ -39,8 +39,8 @@ TEST_F(AcceptKeys, TakesFurtherKeysAfterAMissedRotation) {
 
 TEST_F(AcceptKeys, DropsOnlyKeysThatTheSenderExpects) {
   EXPECT_FALSE(receive(ring_of({1, 3}).render(), ring_of({1})));
-  EXPECT_EQ(present(), key_ids(ring_of({1, 2})));
-  EXPECT_TRUE(receive(ring_of({2}).render(), ring_of({1, 2})));
+  EXPECT_EQ(present(), key_ids(ring_of({3, 1, 2})));
+  EXPECT_TRUE(receive(ring_of({2}).render(), ring_of({3, 1, 2})));
   EXPECT_EQ(present(), key_ids(ring_of({2})));
 }
 

@@ -84,6 +84,12 @@ std::optional<MachineList> decode_machine_list(ByteView bytes) {
   return list && !list->machines.empty() ? list : std::nullopt;
 }
 
+std::optional<Buffer> decode_proof(ByteView machine_list) {
+  return decode<wire::MachineList>(machine_list, [](const wire::MachineList& l) {
+    return l.proof() ? Buffer(l.proof()->begin(), l.proof()->end()) : Buffer();
+  });
+}
+
 std::optional<KeyFile> decode_key_file(ByteView bytes) {
   return decode<wire::KeyFile>(bytes, [](const wire::KeyFile& f) {
     return KeyFile{string_of(f.text()), ids_of(f.replaces())};
@@ -98,11 +104,11 @@ Buffer encode(const MachineStatus& s) {
                                          s.settings.c_str()));
 }
 
-Buffer encode(const MachineList& list) {
+Buffer encode(const MachineList& list, const Buffer& proof) {
   FlatBufferBuilder b;
   std::vector<flatbuffers::Offset<wire::PlaneMachine>> machines;
   for (const PlaneMachine& m : list.machines) machines.push_back(add_machine(b, m));
-  return finish(b, wire::CreateMachineListDirect(b, list.epoch, &machines));
+  return finish(b, wire::CreateMachineListDirect(b, list.epoch, &machines, &proof));
 }
 
 Buffer encode(const KeyFile& file) {

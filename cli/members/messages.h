@@ -44,10 +44,11 @@ struct KeyFile {
 std::optional<MemberStatus> decode_member_status(ByteView bytes);
 std::optional<MachineStatus> decode_machine_status(ByteView bytes);
 std::optional<MachineList> decode_machine_list(ByteView bytes);
+std::optional<Buffer> decode_proof(ByteView machine_list);
 std::optional<KeyFile> decode_key_file(ByteView bytes);
 
 Buffer encode(const MachineStatus& status);
-Buffer encode(const MachineList& list);
+Buffer encode(const MachineList& list, const Buffer& proof);
 Buffer encode(const KeyFile& file);
 Buffer encode_removal(const std::string& member);
 

@@ -34,7 +34,10 @@ Status check_new(const Layout& layout) {
   auto config = read_config(layout);
   if (!config) return config.error().code == Code::kNotFound ? Status() : Status(config.error());
   if (config->joined()) return {};
-  if (is_replicated(layout)) {
+  auto members = read_machine_list(layout);
+  if (!members) return members.error();
+  bool only_copy = members->machines.size() == 1 && members->machines[0].address == config->address;
+  if (is_replicated(layout) && !only_copy) {
     pid_t supervisor = lock_owner(layout.lock());
     if (supervisor == 0) return {};
     if (!check_not_removed(layout)) return stop_supervisor(supervisor);

@@ -31,11 +31,14 @@ Status run(const Invocation& call) {
   if (!machines) return machines.error();
   auto digest = digest_of_file("/proc/" + std::to_string(::getpid()) + "/exe");
   if (!digest) return digest.error();
+  auto secret = read_file(layout.pki("sa.key"));
+  if (!secret) return secret.error();
   auto credentials = bus::read_credentials(layout.credentials("supervisor"));
   if (!credentials) return credentials.error();
   bus::Host host({.component = "member", .credentials = *std::move(credentials)});
   MemberKeeper keeper(host, {.layout = layout,
                              .cluster = config->name,
+                             .secret = *std::move(secret),
                              .plane = **plane,
                              .machines = *std::move(machines),
                              .status = {own_machine(*config, **plane), version(), *digest,

@@ -50,9 +50,8 @@ Status run(const Invocation& call) {
   if (is_replicated(layout)) {
     if (Status s = write_file(PlaneFiles(layout).restored(), ""); !s) return s;
     std::printf(
-        "after a restore, `kubus up` makes this machine the control plane's only member; the "
-        "others "
-        "stop and must join again\n");
+        "after a restore, `kubus up` makes this machine the control plane's only member; "
+        "the others stop and must join again\n");
   }
   std::vector<std::string> options{"--restore", file};
   if (to->revision != 0)

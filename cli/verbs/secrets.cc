@@ -58,6 +58,7 @@ Status drop_old(Session& session) {
   if (!progress) return progress.error();
   if (!progress->done)
     return Error(Code::kConflict, "the store is still re-encrypting Secrets with the newest key");
+  if (Status s = delete_plane_tokens(session); !s) return s;
   auto old = drop_old_keys(session);
   if (!old) return old.error();
   std::printf("%zu old %s deleted from %s; older backups still need them\n", *old,
@@ -70,9 +71,9 @@ Status rotate(Session& session, bool drop) {
   secrets::Key key =
       secrets::make_key(ports.random, codec::format_time(ports.clock.wall_ns() / kNanos));
   std::string id = secrets::id_text(key.id);
+  if (Status s = delete_plane_tokens(session); !s) return s;
   if (Status s = add_key(session, key); !s) return s;
   std::printf("added key %s to %s\n", id.c_str(), session.layout().pki("secrets.keys").c_str());
-  if (Status s = delete_plane_tokens(session); !s) return s;
   if (Status s = wait_until_done(session); !s) return s;
   if (drop) return drop_old(session);
   std::printf("`kubus secrets drop-old` deletes the old keys\n");

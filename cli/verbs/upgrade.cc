@@ -236,6 +236,10 @@ Status run(const Invocation& call) {
   std::printf("Kubus %s in %s\n", version(), own_installation().c_str());
   std::fflush(stdout);
   if (Status s = upgrade_first(session, *all, call.options.flag("dry-run")); !s) return s;
+  if (is_replicated(session.layout())) {
+    Roster roster(session.host().ports(), session.client().subjects());
+    if (Status s = await_members(session, roster); !s) return s;
+  }
   return upgrade_others(session, call, config->address, *selected);
 }
 

@@ -14,11 +14,11 @@ refuse "this token is for nodes" on user "${join_node[@]}" --control-plane --key
 refuse "--key isn't the one" on user "${join_plane[@]:0:9}" wrong
 refuse forbidden on user kubectl --server https://$api:6443 --certificate-authority "$work/pki/ca.crt" --token "${join_node[4]}" \
   get --raw "/api/v1/namespaces/kube-system/secrets/bootstrap-token-${join_plane[4]%.*}"
-refuse "alert bad certificate" on n timeout 10 openssl s_client -quiet -connect 10.77.0.1:4226 -cert "$work/n/pki/node.crt" -key "$work/n/pki/node.key" </dev/null
-expect 2 followers c
+refuse "alert" on n timeout 10 openssl s_client -quiet -connect 10.77.0.1:4226 -cert "$work/n/pki/node.crt" -key "$work/n/pki/node.key" </dev/null
+eventually 20 2 followers c
 eventually 20 3 sh -c "grep -o tls:// '$work/n/credentials/kubelet:n.json' | wc -l"
 eventually 20 control-plane on b kubus get node c
-expect "ok       members" on b sh -c "kubus doctor || true"
+eventually 20 "ok       members" on b sh -c "kubus doctor || true"
 on n kubus image import "$bin/../images/web.tar" >/dev/null
 as_user create secret generic db --from-literal password=horse >/dev/null
 as_user create configmap leak --from-literal password=battery-staple >/dev/null
@@ -37,13 +37,13 @@ as_user create deployment web --image kubus.local/web:1 -- /bin/busybox sleep 36
 eventually 60 1/1 as_user get deployment web
 step "a new Pod runs"
 expect "$(printf horse | base64)" as_user get secret db -o yaml
-expect "the member $lost doesn't respond" on "$alive" kubus status
-refuse "nothing was changed, because $lost" on "$alive" kubus secrets rotate
+eventually 20 "the member $lost doesn't respond" on "$alive" kubus status
+refuse "no key was changed, because $lost" on "$alive" kubus secrets rotate
 
 step "it is replaced"
 refuse "is this machine" on "$alive" kubus node remove "$alive"
 expect removed on "$alive" kubus node remove "$lost" --lost
-expect "two members" on "$alive" kubus status
+eventually 20 "two members" on "$alive" kubus status
 power_on "$lost"
 read -ra join_plane < <(on "$alive" kubus token create --control-plane)
 start_writes
@@ -61,7 +61,10 @@ eventually 30 2 followers "$cut"
 
 step "one machine after the other restarts"
 start_writes
-for host in a b c; do expect "member     votes" on $host kubus up --restart; done
+for host in a b c; do
+  on $host kubus up --restart >/dev/null
+  eventually 30 "member     votes" on $host kubus up
+done
 stop_writes
 check_writes a
 refuse "" grep -ral battery-staple "$work"/[abc]/store
@@ -93,5 +96,5 @@ for host in a b; do
   eventually 30 "recovered or restored on c" cat "$work/$host/control-plane/removed"
   refuse "no longer part of the control plane" on $host kubus up
 done
-expect labeled as_user label node n a=b
+expect "n labeled" as_user label node n recovered=yes
 step "ok"

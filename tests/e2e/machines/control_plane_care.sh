@@ -54,10 +54,13 @@ expect "a is Ready" on a "${join_node[@]}"
 step "a restore"
 for host in b c; do on $host kubus down >/dev/null; done
 on c kubus restore "$work/backup.kubus" --replace
+touch -d yesterday "$work/c/control-plane/restored"
+refuse "requested more than an hour ago" on c kubus up
+touch "$work/c/control-plane/restored"
 expect "member     votes" on c kubus up
 refuse "recovered or restored on c" on b kubus up
 expect removed on c kubus node remove b --lost
 read -ra join_plane < <(on c kubus token create --control-plane)
 expect "member     votes" on b "${join_plane[@]}"
-expect labeled as_user label node n a=b
+expect "n labeled" as_user label node n a=b
 step "ok"
