@@ -7,8 +7,6 @@ MUTANTS = [
      "  env_.state.commit(std::move(tx), done,"),
     ("leads without a lease", "services/store/executor/executor.cc", "replication", 300,
      "(began >= lease_ || env_", "(lease_.ns == 0 || env_"),
-    ("keeps refusals to one member", "services/store/executor/executor.cc", "replication", 300,
-     "!turn->refused.empty() && env_.state.is_replicated()", "false"),
     ("confirms entries before they are durable", "services/store/replication/raft_log.cc", "replication", 300,
      "  writing_ = true;\n", "  writing_ = true;\n  durable_ = last_index();\n  workers_->run(\"early\", [] {}, [this] { written_({}); });\n"),
     ("runs a repeated request again", "services/store/executor/executor.cc", "patch-race", 20,

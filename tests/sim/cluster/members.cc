@@ -111,14 +111,18 @@ std::shared_ptr<void> Members::run(MemberMachine& machine, bus::Ports store_port
   return running;
 }
 
+void Members::restart_later(MemberMachine& machine) {
+  Process& process = cluster_.process(machine.name);
+  machine.ending = ports().clock.after(std::chrono::seconds(1), [&process] { process.start(); });
+}
+
 void Members::on_ended(MemberMachine& machine, const Result<store::LogBase>& why) {
   auto keep = std::move(machine.ending);
   Process& process = cluster_.process(machine.name);
   process.kill();
   if (!why) {
     machine.failure = why.error().message;
-    machine.ending = ports().clock.after(std::chrono::seconds(1), [&process] { process.start(); });
-    return;
+    return restart_later(machine);
   }
   if (auto log = open_log(machine); !log->covers(why->index, why->term)) {
     machine.tables = machine.copy;
@@ -147,6 +151,7 @@ void Members::close(MemberMachine& machine) {
     machine.ending = ports().clock.after({}, [this, &machine] {
       auto keep = std::move(machine.ending);
       cluster_.process(machine.name).kill();
+      restart_later(machine);
     });
   });
 }

@@ -39,7 +39,7 @@ class Members {
   MemberMachine* find(const std::string& name);  // nullptr: no member has that name
   MemberMachine* leader();                       // of several, the last one
 
-  // Ends it as SIGTERM does.
+  // Ends it as SIGTERM does, and starts it again after a second.
   void close(MemberMachine& machine);
   // Kills it and empties its disks.
   void wipe(MemberMachine& machine);
@@ -55,6 +55,7 @@ class Members {
 
  private:
   struct Running;
+  void restart_later(MemberMachine& machine);
   void on_ended(MemberMachine& machine, const Result<store::LogBase>& why);
   std::unique_ptr<store::RaftLog> open_log(MemberMachine& machine);
   bus::Ports ports();

@@ -53,7 +53,6 @@ void Injector::restart_member(const Step& step) {
   if (machine == nullptr || cluster_.process(machine->name).host()->paused()) return;
   count(step, machine->name);
   cluster_.members()->close(*machine);
-  repair_later(step, [this, machine] { cluster_.process(machine->name).start(); });
 }
 
 // Only while no other member is missing. Half of them are removed first.

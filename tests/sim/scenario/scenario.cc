@@ -54,7 +54,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"slow-disk", {P::kFault, {"every", "for", "by"}, {}}},
       {"partition", {P::kFault, {"every", "for"}, {}}},
       {"power-cut", {P::kFault, {"every"}, {}}},
-      {"restart", {P::kFault, {"every", "for"}, {}}},
+      {"restart", {P::kFault, {"every"}, {}}},
       {"replace", {P::kFault, {"every", "for"}, {}}},
       {"target", {P::kFault, {"every", "for"}, {}}},
       {"clock", {P::kFault, {"every", "by"}, {}}},
