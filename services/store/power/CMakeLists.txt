@@ -13,3 +13,7 @@ component(state_power
   TESTS state_power_test.cc
   TEST_DEPS kubus_store_power
   DEPS kubus_store_state)
+component(log_power
+  TESTS log_power_test.cc
+  TEST_DEPS kubus_store_power
+  DEPS kubus_store_replication)

@@ -3,35 +3,15 @@
 // recovered.
 #include <gtest/gtest.h>
 
-#include <deque>
 #include <map>
 #include <random>
 
-#include "bus/ports/ports.h"
 #include "services/store/journal/segment.h"
 #include "services/store/power/disk.h"
 #include "services/store/power/power_test.h"
 
 namespace kubus::store::power {
 namespace {
-
-class QueuedWorkers : public bus::Workers {
- public:
-  void run(std::string_view, std::function<void()> job, std::function<void()> done) override {
-    jobs_.emplace_back(std::move(job), std::move(done));
-  }
-  void run_all() {
-    while (!jobs_.empty()) {
-      auto [job, done] = std::move(jobs_.front());
-      jobs_.pop_front();
-      job();
-      done();
-    }
-  }
-
- private:
-  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
-};
 
 constexpr uint64_t kSegmentBytes = 8 << 10;
 

@@ -1,10 +1,13 @@
-// What both power tests share.
+// What the power tests share.
 #pragma once
 
 #include <stdlib.h>
 
+#include <deque>
 #include <filesystem>
 #include <string>
+
+#include "bus/ports/ports.h"
 
 namespace kubus::store::power {
 
@@ -23,6 +26,24 @@ class Folder {
 
  private:
   std::string path_;
+};
+
+class QueuedWorkers : public bus::Workers {
+ public:
+  void run(std::string_view, std::function<void()> job, std::function<void()> done) override {
+    jobs_.emplace_back(std::move(job), std::move(done));
+  }
+  void run_all() {
+    while (!jobs_.empty()) {
+      auto [job, done] = std::move(jobs_.front());
+      jobs_.pop_front();
+      job();
+      done();
+    }
+  }
+
+ private:
+  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
 };
 
 }  // namespace kubus::store::power
