@@ -21,12 +21,12 @@ refuse differ cmp "$work/b/pki/node.key" "$work/first.key"
 cmp "$work"/{a,b}/pki/ca.crt
 
 say "after 400 days that of c has expired, and it joins again"
-on a kubus up --restart >/dev/null
+shifted -2h a kubus up --restart >/dev/null
 refuse "certificate expired at" on c kubus status
 refuse "kubus node remove c --lost" on c kubus up
 on a kubus node remove c --lost >/dev/null
 read -ra join < <(on a kubus token create)
-expect "c is Ready" shifted +2h c "${join[@]}"
+expect "c is Ready" on c "${join[@]}"
 
 # check_pod NODE: a Pod there gets its token and the image of a, and commands reach it.
 check_pod() {
@@ -42,10 +42,10 @@ YAML
   expect eyJ on a kubus exec "$1" -- cat /var/run/secrets/kubernetes.io/serviceaccount/token
 }
 on a kubus image import "$bin/../images/web.tar" >/dev/null
-say "c works with a clock that is two hours ahead"
+say "c works with a clock that is two hours ahead of a's"
 check_pod c
 say "b works with one that is 50 minutes behind"
-shifted -50m b kubus up --restart >/dev/null
+shifted -170m b kubus up --restart >/dev/null
 eventually 30 2 grep -c "certificate renewed" "$work/b/logs/machine.log"
 check_pod b
 say "ok"

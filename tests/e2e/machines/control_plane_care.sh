@@ -5,7 +5,6 @@ here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
 source "$here/lab.sh"
 source "$here/plane.sh"
-trap 'show_logs; stop_lab; cleanup' EXIT
 
 make_plane
 for host in a b c n; do install_on $host 7.3.0; done

@@ -3,7 +3,7 @@
 # shares processes, disk and cgroups with this machine. Source it after ../lib.sh.
 lab=$work/lab
 hosts=()
-trap 'stop_lab; cleanup' EXIT
+trap 'show_logs; stop_lab; cleanup' EXIT
 
 # make_lab: a private place that keeps the namespaces.
 make_lab() {
@@ -72,7 +72,8 @@ for program in map(pathlib.Path, sys.argv[3:]):
     program.write_bytes(content.replace(old, new))
 PY
 }
-# shifted OFFSET HOST COMMAND…: runs it there with a clock that differs, such as by -7d or +2h. Go programs keep the real time.
+# shifted OFFSET HOST COMMAND…: runs it there with a clock that is behind, such as by -7d. Go programs keep the real time. Never set one
+# ahead: the kernel's clock ends gRPC's waits, so a kubelet that starts before containerd would try again only after that offset.
 shifted() {
   local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
   on "$2" env LD_PRELOAD="${library[0]}" FAKETIME="$1" FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1 "${@:3}"
@@ -107,6 +108,8 @@ stop_load() {
   verdict=$(cat "$work/load")
   say "load: $verdict"
 }
+# show_logs: after a failure, the end of the logs of all machines.
+show_logs() { (($? == 0)) || tail -n 12 "$work"/*/logs/*.log 2>/dev/null || true; }
 # stop_lab: stops the clusters' parts on all hosts and removes the machines.
 stop_lab() {
   local host

@@ -47,5 +47,3 @@ check_writes() {
   on "$1" kubus get configmaps -l load | awk '{ print $1 }' | sort >"$work/stored"
   diff /dev/null <(sort "$work/acknowledged" | comm -23 - "$work/stored")
 }
-# show_logs: after a failure, the end of those of all machines.
-show_logs() { (($? == 0)) || tail -n 12 "$work"/?/logs/{store,member,nats-server,supervisor}.log "$work"/n/logs/kubelet.log 2>/dev/null || true; }
