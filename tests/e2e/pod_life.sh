@@ -263,7 +263,8 @@ eventually 20 DeadlineExceeded field secure status.reason
 say "large logs are rotated"
 logs=$KUBUS_STATE/kubelet/pods/$(field chatty metadata.uid)/logs/c
 eventually 15 "0.log." ls "$logs"
-[[ -e $logs/0.log && $(stat -c %s "$logs/0.log") -lt 1000000 ]] || { say "FAILED: no new log"; ls -l "$logs"; exit 1; }
+# The container may still be writing: the new log gets the rest of its 15 MiB.
+eventually 15 0.log find "$logs" -name 0.log -size -7M
 
 say "a kubelet without a control plane adopts containers and restarts crashed ones"
 eventually 20 True field alone status.containerStatuses.0.ready
