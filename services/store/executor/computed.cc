@@ -51,6 +51,13 @@ void add_forewarnings(const Scope& s, json::array* conditions) {
   uint64_t room = s.env.state.stats().free_bytes;
   add("DiskPressure", room < kLowBytes,
       "the store has room for " + std::to_string(room >> 20) + " MiB");
+  if (s.env.members_behind) {
+    std::string names;
+    for (const std::string& name : s.env.members_behind())
+      names += (names.empty() ? "" : ", ") + name;
+    add("MemberBehind", !names.empty(),
+        names.empty() ? "all members keep up" : "members that don't keep up: " + names);
+  }
   int64_t end = pki::end_of(std::string(s.env.cluster_ca));
   if (end == 0) return;
   add("CertificateExpiring", end < s.env.ports.clock.wall_seconds() + kSoonSeconds,

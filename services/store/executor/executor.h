@@ -66,6 +66,9 @@ class Executor {
   bool has_lease() const { return env_.ports.clock.now() < lease_; }
   // `f` gets the administrator's reads of the history, and returns true if it passes one on.
   void on_history_read(std::function<bool(const Incoming&)> f) { pass_on_ = std::move(f); }
+  void set_members_behind(std::function<std::vector<std::string>()> f) {
+    env_.members_behind = std::move(f);
+  }
   // Keeps caches and refusals in step with the leader.
   Following following();
 

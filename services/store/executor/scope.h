@@ -45,6 +45,8 @@ struct Environment {
   const token::Verifier* verifier = nullptr;
   AuditLog* audit = nullptr;
   bool cloud_provider = false;  // whether one describes the machines of new nodes
+  // Returns the members that are silent, impaired or far behind. Not set in a single store.
+  std::function<std::vector<std::string>()> members_behind = {};
   LookupCache lookups = {};
   QuotaLedger quotas = {};
 };

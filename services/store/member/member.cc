@@ -41,6 +41,7 @@ Result<std::unique_ptr<Member>> Member::open(MemberPorts ports, const StoreOptio
 }
 
 void Member::start() {
+  store_->executor().set_members_behind([this] { return members_behind(); });
   store_->state().set_written_everywhere([this] { return written_everywhere(); });
   receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
                                                std::bind_front(&Member::end, this));
@@ -169,6 +170,21 @@ uint64_t Member::written_everywhere() const {
   auto [own, listed] = listed_statuses();
   if (own == nullptr || listed.empty() || listed.size() < own->members.size()) return 0;
   return std::ranges::min(listed, {}, &MemberStatus::table_writes)->table_writes;
+}
+
+std::vector<std::string> Member::members_behind() const {
+  // Statuses aren't sent at the same time, so revisions always differ under load.
+  constexpr uint64_t kMaxLag = 10'000;
+  auto [own, listed] = listed_statuses();
+  if (own == nullptr) return {};
+  std::vector<std::string> names;
+  for (const ListedMember& member : own->members) {
+    auto status = std::ranges::find(listed, member.id, &MemberStatus::id);
+    if (status == listed.end() || (*status)->impaired || (*status)->copying ||
+        (*status)->revision + kMaxLag < own->revision)
+      names.push_back(member.name);
+  }
+  return names;
 }
 
 MemberStats Member::stats() const {

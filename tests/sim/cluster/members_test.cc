@@ -8,7 +8,7 @@
 #include <boost/json.hpp>
 
 #include "bus/kit/requests.h"
-#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace kubus::sim {
@@ -249,6 +249,21 @@ TEST_F(Replicated, ALeaderWithoutALeaseRefusesNothing) {
   EXPECT_EQ(answered, 0U);
   world_.run_until([&] { return answered == kBeyondTheQueue; });
   EXPECT_GT(created, 4000U);
+}
+
+TEST_F(Replicated, ASilentMemberShowsAsACondition) {
+  auto conditions = [&] {
+    const schema::KindInfo& kind = schema::builtin_kind("", "componentstatuses");
+    auto answer = call(kit::request_for(wire::Verb::Get, {&kind, "", "etcd-0"}));
+    const auto* object = answer->outcome().object();
+    return boost::json::serialize(codec::to_value(kind, ByteView(object->data(), object->size())));
+  };
+  EXPECT_THAT(conditions(), HasSubstr(R"("type":"MemberBehind","status":"False")"));
+  MemberMachine& silent = follower();
+  process(silent).kill();
+  world_.run_for(seconds(2));
+  EXPECT_THAT(conditions(), HasSubstr(R"("type":"MemberBehind","status":"True")"));
+  EXPECT_THAT(conditions(), HasSubstr("don't keep up: " + silent.name));
 }
 
 TEST_F(Replicated, TheLeaderCanBeRemoved) {
