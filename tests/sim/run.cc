@@ -198,8 +198,7 @@ class Run {
     for (MemberMachine& machine : cluster_.members()->machines()) {
       std::string failure = std::exchange(machine.failure, "");
       for (size_t n = std::exchange(machine.copies, 0); n > 0; --n) story_.count("copy of tables");
-      if (!failure.empty() && failure != "the power was cut" &&
-          !failure.starts_with("this member was removed"))
+      if (!failure.empty() && failure != "the power was cut" && !machine.to_be_removed)
         story_.wrong("members", machine.name + " failed: " + failure);
     }
     if (++seconds_ % kCompareEvery != 0) return;

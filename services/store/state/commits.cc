@@ -120,10 +120,6 @@ void Commits::add_received(std::shared_ptr<Batch> batch, const Chain& chain,
   context_.committed = context_.latest;
   ++context_.stats.batches;
   for (const OverlayPut& put : batch->puts) {
-    if (put.space == Keyspace::kLanes) {
-      moved_[std::string(as_text(put.key))] = {lane_of_key(as_text(put.key), context_.ports.kinds),
-                                               Revision(decode_lane(put.value).revision)};
-    }
     if (put.space != Keyspace::kJournal) continue;
     Record record = *decode_record(put.value);
     const auto* event = flatbuffers::GetRoot<wire::Event>(record.event.data());
@@ -137,6 +133,15 @@ void Commits::add_received(std::shared_ptr<Batch> batch, const Chain& chain,
   requests_.expire(batch->time_ns);
   applier_.count_bytes(static_cast<int64_t>(batch->bytes));
   applier_.add(std::move(batch));
+}
+
+void Commits::mark_all_lanes_moved() {
+  Merged m = context_.tables.merged(Keyspace::kLanes, context_.committed.number);
+  for (m.seek_from(""); m.valid(); m.next()) {
+    std::string_view key = as_text(m.key());
+    moved_[std::string(key)] = {lane_of_key(key, context_.ports.kinds),
+                                Revision(decode_lane(m.value()).revision)};
+  }
 }
 
 void Commits::on_lost(const Error& error) {

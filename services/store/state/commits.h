@@ -31,6 +31,8 @@ class Commits {
   void add_received(std::shared_ptr<Batch> batch, const Chain& chain, const Following& following);
 
   RequestMemory& requests() { return requests_; }
+  // For a new leader: followers of any lane may have missed the former one's last events.
+  void mark_all_lanes_moved();
   // See State::take_moved_lanes().
   std::vector<std::pair<Lane, Revision>> take_moved_lanes();
 

@@ -193,6 +193,7 @@ void State::set_written_everywhere(std::function<uint64_t()> f) {
 void State::lead() {
   parts_->context.leads = true;
   parts_->context.journal_failure.clear();
+  parts_->commits.mark_all_lanes_moved();
   parts_->re_encrypter.take_over();
   parts_->applier.schedule();
 }

@@ -161,6 +161,7 @@ void Members::wipe(MemberMachine& machine) {
   machine.tables = std::make_shared<store::MemoryTables>();
   machine.log = std::make_shared<store::testing::MemoryDisk>();
   machine.failure.clear();
+  machine.to_be_removed = false;
 }
 
 Status Members::found(MemberMachine& machine) {
@@ -168,7 +169,8 @@ Status Members::found(MemberMachine& machine) {
                             ports().clock.wall_seconds());
 }
 
-void Members::remove(const MemberMachine& machine) {
+void Members::remove(MemberMachine& machine) {
+  machine.to_be_removed = true;
   flatbuffers::FlatBufferBuilder b;
   b.Finish(wire::CreateMemberCommandDirect(b, machine.name.c_str()));
   ports().bus.publish(bus::member_command(bus::Subjects(cluster_.client_options("admin").cluster)),

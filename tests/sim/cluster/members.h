@@ -25,6 +25,7 @@ struct MemberMachine {
   bus::sim::Host* replica_host = nullptr;
   size_t copies = 0;    // of a leader's tables
   std::string failure;  // why it ended last; "": it was killed
+  bool to_be_removed = false;
   std::unique_ptr<bus::Timer> ending;
 };
 
@@ -46,7 +47,7 @@ class Members {
   // The member must not run.
   Status found(MemberMachine& machine);
   // Asks the leader once to remove it.
-  void remove(const MemberMachine& machine);
+  void remove(MemberMachine& machine);
 
   // Whether all run, vote and follow one leader.
   bool complete() const;

@@ -266,6 +266,18 @@ TEST_F(Replicated, ASilentMemberShowsAsACondition) {
   EXPECT_THAT(conditions(), HasSubstr("don't keep up: " + silent.name));
 }
 
+TEST_F(Replicated, ANewLeaderAnnouncesTheHeadsOfQuietLanes) {
+  ASSERT_TRUE(call(create("a")));
+  world_.run_for(seconds(3));
+  for (MemberMachine& machine : members_.machines()) process(machine).kill();
+  bool heard = false;
+  auto heads = cluster_.outside("admin").ports().bus.subscribe(
+      client_.subjects().heads_of({.resource = "configmaps", .ns = "default"}),
+      [&](const bus::Message&) { heard = true; });
+  cluster_.start();
+  EXPECT_TRUE(world_.run_until([&] { return heard; }, seconds(5)));
+}
+
 TEST_F(Replicated, TheLeaderCanBeRemoved) {
   MemberMachine& first = leader();
   for (int i = 0; i < 20; ++i) {
