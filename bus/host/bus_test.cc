@@ -82,6 +82,47 @@ TEST(Bus, MessagesOfAPublisherArriveInOrderAcrossSubscriptions) {
   }
 }
 
+TEST(Bus, RepliesKeepTheirOrderAndPrecedeLaterEvents) {
+  TestServer server(users());
+  Client store(server, "store", "s"), a(server, "a", "a");
+  Subject reply = kSubjects.reply(Actor("a"), "n");
+  a.listen(kSubjects.events_of({}));
+  a.listen(Pattern::given(reply.str()));
+  ASSERT_TRUE(a.connect());
+  ASSERT_TRUE(store.connect());
+  constexpr size_t kMany = 3000;
+  for (size_t i = 0; i < kMany; ++i) {
+    ASSERT_TRUE(store.say(reply, as_bytes(std::to_string(i))));
+    ASSERT_TRUE(store.say(kSubjects.event("", "pods", "d", "x"), as_bytes(std::to_string(i))));
+  }
+  ASSERT_TRUE(a.run_until([&] { return a.heard.size() == 2 * kMany; }));
+  size_t replies = 0, events = 0;
+  for (const Message& m : a.heard) {
+    size_t& next = m.subject == reply.str() ? replies : events;
+    ASSERT_EQ(as_text(m.payload.view()), std::to_string(next++));
+    ASSERT_GE(replies, events);
+  }
+}
+
+// The first of these subscriptions are read by the loop, the others by the delivery thread.
+TEST(Bus, ARequestWithoutAListenerGetsAnEmptyReply) {
+  TestServer server(users());
+  Client a(server, "a", "a");
+  std::vector<Subject> replies;
+  for (int i = 0; i < 20; ++i) {
+    replies.push_back(kSubjects.reply(Actor("a"), std::to_string(i)));
+    a.listen(Pattern::given(replies.back().str()));
+  }
+  ASSERT_TRUE(a.connect());
+  for (const Subject& reply : replies) {
+    ASSERT_TRUE(a.say(kSubjects.api(Actor("a"), "get", "", "pods"), as_bytes("x"), &reply));
+    ASSERT_TRUE(a.run_until([&] { return !a.heard.empty(); }));
+    EXPECT_EQ(a.heard[0].subject, reply.str());
+    EXPECT_TRUE(a.heard[0].payload.empty());
+    a.heard.clear();
+  }
+}
+
 TEST(Bus, ReconnectsAndReportsAServerRestart) {
   TestServer server(users());
   Client store(server, "store", "s"), a(server, "a", "a");

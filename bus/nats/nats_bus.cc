@@ -2,6 +2,7 @@
 
 #include <nats/nats.h>
 #include <openssl/crypto.h>
+#include <sched.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "bus/nats/gate.h"
 #include "bus/nats/inbox.h"
 #include "bus/nats/message_bin.h"
+#include "bus/overtaking.h"
 
 namespace kubus::bus {
 namespace {
@@ -28,6 +30,7 @@ constexpr int kIoBytes = 128 << 10;
 constexpr int kMaxReads = 16;  // of that size, before the loop does something else
 // Limits the unsent bytes while the server doesn't read. Beyond it publish() returns false.
 constexpr int kMaxUnwritten = 64 << 20;
+constexpr size_t kMaxDirect = 8;  // subscriptions: each is checked after every read
 
 // A thread of libnats frees a closed connection, possibly while the process exits. That crashes if
 // OpenSSL has cleaned up by then. Only the first call of OpenSSL can prevent that.
@@ -35,11 +38,21 @@ constexpr int kMaxUnwritten = 64 << 20;
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
 
+// Its threads inherit the policy, with which they don't preempt the thread that wakes them. The one
+// that frees messages would otherwise do so twice for each message.
+void open_libnats() {
+  const sched_param none{};
+  bool changed =
+      ::sched_getscheduler(0) == SCHED_OTHER && ::sched_setscheduler(0, SCHED_BATCH, &none) == 0;
+  nats_Open(-1);
+  if (changed) ::sched_setscheduler(0, SCHED_OTHER, &none);
+}
+
 void use_one_delivery_thread() {
   // One delivery thread for all subscriptions keeps messages in order of arrival. Heads rely on
   // that.
   static const bool once = [] {
-    nats_Open(-1);
+    open_libnats();
     nats_SetMessageDeliveryPoolSize(1);
     return true;
   }();
@@ -115,6 +128,8 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   void bind(uint64_t id, Entry& entry);
   void release(Entry& entry);
   void drain();
+  void drain_direct();
+  void deliver(uint64_t subscription, natsMsg* received);
   void tell(BusState state);
   void shut();
   natsStatus make_options(natsOptions** out) const;
@@ -139,6 +154,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   Duration retry = kFirstRetry;
   std::unique_ptr<Timer> retry_timer;
   std::map<uint64_t, Entry> entries;
+  std::vector<uint64_t> direct;  // of `entries`: those that bypass the delivery thread
   std::map<uint64_t, std::shared_ptr<StateHandler>> watchers;
   uint64_t next_id = 1;
   std::string last_problem;
@@ -320,6 +336,7 @@ void NatsBus::Impl::on_flushed(natsStatus status, uint64_t attempt) {
   last_problem.clear();
   if (!on_loop() && options.servers.size() == 1) await_more_servers();
   tell(BusState::kConnected);
+  drain_direct();
   drain();
 }
 
@@ -382,8 +399,10 @@ void NatsBus::Impl::read_socket() {
   for (int i = 0; i < kMaxReads && held == connection; ++i) {
     natsConnection_ProcessReadEvent(held.get());
     int left = 0;
-    if (::ioctl(watched, FIONREAD, &left) != 0 || left == 0) return;
+    if (::ioctl(watched, FIONREAD, &left) != 0 || left == 0) break;
   }
+  waits.unlock();
+  drain_direct();
 }
 
 void NatsBus::Impl::write_socket() {
@@ -398,16 +417,19 @@ void NatsBus::Impl::write_socket() {
 }
 
 void NatsBus::Impl::bind(uint64_t id, Entry& entry) {
-  auto* hook = new Hook{inbox, id, number};
-  natsStatus s = natsConnection_Subscribe(&entry.nats, connection.get(),
-                                          entry.pattern.str().c_str(), on_message, hook);
+  const char* pattern = entry.pattern.str().c_str();
+  bool is_direct = std::find(direct.begin(), direct.end(), id) != direct.end();
+  auto* hook = is_direct ? nullptr : new Hook{inbox, id, number};
+  natsStatus s = is_direct ? natsConnection_SubscribeSync(&entry.nats, connection.get(), pattern)
+                           : natsConnection_Subscribe(&entry.nats, connection.get(), pattern,
+                                                      on_message, hook);
   if (s != NATS_OK) {
     delete hook;
     entry.nats = nullptr;
     log.error("bus: cannot subscribe to " + entry.pattern.str() + ": " + natsStatus_GetText(s));
     return;
   }
-  natsSubscription_SetOnCompleteCB(entry.nats, on_complete, hook);
+  if (hook) natsSubscription_SetOnCompleteCB(entry.nats, on_complete, hook);
   natsSubscription_SetPendingLimits(entry.nats, -1, -1);
 }
 
@@ -419,20 +441,43 @@ void NatsBus::Impl::drain() {
   if (!up) return;  // messages wait until kConnected has been reported
   bool lossy = false;
   for (const Inbox::Item& item : inbox->take(&lossy)) {
-    std::shared_ptr<natsMsg> message(item.message, [bin = bin](natsMsg* m) { bin->add(m); });
-    auto found = entries.find(item.subscription);
-    if (over || item.connection != number || found == entries.end()) continue;
-    const char* reply = natsMsg_GetReply(message.get());
-    ByteView data(reinterpret_cast<const uint8_t*>(natsMsg_GetData(message.get())),
-                  static_cast<size_t>(natsMsg_GetDataLength(message.get())));
-    Message m{natsMsg_GetSubject(message.get()), reply ? reply : "", Payload(data, message)};
-    auto handler = found->second.handler;
-    (*handler)(std::move(m));
+    item.connection == number ? deliver(item.subscription, item.message) : bin->add(item.message);
   }
   if (lossy && !over) {
     log.warn("bus: messages were dropped: this process is too slow");
     tell(BusState::kLossy);
   }
+}
+
+void NatsBus::Impl::drain_direct() {
+  for (uint64_t id : std::vector(direct)) {
+    while (up) {
+      auto found = entries.find(id);  // a handler may end any subscription
+      natsSubscription* source = found == entries.end() ? nullptr : found->second.nats;
+      int waiting = 0;
+      natsMsg* message = nullptr;
+      if (!source || natsSubscription_GetPending(source, &waiting, nullptr) != NATS_OK) break;
+      if (waiting == 0) break;
+      natsStatus s = natsSubscription_NextMsg(&message, source, 0);
+      // libnats drops the server's notice that nobody listens; other subscriptions receive it.
+      if (s == NATS_NO_RESPONDERS)
+        s = natsMsg_Create(&message, found->second.pattern.str().c_str(), nullptr, nullptr, 0);
+      if (s != NATS_OK) break;
+      deliver(id, message);
+    }
+  }
+}
+
+// Takes ownership of the message.
+void NatsBus::Impl::deliver(uint64_t subscription, natsMsg* received) {
+  std::shared_ptr<natsMsg> message(received, [bin = bin](natsMsg* m) { bin->add(m); });
+  auto found = entries.find(subscription);
+  if (over || found == entries.end()) return;
+  const char* reply = natsMsg_GetReply(received);
+  ByteView data(reinterpret_cast<const uint8_t*>(natsMsg_GetData(received)),
+                static_cast<size_t>(natsMsg_GetDataLength(received)));
+  auto handler = found->second.handler;
+  (*handler)({natsMsg_GetSubject(received), reply ? reply : "", Payload(data, message)});
 }
 
 void NatsBus::Impl::tell(BusState state) {
@@ -504,6 +549,8 @@ std::unique_ptr<Subscription> NatsBus::subscribe(const Pattern& pattern, Handler
   uint64_t id = impl_->next_id++;
   auto [it, fresh] = impl_->entries.emplace(
       id, Impl::Entry{pattern, std::make_shared<Handler>(std::move(handler)), nullptr});
+  if (impl_->on_loop() && may_overtake(pattern.str()) && impl_->direct.size() < kMaxDirect)
+    impl_->direct.push_back(id);
   if (impl_->connection) impl_->bind(id, it->second);
   return std::make_unique<Handle>([weak = std::weak_ptr<Impl>(impl_), id] {
     auto self = weak.lock();
@@ -512,6 +559,7 @@ std::unique_ptr<Subscription> NatsBus::subscribe(const Pattern& pattern, Handler
     if (found == self->entries.end()) return;
     self->release(found->second);
     self->entries.erase(found);
+    std::erase(self->direct, id);
   });
 }
 

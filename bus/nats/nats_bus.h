@@ -1,7 +1,8 @@
 // The Bus on a real nats-server. The only user of libnats.
 //
 // The loop reads and writes the connection's socket, so all messages of a turn are sent in one
-// write; libnats' single delivery thread only puts messages into an inbox. With TLS, libnats uses a
+// write; libnats' single delivery thread only puts messages into an inbox. Requests and replies
+// bypass it, which saves each of them two wakeups of threads. With TLS, libnats uses a
 // thread for reading and writes at each publish, because its event-loop mode leaves decrypted bytes
 // unread. Reconnecting is done here: a lost connection is replaced by a new one, with backoff, for
 // as long as the process runs, also after authentication errors (the server may be reloading its

@@ -4,7 +4,7 @@
 // Promises of every adapter: handlers run on the component's loop thread, one at a time; messages
 // of one publisher on matching subjects of one Bus arrive in the order published; delivery is at
 // most once: a message may be lost, and the loss is not always told. Not promised: order across
-// publishers, or that a publish while disconnected arrives.
+// publishers or where bus/overtaking.h says so, or that a publish while disconnected arrives.
 #pragma once
 
 #include <cstddef>

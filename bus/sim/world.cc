@@ -4,6 +4,7 @@
 #include <deque>
 #include <unordered_map>
 
+#include "bus/overtaking.h"
 #include "bus/sim/loop.h"
 #include "bus/sim/router.h"
 
@@ -36,7 +37,13 @@ class Ending : public Subscription {
 struct Listener {
   Host::Parts* to;
   std::shared_ptr<Bus::Handler> handler;
+  bool overtakes = false;
   bool ended = false;
+};
+
+// Arrival times of the last messages from one host to another.
+struct Arrivals {
+  int64_t any = 0, overtaking = 0;
 };
 
 struct World::Impl {
@@ -148,8 +155,7 @@ struct Host::Parts : Bus, Clock, Log, Workers {
   bool unplugged = false, parted = false;
   Permissions permissions;
   std::map<uint64_t, std::shared_ptr<StateHandler>> watchers;
-  // Arrival times of the last message to each receiver: later ones must not overtake it.
-  std::unordered_map<uint64_t, int64_t> arrivals;
+  std::unordered_map<uint64_t, Arrivals> arrivals;    // by receiver
   std::map<std::string, int64_t, std::less<>> lanes;  // the end of the last job of each lane
   std::map<std::string, Duration, std::less<>> slow_lanes;
   std::vector<std::string> complaints;
@@ -198,11 +204,13 @@ bool Host::Parts::publish(const Subject& subject, ByteView payload, const Subjec
 void Host::Parts::send_to(const std::shared_ptr<Listener>& listener,
                           const std::shared_ptr<const Message>& message, bool may_stall) {
   Parts& to = *listener->to;
-  int64_t& last = arrivals[to.serial];
+  Arrivals& before = arrivals[to.serial];
+  int64_t& last = listener->overtakes ? before.overtaking : before.any;
   auto took = world.latency();
   if (may_stall && world.strikes(world.faults.slow, "slow"))
     took += world.between(Duration(0), world.faults.slow_most);
   last = std::max(last, time() + took.count());
+  before.any = std::max(before.any, last);
   schedule_at(last, Loop::Kind::kWork,
               [connected = std::weak_ptr<int>(to.connection), listener, message] {
                 if (connected.expired() || listener->ended) return;
@@ -240,8 +248,8 @@ std::unique_ptr<Subscription> Host::Parts::subscribe(const Pattern& pattern, Han
                            return p.str() == pattern.str() || p.matches(pattern.str());
                          });
   if (!may) write(Level::kWarn, "bus: not permitted to subscribe to " + pattern.str());
-  auto listener =
-      std::make_shared<Listener>(Listener{this, std::make_shared<Handler>(std::move(handler))});
+  auto listener = std::make_shared<Listener>(
+      Listener{this, std::make_shared<Handler>(std::move(handler)), may_overtake(pattern.str())});
   uint64_t number = world.next_serial++;
   if (may) world.router.add(pattern.str(), number, listener);
   return std::make_unique<Ending>(
