@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/member_subjects.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "services/store/executor/audit.h"
@@ -130,6 +131,7 @@ void Store::listen() {
 
 void Store::silence() {
   stats_subscription_.reset();
+  connections_.reset();
   maintenance_->stop();
   intake_->silence();
 }
@@ -144,6 +146,10 @@ void Store::serve() {
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
     intake_->push_own(std::move(request));
   listen();
+  // Requests that were sent before the store listened would otherwise wait for their repetition.
+  connections_ = ports_.bus.watch_state([this](bus::BusState state) {
+    if (state == bus::BusState::kConnected) ports_.bus.publish(bus::new_leader(subjects_), {});
+  });
   heads_->start();
   maintenance_->start();
   ports_.log.info("serving from revision " +

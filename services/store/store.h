@@ -87,7 +87,7 @@ class Store {
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<Heads> heads_;
   std::unique_ptr<Maintenance> maintenance_;
-  std::unique_ptr<bus::Subscription> stats_subscription_;
+  std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
 };
 
 }  // namespace kubus::store

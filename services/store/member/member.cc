@@ -89,7 +89,6 @@ void Member::set_duty(Duty duty, uint64_t term) {
   duty_ = duty;
   journal_->set_term(term_ = term);
   store_->set_duty(duty);
-  if (duty == Duty::kLead) ports_.store.bus.publish(bus::new_leader(subjects_), {});
 }
 
 void Member::resign() {

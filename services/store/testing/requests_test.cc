@@ -88,6 +88,18 @@ TEST(Requests, ARepetitionGetsTheOriginalResult) {
   EXPECT_EQ(w.call(create_request("one")).object, first.object);
 }
 
+TEST(Requests, OneThatWasSentWhileTheStoreWasDownIsAnsweredWhenItStarts) {
+  StoreWorld w;
+  w.crash();
+  bool answered = false;
+  w.client("admin").call(create_request("early"),
+                         [&](const Result<kit::Answer>& answer) { answered = answer.ok(); });
+  w.world.run_for(std::chrono::milliseconds(100));
+  w.start();
+  w.world.run_for(std::chrono::milliseconds(200));
+  EXPECT_TRUE(answered);
+}
+
 TEST(Requests, ARepetitionOfARefusedRequestIsRefused) {
   StoreWorld w;
   wire::RequestT patch = StoreWorld::request(wire::Verb::Patch, "configmaps", "default", "a");
