@@ -39,6 +39,21 @@ constexpr const char* kLives = R"({"containers":[{"name":"web","image":"web:1",
     "livenessProbe":{"exec":{"command":["alive"]},"periodSeconds":1,"timeoutSeconds":1,
                      "failureThreshold":2,"successThreshold":1,"terminationGracePeriodSeconds":5}}]})";
 
+TEST_F(KubeletLifeTest, SandboxesStartInOrderOfArrivalAndADeletedPodPassesItsTurnOn) {
+  runtime_.set_times({.sandbox = seconds(10)});
+  for (const char* name : {"a", "b", "c", "d", "z", "gone", "y", "x"}) {
+    create(name, kWeb);
+    world_.run_for(seconds(1));
+  }
+  mark_deleted("gone", 30);
+  ASSERT_TRUE(becomes("x", "Running"));
+  std::string order;
+  for (const std::string& operation : runtime_.done()) {
+    if (operation.starts_with("run sandbox ")) order += operation.at(sizeof "run sandbox");
+  }
+  EXPECT_EQ(order, "abcdzyx");
+}
+
 TEST_F(KubeletLifeTest, ReadinessFollowsTheProbe) {
   create("a", kProbed);
   ASSERT_TRUE(becomes("a", "Running"));

@@ -57,8 +57,11 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
     refused->message.insert(0, "Pod was rejected: ");
     return evict(uid, *std::move(refused));
   }
-  worker.waits_for_turn = starting_ >= kMaxStarting;
-  if (worker.waits_for_turn) return;
+  if (starting_ >= kMaxStarting) {
+    if (!std::exchange(worker.waits_for_turn, true)) waiting_.push_back(uid);
+    return;
+  }
+  worker.waits_for_turn = false;
   worker.memory.sandbox_busy = true;
   ++starting_;
   if (Status s = refusal_of(*worker.pod); !s) return on_sandbox_run(uid, s.error());
@@ -84,7 +87,7 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
 
 void PodWorkers::on_sandbox_run(const std::string& uid, Result<std::string> id) {
   --starting_;
-  end_turn();
+  if (!waiting_.empty()) step_soon();
   Worker* worker = find(uid);
   if (!worker) return;
   PodMemory& m = worker->memory;
@@ -105,10 +108,13 @@ void PodWorkers::on_sandbox_run(const std::string& uid, Result<std::string> id) 
   mark(uid);
 }
 
-// Continues Pods that waited for others to start.
-void PodWorkers::end_turn() {
-  for (auto& [uid, worker] : workers_) {
-    if (std::exchange(worker.waits_for_turn, false)) mark(uid);
+// Continues Pods that waited for others to start, in order of arrival.
+void PodWorkers::give_turns() {
+  while (starting_ < kMaxStarting && !waiting_.empty()) {
+    std::string uid = std::move(waiting_.front());
+    waiting_.pop_front();
+    Worker* worker = find(uid);
+    if (worker && std::exchange(worker->waits_for_turn, false)) step(uid);
   }
 }
 

@@ -35,6 +35,7 @@ void PodWorkers::admit(const std::string& uid, Worker& worker, const Object& pod
   }
   set_pod(worker, std::move(old));
   worker.resized = pod;
+  resizing_.insert(uid);
   auto earlier = std::exchange(worker.memory.resize_pending, refusal);
   if (!earlier || earlier->reason != refusal->reason)
     record(uid, "", true, ("Resize" + refusal->reason).c_str(), refusal->message);
@@ -52,9 +53,12 @@ void PodWorkers::set_pod(Worker& worker, Object pod) {
 }
 
 void PodWorkers::retry_resizes(const std::string& changed) {
-  for (auto& [uid, worker] : workers_) {
-    if (!worker.pod || !worker.resized || uid == changed) continue;
-    admit(uid, worker, Object(*worker.resized));
+  for (const std::string& uid : std::set(resizing_)) {
+    if (uid == changed) continue;
+    Worker* worker = find(uid);
+    resizing_.erase(uid);
+    if (!worker || !worker->pod || !worker->resized) continue;
+    admit(uid, *worker, Object(*worker->resized));
     mark(uid);
   }
 }

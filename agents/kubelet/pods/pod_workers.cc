@@ -157,6 +157,10 @@ void PodWorkers::on_runtime_change(const std::string& uid) {
 
 void PodWorkers::mark(const std::string& uid) {
   dirty_.insert(uid);
+  step_soon();
+}
+
+void PodWorkers::step_soon() {
   if (dirty_timer_) return;
   dirty_timer_ = ports_.clock.after(bus::Duration(0), [this] { on_dirty_timeout(); });
 }
@@ -164,6 +168,7 @@ void PodWorkers::mark(const std::string& uid) {
 void PodWorkers::on_dirty_timeout() {
   dirty_timer_.reset();
   if (!runtime_view_.synced() || (patient_ && !all_known_)) return;
+  give_turns();
   for (const std::string& uid : std::exchange(dirty_, {})) step(uid);
 }
 

@@ -3,6 +3,7 @@
 // only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -105,6 +106,7 @@ class PodWorkers {
 
   void on_runtime_change(const std::string& uid);
   void mark(const std::string& uid);
+  void step_soon();
   void on_dirty_timeout();
   void step(const std::string& uid);
   void act(const std::string& uid, const Action& action);
@@ -183,7 +185,7 @@ class PodWorkers {
   std::string log_path(const std::string& uid, const ContainerStatus& run) const;
   Worker* find(const std::string& uid);
   ContainerMemory& memory_of(const std::string& uid, const std::string& container);
-  void end_turn();
+  void give_turns();
   // Returns `f` as a callback that does nothing once this is destroyed: the runtime may outlive it.
   template <class F>
   auto held(F f) {
@@ -204,9 +206,11 @@ class PodWorkers {
   RuntimeView runtime_view_;
   PodSupply supply_;
   std::map<std::string, Worker, std::less<>> workers_;
+  std::set<std::string> resizing_;  // uids of workers that may have `resized`
   std::set<std::string> dirty_;
   std::unique_ptr<bus::Timer> dirty_timer_;
-  int starting_ = 0;  // sandboxes
+  int starting_ = 0;                 // sandboxes
+  std::deque<std::string> waiting_;  // uids of workers that may have `waits_for_turn`
   bool all_known_ = false, patient_ = true;
   std::unique_ptr<bus::Timer> patience_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
