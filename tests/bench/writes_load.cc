@@ -1,4 +1,5 @@
-// The store's processor time for scheduling a Pod: the writes of its creation, binding and Event.
+// The store's processor time for scheduling a Pod: the writes of its creation, binding and Event,
+// and the expiry of that Event.
 // Runs a complete store on a simulated bus with disks in memory. usage: writes-load PODS
 // Prints one JSON line: microseconds per write.
 #include <cstdlib>
@@ -44,6 +45,13 @@ class Load {
       if ((i + 1) % kAtOnce == 0) world_.world.run_for(std::chrono::milliseconds(20));
     }
     world_.world.run_for(std::chrono::seconds(5));  // includes writing the tables
+    return (cpu_us() - began) / pods_;
+  }
+
+  // Runs until the store has deleted all Events for their age.
+  double expiry() {
+    double began = cpu_us();
+    world_.world.run_for(store::MaintenanceOptions().event_ttl + std::chrono::minutes(1));
     return (cpu_us() - began) / pods_;
   }
 
@@ -116,11 +124,13 @@ int main(int argc, char** argv) {
   double tell = load.writes("events", "", 64, [](const std::string& name) {
     return StoreWorld::encode("events", event(name));
   });
+  double expire = load.expiry();
   uint64_t written = load.revision() - before;
-  if (written != 3 * static_cast<uint64_t>(pods)) {
+  if (written != 4 * static_cast<uint64_t>(pods)) {
     std::fprintf(stderr, "%llu writes of %d Pods were done\n",
                  static_cast<unsigned long long>(written), pods);
     return 1;
   }
-  std::printf("{\"create_us\": %.1f, \"bind_us\": %.1f, \"event_us\": %.1f}\n", create, bind, tell);
+  std::printf("{\"create_us\": %.1f, \"bind_us\": %.1f, \"event_us\": %.1f, \"expire_us\": %.1f}\n",
+              create, bind, tell, expire);
 }

@@ -86,10 +86,12 @@ Status remove_aged(Scope& s, Draft* draft) {
   return {};
 }
 
-// Whether nothing but its own deletion follows from deleting the object.
-bool is_simple(const schema::KindInfo& kind, const Stored& stored) {
-  if (!kinds::is_aged(kind)) return false;
-  const auto* meta = stored.object(kind).as<core::v1::Event>()->metadata();
+// Whether nothing but its own deletion follows from deleting the object. Expiry ignores finalizers,
+// as in Kubernetes.
+bool is_simple(const Scope& s, const Stored& stored) {
+  if (!kinds::is_aged(*s.kind)) return false;
+  if (s.caller.actor == "store") return true;
+  const auto* meta = stored.object(*s.kind).as<core::v1::Event>()->metadata();
   return !meta->finalizers() || meta->finalizers()->size() == 0;
 }
 
@@ -142,7 +144,7 @@ Status run_remove(Scope& s) {
   draft.ns = s.ns;
   draft.name = s.name;
   draft.before = s.find(*s.kind, s.ns, s.name);
-  bool simple = draft.before && is_simple(*s.kind, draft.before);
+  bool simple = draft.before && is_simple(s, draft.before);
   if (!simple) {
     if (Status st = load(s, &draft); !st) return st;
   }
@@ -169,7 +171,7 @@ Status run_remove_collection(Scope& s) {
     draft.name = name;
     draft.before = stored;
     if (Status st = check_preconditions(s, *s.kind, name, stored, nullptr); !st) return st;
-    if (is_simple(*s.kind, stored)) {
+    if (is_simple(s, stored)) {
       if (Status st = remove_aged(s, &draft); !st) return st;
     } else {
       draft.old = codec::to_value(*s.kind, stored.bytes.view());

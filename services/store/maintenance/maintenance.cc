@@ -24,15 +24,17 @@ Maintenance::Maintenance(bus::Ports ports, State& state, Intake& intake, Mainten
 
 void Maintenance::start() {
   removing_ = {};
+  from_ = {};
   timer_ = ports_.clock.after(kMaintenanceInterval, [this] { tick(); });
 }
 
 void Maintenance::tick() {
   static const schema::KindInfo& kEvents = schema::builtin_kind("", "events");
   int64_t now = ports_.clock.wall_ns(), before = now - options_.event_ttl.count();
-  std::vector<View::Name> names = state_.oldest(kEvents, before, options_.max_events, kAtOnce);
+  std::vector<View::Name> names =
+      state_.oldest(kEvents, before, options_.max_events, kAtOnce, &from_);
   if (!names.empty() && is_busy(state_, now))
-    names = state_.oldest(kEvents, before, 2 * options_.max_events, kAtOnce);
+    names = state_.oldest(kEvents, before, 2 * options_.max_events, kAtOnce, &from_);
   // Those that are still there wait to be removed: everything else comes first.
   if (!names.empty() && names.front() != removing_ &&
       intake_.push_own(remove_events(names, ports_.random.uuid()))) {

@@ -1,5 +1,6 @@
-// Deletes Kubernetes Events that are too old or too many. (The state compacts its history itself.)
-// Loop thread only.
+// Deletes Kubernetes Events that are too old or too many, a range of the oldest in each request.
+// Each still gets a revision: a watch must be able to resume after any of them. (The state compacts
+// its history itself.) Loop thread only.
 #pragma once
 
 #include <memory>
@@ -32,6 +33,7 @@ class Maintenance {
   MaintenanceOptions options_;
   std::unique_ptr<bus::Timer> timer_;
   uint64_t removed_ = 0;
+  Revision from_;        // no living Event was created earlier
   View::Name removing_;  // the first of the last request
 };
 

@@ -128,14 +128,16 @@ std::vector<Lane> State::all_lanes() const {
 }
 
 std::vector<View::Name> State::oldest(const schema::KindInfo& kind, int64_t before_ns,
-                                      uint64_t keep, size_t limit) const {
+                                      uint64_t keep, size_t limit, Revision* from) const {
   std::vector<View::Name> names;
   View view = latest();
   uint64_t live = view.count(kind, std::nullopt), excess = live > keep ? live - keep : 0;
   std::string prefix = age_prefix(kind.number);
   const StateContext& context = parts_->context;
   Merged m = context.tables.merged(Keyspace::kIndex, context.latest.number);
-  for (m.seek_from(prefix); m.at_prefix(prefix) && names.size() < limit; m.next()) {
+  m.seek_from(with_u64(prefix, from->value()));
+  *from = m.at_prefix(prefix) ? Revision(read_u64(m.key(), prefix.size())) : view.revision();
+  for (; m.at_prefix(prefix) && names.size() < limit; m.next()) {
     if (names.size() >= excess && static_cast<int64_t>(read_u64(m.value(), 0)) >= before_ns) break;
     names.push_back(decode_object_key(as_text(m.value()).substr(8)));
   }

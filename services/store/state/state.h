@@ -172,9 +172,10 @@ class State {
 
   // Returns up to `limit` living objects of a kind, oldest first: those created before a time (unix
   // ns), and those in excess of `keep`. For kinds with a limited number of objects, such as
-  // Kubernetes Events, whose oldest are deleted.
+  // Kubernetes Events, whose oldest are deleted. Starts at objects created in revision `*from`,
+  // and moves that past the deleted ones, so that the next call doesn't scan them again.
   std::vector<View::Name> oldest(const schema::KindInfo& kind, int64_t before_ns, uint64_t keep,
-                                 size_t limit) const;
+                                 size_t limit, Revision* from) const;
 
   // Reads the keys again; if there is a newer one, re-encrypts all confidential bodies under it, in
   // steps. Call again for the progress. kBadRequest: no keys are configured, or one that is still

@@ -383,17 +383,20 @@ TEST_F(StateTest, finds_the_oldest_objects_of_an_aged_kind) {
     world_->clock.advance(std::chrono::minutes(1));
   }
   int64_t now = world_->clock.wall_ns(), minute = 60'000'000'000;
+  Revision from;
   auto names = [&](int64_t before, uint64_t keep, size_t limit = 100) {
-    return state_->oldest(maps_, before, keep, limit).size();
+    return state_->oldest(maps_, before, keep, limit, &from).size();
   };
   EXPECT_EQ(names(0, 10), 0u);
   EXPECT_EQ(names(0, 4), 2u);
   EXPECT_EQ(names(now - 3 * minute, 10), 3u);
   EXPECT_EQ(names(now, 10, 4), 4u);
-  EXPECT_EQ(state_->oldest(maps_, 0, 5, 9)[0].name, "e0");
+  EXPECT_EQ(state_->oldest(maps_, 0, 5, 9, &from)[0].name, "e0");
+  Revision first = from;
   commit({remove("e0")});
   apply();
-  EXPECT_EQ(state_->oldest(maps_, 0, 4, 9)[0].name, "e1");
+  EXPECT_EQ(state_->oldest(maps_, 0, 4, 9, &from)[0].name, "e1");
+  EXPECT_EQ(from, first.next());
 }
 
 TEST_F(StateTest, notes_are_stored_with_their_batch) {

@@ -331,6 +331,19 @@ TEST(KubernetesEvents, AreDeletedAfterTheirTtl) {
   EXPECT_EQ(w.list("events", "default").items.size(), 0u);
 }
 
+TEST(KubernetesEvents, AFinalizerDelaysADeleteButNotTheExpiry) {
+  StoreWorld w;
+  ASSERT_TRUE(w.create("events", "default", R"({"involvedObject":{"namespace":"default"},
+      "metadata":{"name":"held","finalizers":["example.com/hold"]}})"));
+  ASSERT_TRUE(w.remove("events", "default", "held"));
+  EXPECT_TRUE(w.get("events", "default", "held"));
+  w.world.run_for(std::chrono::minutes(30));
+  ASSERT_TRUE(w.create("events", "default", R"({"involvedObject":{"namespace":"default"},
+      "metadata":{"name":"later"}})"));
+  w.world.run_for(std::chrono::minutes(61));
+  EXPECT_EQ(w.list("events", "default").items.size(), 0u);
+}
+
 TEST(KubernetesEvents, AreDeletedLaterWhileMuchIsWritten) {
   StoreOptions options;
   options.maintenance.max_events = 1000;
