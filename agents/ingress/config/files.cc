@@ -97,8 +97,7 @@ class Renderer {
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n  bind " + settings_.address + ":" + std::to_string(f.port) +
-             (f.tls ? tls : "") + "\n" + routing(f) + headers(f) +
-             "  use_backend %[var(txn.backend)]\n";
+             (f.tls ? tls : "") + "\n" + headers(f) + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -113,8 +112,8 @@ class Renderer {
     std::string for_all;  // the backend, if it doesn't depend on the path
   };
 
-  // Sets txn.backend. Most hosts have one backend, which the map of hosts names. For the others it
-  // has the host with kPathsOf before it, whose paths are in further maps.
+  // Chooses the backend. Most hosts have one backend, which the map of hosts names. For the others
+  // it has the host with kPathsOf before it, whose paths are in further maps.
   std::string routing(const Frontend& frontend) {
     std::map<std::string, Paths> hosts;
     std::map<std::string, std::vector<Option>> choices;
@@ -133,7 +132,16 @@ class Renderer {
       exact += paths.exact;
       prefix += paths.prefix;
     }
-    return find_host(targets) + find_path(exact, prefix) + render_choices(choices);
+    std::vector<std::string> lookups = find_host(targets);
+    std::string further = find_path(exact, prefix) + render_choices(choices);
+    // A variable costs each request an allocation.
+    if (lookups.size() == 1 && further.empty()) return "  use_backend %[" + lookups[0] + "]\n";
+    std::string out, otherwise;
+    for (const std::string& lookup : lookups) {
+      out += "  http-request set-var(txn.backend) " + lookup + otherwise + "\n";
+      otherwise = " unless { var(txn.backend) -m found }";
+    }
+    return out + further + "  use_backend %[var(txn.backend)]\n";
   }
 
   static void add_route(const Route& r, const std::string& backend, Paths* to) {
@@ -147,9 +155,9 @@ class Renderer {
         kPathsOf + encode_host(r.host) + path + " " + backend + "\n";
   }
 
-  // Finds the host whose routes count: by its name, with '*' for its first part, by its longest
-  // ending, and that for all others.
-  std::string find_host(const std::map<std::string, std::string>& targets) {
+  // Returns expressions to try in order for the host whose routes count: by its name, with '*' for
+  // its first part, by its longest ending, and that for all others.
+  std::vector<std::string> find_host(const std::map<std::string, std::string>& targets) {
     std::string names;
     std::vector<std::string> endings;
     bool has_stars = false;
@@ -175,13 +183,8 @@ class Renderer {
     }
     auto any = targets.find(kAnyHost);
     lookups.back() += "," + (any == targets.end() ? kNoBackend : any->second);
-    std::string out, otherwise;
-    for (const std::string& lookup : lookups) {
-      out += "  http-request set-var(txn.backend) req.fhdr(host,1),host_only,lower," + lookup +
-             ")" + otherwise + "\n";
-      otherwise = " unless { var(txn.backend) -m found }";
-    }
-    return out;
+    for (std::string& lookup : lookups) lookup = "req.fhdr(host,1),host_only,lower," + lookup + ")";
+    return lookups;
   }
 
   std::string find_path(const std::string& exact, const std::string& prefix) {
