@@ -3,13 +3,14 @@ import json
 import pathlib
 import re
 import socket
+import statistics
 import subprocess
 import time
 from types import ModuleType
 from typing import Any
 
 UPDATES = 10
-ROUNDS = 5
+ROUNDS_PER_SECOND = 8  # of --seconds; a round takes one for each proxy
 CONNECTIONS = 32
 HOST = "bench.example"
 DEFAULTS = """global
@@ -85,15 +86,16 @@ def apply(bench: ModuleType, cluster: Any, *objects: dict[str, Any]) -> None:
 
 
 def start_haproxy(directory: str, name: str, text: str) -> subprocess.Popen:
-    """Starts one in the foreground."""
+    """Starts one in its own session, like that of the Ingress: the kernel divides time among sessions first, and a proxy in the
+    session of its client is a tenth faster."""
     file = pathlib.Path(directory) / f"{name}.cfg"
     file.write_text(DEFAULTS + text)
-    return subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", file], stderr=subprocess.DEVNULL)
+    return subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", file], stderr=subprocess.DEVNULL, start_new_session=True)
 
 
-def requests_per_s(port: int, seconds: int) -> float:
+def requests_per_s(port: int) -> float:
     """Loads with connections that stay open. 0: it doesn't answer yet."""
-    load = ["ab", "-k", "-q", "-c", CONNECTIONS, "-t", seconds, "-n", 100_000_000, "-H", f"Host: {HOST}", f"http://127.0.0.1:{port}/"]
+    load = ["ab", "-k", "-q", "-c", CONNECTIONS, "-t", 1, "-n", 100_000_000, "-H", f"Host: {HOST}", f"http://127.0.0.1:{port}/"]
     run = subprocess.run([str(word) for word in load], capture_output=True, text=True, check=False)
     if run.returncode or "Non-2xx" in run.stdout or "Failed requests:        0\n" not in run.stdout:
         return 0
@@ -113,19 +115,16 @@ def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int,
     apply(bench, cluster, *fixed_service([first, second]), ingress("fixed", HOST, "fixed"))
     try:
         for name in ports:
-            while not requests_per_s(ports[name], 1):
+            while not requests_per_s(ports[name]):
                 time.sleep(0.1)
-        best = dict.fromkeys(ports, 0.0)
-        for _ in range(ROUNDS):
-            for name in ports:
-                best[name] = max(best[name], requests_per_s(ports[name], seconds))
+        rounds = [{name: requests_per_s(port) for name, port in ports.items()} for _ in range(ROUNDS_PER_SECOND * seconds)]
     finally:
         for server in servers:
             server.terminate()
             server.wait()
-    out["ingress.requests_per_s"] = round(best["ingress"])
-    out["ingress.ratio_to_haproxy"] = round(best["ingress"] / best["few"], 2)
-    out["ingress.ratio_to_haproxy_with_same_headers"] = round(best["ingress"] / best["same"], 2)
+    out["ingress.requests_per_s"] = round(statistics.median(r["ingress"] for r in rounds))
+    for suffix, other in (("", "few"), ("_with_same_headers", "same")):
+        out[f"ingress.ratio_to_haproxy{suffix}"] = round(statistics.median(r["ingress"] / r[other] for r in rounds), 2)
 
 
 def measure(bench: ModuleType, directory: str, seconds: int, out: dict[str, Any]) -> None:

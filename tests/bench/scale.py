@@ -85,7 +85,8 @@ def measure_growth(bench, directory, seconds, out):
 
 
 def measure_proxy(bench, out):
-    for mode, services, changes in (("nftables", 1000, 300), ("nftables", 30_000, 200), ("iptables", 1000, 100)):
+    cases = (("nftables", 1000, 300), ("nftables", 30_000, 200), ("iptables", 1000, 100), ("iptables", 30_000, 20))
+    for mode, services, changes in cases:
         f = bench.figures(bench.BIN / "proxy-load", mode, services, changes)
         case = f"s{services}" if mode == "nftables" else f"{mode}.s{services}"
         out[f"proxy.change_ms.p50.{case}"], out[f"proxy.change_ms.p99.{case}"] = f["p50_ms"], f["p99_ms"]

@@ -4,12 +4,11 @@
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/asio/ssl.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
-#include <boost/beast/ssl.hpp>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <cstdlib>
@@ -30,6 +29,8 @@ namespace beast = boost::beast;
 namespace http = beast::http;
 using boost::system::error_code;
 using tcp = asio::ip::tcp;
+using Socket = asio::basic_stream_socket<tcp, asio::io_context::executor_type>;
+using ResponseParser = http::response_parser<http::buffer_body>;
 
 constexpr size_t kPieceBytes = 64 << 10;
 constexpr size_t kErrorBytes = 200;
@@ -93,6 +94,8 @@ ApiAccess read_kubeconfig(const std::string& path) {
   }
 }
 
+// The client shares the cores with what it measures, so it avoids Beast's streams and serializer,
+// which take as long as the gateway does.
 struct ApiClient::Impl {
   Impl(asio::io_context& l, const ApiAccess& a)
       : access(a), loop(l), tls(asio::ssl::context::tls_client) {
@@ -104,14 +107,15 @@ struct ApiClient::Impl {
   }
 
   Awaitable<void> connect();
-  Awaitable<void> read(ApiResponse* response);
-  Awaitable<ApiResponse> send(http::request<http::string_body> request);
+  void parse(ResponseParser& parser, ApiResponse* response);
+  Awaitable<ApiResponse> send(const char* method, std::string path, std::string body);
 
   ApiAccess access;
   asio::io_context& loop;
   asio::ssl::context tls;
-  std::optional<beast::ssl_stream<tcp::socket>> stream;  // not set: no connection
+  std::optional<asio::ssl::stream<Socket>> stream;  // not set: no connection
   beast::flat_buffer buffer;
+  std::string request;
   ObjectCounter objects;  // of the present response; its memory serves all
 };
 
@@ -120,46 +124,55 @@ ApiClient::Awaitable<void> ApiClient::Impl::connect() {
   auto found = tcp::resolver(loop).resolve(access.host, access.port);
   buffer.clear();
   stream.emplace(loop, tls);
-  tcp::socket& socket = beast::get_lowest_layer(*stream);
-  co_await asio::async_connect(socket, found, asio::use_awaitable);
-  socket.set_option(tcp::no_delay(true));
+  co_await asio::async_connect(stream->next_layer(), found, asio::use_awaitable);
+  stream->next_layer().set_option(tcp::no_delay(true));
   co_await stream->async_handshake(asio::ssl::stream_base::client, asio::use_awaitable);
 }
 
-ApiClient::Awaitable<void> ApiClient::Impl::read(ApiResponse* response) {
-  http::response_parser<http::buffer_body> parser;
-  parser.body_limit(boost::none);
-  co_await http::async_read_header(*stream, buffer, parser, asio::use_awaitable);
-  objects.reset();
-  while (!parser.is_done()) {
+// Parses what has been read.
+void ApiClient::Impl::parse(ResponseParser& parser, ApiResponse* response) {
+  while (buffer.size() > 0 && !parser.is_done()) {
     auto& body = parser.get().body();
     char* piece = objects.next();
     body.data = piece;
     body.size = kPieceBytes;
     error_code code;
-    co_await http::async_read(*stream, buffer, parser,
-                              asio::redirect_error(asio::use_awaitable, code));
-    if (code && code != http::error::need_buffer) throw boost::system::system_error(code);
+    buffer.consume(parser.put(buffer.data(), code));
     size_t bytes = kPieceBytes - body.size;
     if (parser.get().result_int() >= 300 && response->error.size() < kErrorBytes)
       response->error.append(piece, std::min(bytes, kErrorBytes));
     objects.add(bytes);
     response->bytes += bytes;
+    if (code == http::error::need_more) return;
+    if (code && code != http::error::need_buffer) throw boost::system::system_error(code);
   }
-  response->status = parser.get().result_int();
-  response->objects = objects.count();
-  if (!parser.keep_alive()) stream.reset();
 }
 
-ApiClient::Awaitable<ApiResponse> ApiClient::Impl::send(http::request<http::string_body> request) {
-  request.set(http::field::host, access.host + ":" + access.port);
-  request.set(http::field::accept, "application/json");
-  request.prepare_payload();
+ApiClient::Awaitable<ApiResponse> ApiClient::Impl::send(const char* method, std::string path,
+                                                        std::string body) {
+  request.assign(method).append(" ").append(path).append(" HTTP/1.1\r\nHost: ");
+  request.append(access.host).append(":").append(access.port);
+  request.append("\r\nAccept: application/json\r\n");
+  if (!body.empty()) {
+    request.append("Content-Type: application/json\r\nContent-Length: ");
+    request.append(std::to_string(body.size())).append("\r\n");
+  }
+  request.append("\r\n").append(body);
   ApiResponse response;
   try {
     if (!stream) co_await connect();
-    co_await http::async_write(*stream, request, asio::use_awaitable);
-    co_await read(&response);
+    co_await asio::async_write(*stream, asio::buffer(request), asio::use_awaitable);
+    ResponseParser parser;
+    parser.body_limit(boost::none);
+    objects.reset();
+    while (!parser.is_done()) {
+      buffer.commit(
+          co_await stream->async_read_some(buffer.prepare(kPieceBytes), asio::use_awaitable));
+      parse(parser, &response);
+    }
+    response.status = parser.get().result_int();
+    response.objects = objects.count();
+    if (!parser.keep_alive()) stream.reset();
   } catch (const boost::system::system_error& e) {
     stream.reset();
     response.status = 0;
@@ -181,14 +194,11 @@ ApiClient::Awaitable<void> ApiClient::connect() {
 }
 
 ApiClient::Awaitable<ApiResponse> ApiClient::get(std::string path) {
-  http::request<http::string_body> request(http::verb::get, path, 11);
-  co_return co_await impl_->send(std::move(request));
+  return impl_->send("GET", std::move(path), "");
 }
 
 ApiClient::Awaitable<ApiResponse> ApiClient::post(std::string path, std::string object) {
-  http::request<http::string_body> request(http::verb::post, path, 11, std::move(object));
-  request.set(http::field::content_type, "application/json");
-  co_return co_await impl_->send(std::move(request));
+  return impl_->send("POST", std::move(path), std::move(object));
 }
 
 }  // namespace kubus::bench
