@@ -1,14 +1,13 @@
 #include "cli/members/health.h"
 
+#include "schemas/bus/members.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
 namespace kubus::cli {
 namespace {
-
-// Statuses aren't sent at the same time, so revisions always differ under load.
-constexpr uint64_t kMaxLag = 10'000;
 
 std::string state_of(const Roster& roster, const ListedMember& member) {
   const MemberStatus *status = roster.member(member.id), *leader = roster.leader();
@@ -17,7 +16,8 @@ std::string state_of(const Roster& roster, const ListedMember& member) {
   if (leader == nullptr || status->leader.empty()) return "no leader";
   if (status->id == leader->id) return "leader";
   if (!member.votes) return "joining";
-  return status->copying || status->revision + kMaxLag < leader->revision ? "behind" : "follower";
+  return status->copying || status->revision + wire::kMaxMemberLag < leader->revision ? "behind"
+                                                                                      : "follower";
 }
 
 }  // namespace

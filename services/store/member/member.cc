@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/member_subjects.h"
+#include "schemas/bus/members.h"
 
 namespace kubus::store {
 namespace {
@@ -172,15 +173,13 @@ uint64_t Member::written_everywhere() const {
 }
 
 std::vector<std::string> Member::members_behind() const {
-  // Statuses aren't sent at the same time, so revisions always differ under load.
-  constexpr uint64_t kMaxLag = 10'000;
   auto [own, listed] = listed_statuses();
   if (own == nullptr) return {};
   std::vector<std::string> names;
   for (const ListedMember& member : own->members) {
     auto status = std::ranges::find(listed, member.id, &MemberStatus::id);
     if (status == listed.end() || (*status)->impaired || (*status)->copying ||
-        (*status)->revision + kMaxLag < own->revision)
+        (*status)->revision + wire::kMaxMemberLag < own->revision)
       names.push_back(member.name);
   }
   return names;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/member_subjects.h"
+#include "schemas/bus/members.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/strings.h"
 
@@ -10,7 +11,6 @@ namespace kubus::store {
 namespace {
 
 constexpr size_t kMaxPassed = 256;
-constexpr uint64_t kMaxLag = 10'000;  // revisions
 constexpr bus::Duration kCatchUp = std::chrono::seconds(1);
 // After a client had to repeat a request.
 constexpr bus::Duration kPause = std::chrono::seconds(30);
@@ -42,7 +42,7 @@ bool PassedReads::pass_on(const Incoming& incoming) {
   std::vector<const MemberStatus*> all = statuses_.recent(now);
   auto follower = std::ranges::find_if(all, [&](const MemberStatus* s) {
     return s->role == wire::MemberRole::Follower && s->leader == name_ && !s->copying &&
-           s->revision + kMaxLag >= revision;
+           s->revision + wire::kMaxMemberLag >= revision;
   });
   if (follower == all.end() || now < paused_until_) return false;
   const wire::Operation& op = *incoming.request->operations()->Get(0);
