@@ -79,6 +79,8 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
            "--api-address", shared.empty() ? c.address : shared, "--service-account-key",
            layout.pki("sa.key"), "--secrets-keys", layout.pki("secrets.keys")});
   if (plane) spec.argv.insert(spec.argv.end(), {"--member", plane->member});
+  // With a certificate for this address, a node could pose as this machine and serve programs.
+  if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (auto cloud = read_cloud_settings(layout); cloud && !cloud->provider.empty())
     spec.argv.emplace_back("--cloud-provider");

@@ -138,8 +138,9 @@ void Store::silence() {
 
 void Store::serve() {
   allocator_->rebuild(state_->latest());
-  FirstObjects first{allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
-                     allocator_->dns_cluster_ip(), options_.ingress};
+  FirstObjects first{
+      allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
+      allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
   std::string id = ports_.random.uuid();
   if (auto request = first_objects(state_->latest(), first, id))
     intake_->push_own(*std::move(request));

@@ -31,7 +31,8 @@ struct StoreOptions {
   std::string token_key;    // PEM; signs service account tokens; "" : there are none
   std::string api_address;  // "" or loopback: Service kubernetes gets no endpoint
   int api_port = 6443;
-  bool ingress = false;  // whether Kubus' own controller serves Ingresses
+  std::string reserved_address = {};  // which no machine can join with; "" : none
+  bool ingress = false;               // whether Kubus' own controller serves Ingresses
   // The node on this machine, "" for none: the agents of others need a NodeCredential. nullopt: no
   // agent does.
   std::optional<std::string> own_node = {};

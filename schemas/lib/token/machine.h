@@ -9,6 +9,9 @@ namespace kubus::token {
 // Annotations of a NodeCredential: the version of the machine's programs, and their SHA-256.
 inline constexpr const char* kReleaseAnnotation = "kubus.io/release";
 inline constexpr const char* kProgramsAnnotation = "kubus.io/programs";
+// Annotation of Endpoints default/kubernetes: the address of a control plane's first machine, if no
+// Node has it. No machine can join with that address.
+inline constexpr const char* kFirstMachineAnnotation = "kubus.io/first-machine";
 // The namespace whose ConfigMap kube-root-ca.crt every node can read.
 inline constexpr const char* kAuthorityNamespace = "kube-public";
 

@@ -61,13 +61,17 @@ std::string owner_of_address(const Context& ctx, std::string_view address, std::
   return "";
 }
 
+std::optional<Object> api_endpoints(const Context& ctx) {
+  return ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
+}
+
 // With a certificate for such an address, a machine could pose as the control plane.
 bool is_address_of_cluster(const Context& ctx, std::string_view text) {
   auto address = ip::parse_address(text);
   auto services = ip::parse_range(ctx.allocator.cluster_ip_range(ip::Family::kV4));
   if (address && services && services->contains(ip::Range{*address, *address})) return true;
   if (text.starts_with("127.")) return true;
-  auto api = ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
+  auto api = api_endpoints(ctx);
   if (!api) return false;
   json::value endpoints = value_of(*api);
   for (const json::value& subset : array_in(endpoints.get_object(), "subsets")) {
@@ -122,6 +126,13 @@ class NodeCredential final : public KindBehaviour {
       return forbidden(ctx.kind, name, "its address is that of the node " + owner);
     if (is_address_of_cluster(ctx, address))
       return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
+    if (auto api = api_endpoints(ctx);
+        api && api->annotation(token::kFirstMachineAnnotation) == address) {
+      return forbidden(ctx.kind, name,
+                       std::string("its address is that of the first machine; if that was removed, "
+                                   "run `kubectl annotate endpoints kubernetes ") +
+                           token::kFirstMachineAnnotation + "-`");
+    }
     if (ctx.identity == nullptr ||
         token::token_of_user(kubus::text_of(ctx.identity->user())).empty())
       return {};

@@ -65,6 +65,16 @@ TEST_F(OwnCredential, CannotPoseAsTheApi) {
   }
 }
 
+TEST_F(OwnCredential, CannotPoseAsAFirstMachineWithoutANode) {
+  world_.lookup.put(
+      "Endpoints", "default", "kubernetes",
+      json::object{{"metadata", {{"annotations", {{"kubus.io/first-machine", "10.0.0.1"}}}}}});
+  json::object other = with(stored_, "/spec/address", "10.0.0.1").as_object();
+  Status created = admit_create(ctx_, other);
+  ASSERT_FALSE(created);
+  EXPECT_THAT(created.error().message, HasSubstr("that of the first machine"));
+}
+
 TEST_F(OwnCredential, GivesNoFurtherRights) {
   auto refused = HasSubstr("can change only");
   EXPECT_THAT(change("/spec/address", "10.0.0.1"), refused);

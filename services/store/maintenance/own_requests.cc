@@ -5,6 +5,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/token/machine.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"
@@ -64,6 +65,8 @@ json::array api_ports(const FirstObjects& options) {
 json::object api_endpoints(const FirstObjects& options) {
   json::object meta{{"name", kApi},
                     {"labels", {{"endpointslice.kubernetes.io/skip-mirror", "true"}}}};
+  if (!options.reserved_address.empty())
+    meta["annotations"] = json::object{{token::kFirstMachineAnnotation, options.reserved_address}};
   json::object subset{{"addresses", {{{"ip", options.api_address}}}},
                       {"ports", api_ports(options)}};
   return {{"metadata", std::move(meta)}, {"subsets", json::array{std::move(subset)}}};

@@ -14,8 +14,9 @@ struct FirstObjects {
   std::string first_service_ip;  // of Service default/kubernetes
   std::string api_address;       // its endpoint; "" or loopback: none
   int api_port = 6443;
-  std::string dns_service_ip;  // of Service kube-system/kube-dns; "": any
-  bool ingress = false;        // whether to create the classes of Kubus' own Ingress controller
+  std::string dns_service_ip;    // of Service kube-system/kube-dns; "": any
+  bool ingress = false;          // whether to create the classes of Kubus' own Ingress controller
+  std::string reserved_address;  // for token::kFirstMachineAnnotation; "": it stays as it is
 };
 
 // Returns a request that creates what `view` lacks of a cluster's first objects: namespaces, the

@@ -51,6 +51,7 @@ void declare_options(Options* options) {
       "Name of this machine's node, \"\" for none. Others can then act only while they have "
       "a NodeCredential");
   options->text("api-address", "ADDRESS", "Address at which Pods reach the gateways");
+  options->text("reserved-address", "ADDRESS", "Address for which no node gets a certificate");
   options->flag("ingress", "Create the classes of Kubus' own Ingress controller");
   options->flag("cloud-provider",
                 "Keep Pods from new nodes until a cloud provider has described their machine");
@@ -113,6 +114,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
                   .node_ports = given.text("node-ports")};
   store.api_port = static_cast<int>(given.number("api-port"));
   store.api_address = given.text("api-address");
+  store.reserved_address = given.text("reserved-address");
   store.ingress = given.flag("ingress");
   store.cloud_provider = given.flag("cloud-provider");
   if (given.given("own-node")) store.own_node = given.text("own-node");

@@ -171,6 +171,15 @@ TEST_F(TokensTest, TheApiEndpointFollowsItsAddress) {
   EXPECT_EQ(slice.at("endpoints").at(0).at("addresses"), json::array{"192.0.2.7"});
 }
 
+TEST(FirstObjects, TheApiEndpointsNameTheReservedAddress) {
+  StoreOptions options;
+  options.api_address = "192.0.2.100";
+  options.reserved_address = "192.0.2.1";
+  StoreWorld world(1, options);
+  EXPECT_EQ(world.get("endpoints", "default", "kubernetes").at("metadata.annotations"),
+            parse(R"({"kubus.io/first-machine":"192.0.2.1"})"));
+}
+
 TEST(FirstObjects, ALoopbackAddressIsNoApiEndpoint) {
   StoreOptions options;
   options.api_address = "127.0.0.1";
