@@ -97,7 +97,7 @@ class Renderer {
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n  bind " + settings_.address + ":" + std::to_string(f.port) +
-             (f.tls ? tls : "") + "\n" + headers(f) + routing(f);
+             (f.tls ? tls : "") + "\n" + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -112,8 +112,9 @@ class Renderer {
     std::string for_all;  // the backend, if it doesn't depend on the path
   };
 
-  // Chooses the backend. Most hosts have one backend, which the map of hosts names. For the others
-  // it has the host with kPathsOf before it, whose paths are in further maps.
+  // Chooses the backend by the headers that the client sent, and sets its own. Most hosts have one
+  // backend, which the map of hosts names. For the others it has the host with kPathsOf before it,
+  // whose paths are in further maps.
   std::string routing(const Frontend& frontend) {
     std::map<std::string, Paths> hosts;
     std::map<std::string, std::vector<Option>> choices;
@@ -135,13 +136,14 @@ class Renderer {
     std::vector<std::string> lookups = find_host(targets);
     std::string further = find_path(exact, prefix) + render_choices(choices);
     // A variable costs each request an allocation.
-    if (lookups.size() == 1 && further.empty()) return "  use_backend %[" + lookups[0] + "]\n";
+    if (lookups.size() == 1 && further.empty())
+      return headers(frontend) + "  use_backend %[" + lookups[0] + "]\n";
     std::string out, otherwise;
     for (const std::string& lookup : lookups) {
       out += "  http-request set-var(txn.backend) " + lookup + otherwise + "\n";
       otherwise = " unless { var(txn.backend) -m found }";
     }
-    return out + further + "  use_backend %[var(txn.backend)]\n";
+    return out + further + headers(frontend) + "  use_backend %[var(txn.backend)]\n";
   }
 
   static void add_route(const Route& r, const std::string& backend, Paths* to) {
