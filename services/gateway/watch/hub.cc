@@ -69,8 +69,8 @@ WatchChannel::WatchChannel(bus::Ports ports, kit::Client& client, const schema::
       [this] { on_expired(); });
 }
 
-// Events after the ring's position were compacted: it restarts at the lane's head. Watchers behind
-// it get kExpired when they catch up.
+// Events after the ring's position were compacted: it restarts at the store's revision, since the
+// lane's head may be compacted too. Watchers behind the horizon get kExpired when they catch up.
 void WatchChannel::on_expired() {
   std::weak_ptr<bool> alive = alive_;
   client_.call(head_request(kind_), [this, alive](Result<kit::Answer> answer) {
@@ -80,7 +80,7 @@ void WatchChannel::on_expired() {
     ring_.clear();
     ring_bytes_ = 0;
     waiting_.clear();
-    base_ = position_ = Revision(answer->outcome().head());
+    base_ = position_ = Revision(answer->outcome().revision());
     feed_->restart(base_);
     notify();
   });
