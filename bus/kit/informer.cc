@@ -164,6 +164,7 @@ struct Informer::Impl {
       return;
     }
     Key key(text(event->namespace_()), text(event->name()));
+    if (reads() && newest_of(key) > event.revision()) return;  // a read has overtaken the event
     if (event->type() == wire::EventType::Deleted) return erase(key, &event);
     if (reads()) return has_other_labels(event) ? erase(key, &event) : read(key);
     if (bus::is_pruned(event.event())) return list_again();
