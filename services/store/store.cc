@@ -2,6 +2,7 @@
 
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <utility>
 
 #include "bus/member_subjects.h"
 #include "schemas/bus/envelope_generated.h"
@@ -148,8 +149,10 @@ void Store::serve() {
     intake_->push_own(std::move(request));
   listen();
   // Requests that were sent before the store listened would otherwise wait for their repetition.
-  connections_ = ports_.bus.watch_state([this](bus::BusState state) {
-    if (state == bus::BusState::kConnected) ports_.bus.publish(bus::new_leader(subjects_), {});
+  // Only once: after a reconnect, repetitions would double the requests that still wait here.
+  connections_ = ports_.bus.watch_state([this, sent = false](bus::BusState state) mutable {
+    if (state == bus::BusState::kConnected && !std::exchange(sent, true))
+      ports_.bus.publish(bus::new_leader(subjects_), {});
   });
   heads_->start();
   maintenance_->start();

@@ -7,6 +7,7 @@ namespace {
 
 constexpr bus::Duration kMaintenanceInterval = std::chrono::seconds(5),
                         kWhenBehind = std::chrono::milliseconds(20);
+constexpr bus::Duration kRequestAgain = std::chrono::minutes(1);
 constexpr size_t kAtOnce = 64;
 constexpr uint64_t kMuch = 1000;  // writes in an interval
 
@@ -35,11 +36,14 @@ void Maintenance::tick() {
       state_.oldest(kEvents, before, options_.max_events, kAtOnce, &from_);
   if (!names.empty() && is_busy(state_, now))
     names = state_.oldest(kEvents, before, 2 * options_.max_events, kAtOnce, &from_);
-  // Those that are still there wait to be removed: everything else comes first.
+  // Those that are still there wait to be removed: everything else comes first. But the request may
+  // also have been refused, for example on a full disk.
+  if (ports_.clock.now() - requested_ > kRequestAgain) removing_ = {};
   if (!names.empty() && names.front() != removing_ &&
       intake_.push_own(remove_events(names, ports_.random.uuid()))) {
     removed_ += names.size();
     removing_ = names.front();
+    requested_ = ports_.clock.now();
   }
   bus::Duration next = names.size() == kAtOnce ? kWhenBehind : kMaintenanceInterval;
   timer_ = ports_.clock.after(next, [this] { tick(); });

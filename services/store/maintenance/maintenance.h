@@ -35,6 +35,7 @@ class Maintenance {
   uint64_t removed_ = 0;
   Revision from_;        // no living Event was created earlier
   View::Name removing_;  // the first of the last request
+  bus::Instant requested_;
 };
 
 }  // namespace kubus::store
