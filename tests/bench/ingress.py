@@ -122,6 +122,8 @@ def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int,
         for server in servers:
             server.terminate()
             server.wait()
+    if failed := {name for r in rounds for name in r if not r[name]}:
+        raise SystemExit(f"requests failed through these proxies: {', '.join(sorted(failed))}")
     out["ingress.requests_per_s"] = round(statistics.median(r["ingress"] for r in rounds))
     for suffix, other in (("", "few"), ("_with_same_headers", "same")):
         out[f"ingress.ratio_to_haproxy{suffix}"] = round(statistics.median(r["ingress"] / r[other] for r in rounds), 2)
