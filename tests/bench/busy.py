@@ -14,6 +14,7 @@ import time
 from argparse import Namespace
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from types import ModuleType
 from typing import Any
 
@@ -167,20 +168,30 @@ def measure_busy(bench: ModuleType, directory: str, share: int, out: Figures) ->
             measure_tables(bench, cluster, deployments, out)
 
 
+def median_pair(load: Callable[[int], Figures], baseline: Callable[[int], Figures], seconds: int) -> tuple[Figures, Figures]:
+    """Runs both alternately for a second, because the speed of a shared machine changes. Returns the round with the median ratio."""
+    def settled(run: Callable[[int], Figures]) -> Figures:
+        time.sleep(2)  # the store defers writing its tables by a second, which must not count for the next run
+        return run(1)
+    rounds = [(settled(load), settled(baseline)) for _ in range(2 * seconds + 1)]
+    return sorted(rounds, key=lambda r: r[0]["per_s"] / r[1]["per_s"])[seconds]
+
+
+def create_over_https(bench: ModuleType, cluster: Any, connections: int, seconds: int) -> Figures:
+    figures = result_of(start_https_load(bench, cluster, "create", connections, seconds))
+    if figures["failed"]:
+        raise SystemExit(f"{figures['failed']} creates over HTTPS failed")
+    return figures
+
+
 def measure_https(bench: ModuleType, directory: str, seconds: int, out: Figures) -> None:
     """Measures creates over HTTPS relative to creates through the bus, alternately."""
     with new_cluster(bench, f"{directory}/https") as cluster:
         for connections in CONNECTIONS:
-            https: list[float] = []
-            store: list[float] = []
-            for _ in range(ROUNDS):
-                store.append(cluster.load("create", connections, seconds)["per_s"])
-                figures = result_of(start_https_load(bench, cluster, "create", connections, seconds))
-                if figures["failed"]:
-                    raise SystemExit(f"{figures['failed']} creates over HTTPS failed")
-                https.append(figures["per_s"])
-            out[f"https.creates_per_s.c{connections}"] = statistics.median(https)
-            out[f"https.creates_ratio.c{connections}"] = round(statistics.median(https) / statistics.median(store), 2)
+            https, store = median_pair(partial(create_over_https, bench, cluster, connections),
+                                       partial(cluster.load, "create", connections), seconds)
+            out[f"https.creates_per_s.c{connections}"] = https["per_s"]
+            out[f"https.creates_ratio.c{connections}"] = round(https["per_s"] / store["per_s"], 2)
 
 
 def kib_of(file: str, field: str) -> int:
