@@ -8,6 +8,7 @@
 namespace kubus::cli {
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
+  load_kernel_modules(config);
   std::vector<Finding> findings = check_machine(config, layout);
   if (findings.empty()) return {};
   Error error(Code::kUnavailable, "this machine is not ready:");

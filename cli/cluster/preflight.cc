@@ -14,6 +14,7 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/ranges.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/image/run_program.h"
 
 namespace kubus::cli {
 namespace {
@@ -69,6 +70,15 @@ void check_dual_stack(const ClusterConfig& config, std::vector<Finding>* out) {
 }
 
 }  // namespace
+
+void load_kernel_modules(const ClusterConfig& config) {
+  std::string modprobe = find_program("modprobe");
+  if (config.node.empty() || geteuid() != 0 || modprobe.empty()) return;
+  auto load = [&](const char* name) { (void)agents::run_program({modprobe, name}); };
+  if (config.runtime_endpoint.empty() && !kernel_has_filesystem("overlay")) load("overlay");
+  if (!exists("/proc/sys/net/bridge/bridge-nf-call-iptables")) load("br_netfilter");
+  if (config.proxy_mode == "ipvs" && !exists("/proc/net/ip_vs")) load("ip_vs");
+}
 
 std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& layout) {
   std::vector<Finding> out;
