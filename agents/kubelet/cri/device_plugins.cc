@@ -171,6 +171,7 @@ class GrpcPlugins final : public DevicePlugins {
     std::error_code code;
     fs::create_directories(dir_, code);
     fs::remove(path, code);
+    remove_plugin_sockets();
     try {
       acceptor_.open(Socket());
       acceptor_.bind(Socket::endpoint(path));
@@ -187,6 +188,14 @@ class GrpcPlugins final : public DevicePlugins {
   }
 
  private:
+  // The protocol's signal to plugins that they must register again.
+  void remove_plugin_sockets() {
+    std::error_code code, ignored;
+    for (fs::directory_iterator at(dir_, code), end; !code && at != end; at.increment(code)) {
+      if (at->is_socket(ignored)) fs::remove(at->path(), ignored);
+    }
+  }
+
   void accept() {
     acceptor_.async_accept([this](const boost::system::error_code& error, Socket::socket socket) {
       if (error) return;

@@ -9,6 +9,7 @@
 #include <boost/asio/post.hpp>
 #include <condition_variable>
 #include <filesystem>
+#include <fstream>
 #include <mutex>
 
 #include "device_plugin.grpc.pb.h"
@@ -161,6 +162,14 @@ TEST_F(DevicePluginsTest, PluginsRegister) {
             std::string::npos);
   EXPECT_FALSE(register_plugin("v1beta1", "example.com/gpu", "../x.sock").ok());
   EXPECT_EQ(registered.size(), 1u);
+}
+
+TEST_F(DevicePluginsTest, AStartRemovesTheSocketsOfPlugins) {
+  TestPlugin server(dir_ + "/gpu.sock");
+  std::ofstream(dir_ + "/resources") << "example.com/gpu\n";
+  ASSERT_TRUE(plugins_->listen([](const PluginInfo&) {}));
+  EXPECT_FALSE(std::filesystem::exists(dir_ + "/gpu.sock"));
+  EXPECT_TRUE(std::filesystem::exists(dir_ + "/resources"));
 }
 
 TEST_F(DevicePluginsTest, DevicesAreWatchedAndAllocated) {
