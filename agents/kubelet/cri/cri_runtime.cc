@@ -4,6 +4,7 @@
 #include "agents/kubelet/cri/convert.h"
 #include "agents/kubelet/cri/stop_signal.h"
 #include "agents/kubelet/cri/streaming.h"
+#include "agents/kubelet/cri/unified.h"
 #include "cri.grpc.pb.h"
 
 namespace kubus::kubelet {
@@ -98,6 +99,8 @@ class CriRuntime final : public Runtime {
     pb::CreateContainerRequest request;
     request.set_pod_sandbox_id(sandbox_id);
     cri::fill(config, request.mutable_config());
+    cri::fill(cri::unified_settings(),
+              request.mutable_config()->mutable_linux()->mutable_resources()->mutable_unified());
     cri::fill(sandbox, request.mutable_sandbox_config());
     unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container",
           std::move(done), [](const pb::CreateContainerResponse& r) { return r.container_id(); });

@@ -1,0 +1,30 @@
+#include "agents/kubelet/cri/unified.h"
+
+#include <filesystem>
+
+namespace kubus::kubelet::cri {
+namespace {
+
+// The root cgroup never has this file, and the others only if the kernel accounts for swap.
+bool accounts_for_swap(const std::string& root) {
+  std::error_code code, ignored;
+  for (std::filesystem::directory_iterator at(root, code), end; !code && at != end;
+       at.increment(code)) {
+    if (at->path().filename() == "memory.swap.max" ||
+        std::filesystem::exists(at->path() / "memory.swap.max", ignored))
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::map<std::string, std::string> unified_settings(const std::string& root) {
+  std::error_code code;
+  if (!std::filesystem::exists(root + "/cgroup.controllers", code)) return {};
+  std::map<std::string, std::string> out{{"memory.oom.group", "1"}};
+  if (accounts_for_swap(root)) out["memory.swap.max"] = "0";
+  return out;
+}
+
+}  // namespace kubus::kubelet::cri

@@ -1,0 +1,27 @@
+#include "agents/kubelet/cri/unified.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <filesystem>
+#include <fstream>
+
+namespace kubus::kubelet::cri {
+namespace {
+
+TEST(UnifiedSettings, DependOnTheKernel) {
+  using Settings = std::map<std::string, std::string>;
+  std::string root = testing::TempDir() + "cgroups-XXXXXX";
+  ASSERT_TRUE(::mkdtemp(root.data()));
+  EXPECT_EQ(unified_settings(root), Settings());
+  std::ofstream(root + "/cgroup.controllers") << "cpu memory";
+  std::filesystem::create_directory(root + "/init.scope");
+  EXPECT_EQ(unified_settings(root), Settings({{"memory.oom.group", "1"}}));
+  std::ofstream(root + "/init.scope/memory.swap.max") << "max";
+  EXPECT_EQ(unified_settings(root),
+            Settings({{"memory.oom.group", "1"}, {"memory.swap.max", "0"}}));
+  std::filesystem::remove_all(root);
+}
+
+}  // namespace
+}  // namespace kubus::kubelet::cri
