@@ -102,6 +102,8 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
   sandbox_image = "@PAUSE"
   # A process may not lower its OOM score on machines that withhold the capability.
   restrict_oom_score_adj = true
+  # By default containerd ignores the limits of huge pages.
+  disable_hugetlb_controller = false
   disable_tcp_service = true
   # Exec, attach and port-forward are served to this machine's kubelet alone.
   stream_server_address = "127.0.0.1"
