@@ -11,6 +11,7 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/preflight.h"
 #include "services/common/containerd/containerd.h"
+#include "services/common/containerd/leftovers.h"
 
 namespace kubus::cli {
 namespace {
@@ -53,6 +54,7 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (Status s = stop_haproxy(layout); !s) return s;
   if (!config.runtime_endpoint.empty()) return {};
   if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
+  agents::remove_pod_cgroups(layout.kubelet() + "/pods");
   // Volumes in memory, which no container uses any more.
   return agents::unmount_below(layout.kubelet());
 }

@@ -235,6 +235,14 @@ std::string undo_rules(const std::string& saved, const std::string& network) {
   return "*nat\n" + rules + "COMMIT\n";
 }
 
+void remove_pod_cgroups(const std::string& pods_dir) {
+  std::set<std::string> paths;
+  std::error_code code;
+  for (const auto& entry : fs::directory_iterator(pods_dir, code))
+    paths.insert("/kubus/" + entry.path().filename().string());
+  remove_cgroups(paths);
+}
+
 Status unmount_below(const std::string& dir) {
   for (const std::string& point : mounts_below(dir)) {
     if (::umount2(point.c_str(), MNT_DETACH) != 0 && errno != EINVAL && errno != ENOENT)

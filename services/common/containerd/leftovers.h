@@ -1,4 +1,4 @@
-// The pure parts of remove_leftovers().
+// Parts of cleaning up after a node, beside remove_leftovers().
 #pragma once
 
 #include <string>
@@ -8,5 +8,9 @@ namespace kubus::agents {
 // Returns the input for `iptables-restore --noflush` that removes the rules and chains of `network`
 // from `saved`, the output of `iptables-save -t nat`; "" if there are none.
 std::string undo_rules(const std::string& saved, const std::string& network);
+
+// Removes the cgroups of the Pods that have a directory in `pods_dir`. remove_leftovers() finds
+// only those with processes.
+void remove_pod_cgroups(const std::string& pods_dir);
 
 }  // namespace kubus::agents
