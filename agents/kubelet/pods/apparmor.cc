@@ -1,10 +1,13 @@
 #include "agents/kubelet/pods/apparmor.h"
 
+#include <unistd.h>
+
 #include <fstream>
 
 namespace kubus::kubelet {
 
-Status check_apparmor(const std::string& type, const std::string& profile, const std::string& sys) {
+Status check_apparmor(const std::string& type, const std::string& profile, const std::string& sys,
+                      const std::string& parser) {
   if (type != "RuntimeDefault" && type != "Localhost") return {};
   std::string enabled;
   std::ifstream(sys + "/module/apparmor/parameters/enabled") >> enabled;
@@ -13,6 +16,9 @@ Status check_apparmor(const std::string& type, const std::string& profile, const
         Code::kInvalid,
         "appArmorProfile: AppArmor isn't enabled in this node's kernel; remove the profile "
         "or set it to Unconfined");
+  if (::access(parser.c_str(), X_OK) != 0)
+    return Error(Code::kInvalid, "appArmorProfile: this node has no " + parser +
+                                     "; run `apt-get install apparmor`, then `kubus up --restart`");
   if (type != "Localhost") return {};
   // Each line is "NAME (MODE)".
   std::ifstream loaded(sys + "/kernel/security/apparmor/profiles");

@@ -123,9 +123,13 @@ TEST(Refusal, AppArmorProfilesNeedTheKernelAndMustBeLoaded) {
   std::filesystem::create_directories(sys + "/kernel/security/apparmor");
   std::ofstream(sys + "/module/apparmor/parameters/enabled") << "Y\n";
   std::ofstream(sys + "/kernel/security/apparmor/profiles") << "my (web) (enforce)\n";
-  EXPECT_TRUE(check_apparmor("RuntimeDefault", "", sys));
-  EXPECT_TRUE(check_apparmor("Localhost", "my (web)", sys));
-  EXPECT_THAT(check_apparmor("Localhost", "other", sys).error().message, HasSubstr("isn't loaded"));
+  EXPECT_THAT(check_apparmor("RuntimeDefault", "", sys, sys + "/none").error().message,
+              HasSubstr("apt-get install apparmor"));
+  std::string parser = "/bin/sh";  // any program
+  EXPECT_TRUE(check_apparmor("RuntimeDefault", "", sys, parser));
+  EXPECT_TRUE(check_apparmor("Localhost", "my (web)", sys, parser));
+  EXPECT_THAT(check_apparmor("Localhost", "other", sys, parser).error().message,
+              HasSubstr("isn't loaded"));
   std::filesystem::remove_all(sys);
 }
 
