@@ -91,6 +91,7 @@ TEST_F(KubeletVolumes, APodThatExceedsASizeLimitIsEvicted) {
   world_.run_for(seconds(5));
   EXPECT_EQ(event("Evicted"), std::string(status("a").at("message").as_string()));
   EXPECT_EQ(runtime_.running(), 0u);
+  EXPECT_FALSE(std::filesystem::exists(file)) << "a finished Pod keeps no volumes";
 }
 
 TEST_F(KubeletVolumes, DeletesTheDirectoryWithTheVolume) {

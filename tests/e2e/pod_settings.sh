@@ -85,13 +85,10 @@ metadata: {name: keys}
 stringData: {key: "hidden"}
 YAML
 run volumes '{"volumes":[{"name":"mem","emptyDir":{"medium":"Memory","sizeLimit":"1Mi"}},{"name":"t","configMap":{"name":"texts","items":[{"key":"one","path":"a/b","mode":256}]}},{"name":"s","secret":{"secretName":"keys"}},{"name":"d","downwardAPI":{"items":[{"path":"labels","fieldRef":{"fieldPath":"metadata.labels"}},{"path":"cpu","resourceFieldRef":{"containerName":"c","resource":"limits.cpu","divisor":"1m"}}]}},{"name":"e","emptyDir":{}}]}' \
-  'busybox df -k /mem | busybox tail -n 1; busybox dd if=/dev/zero of=/mem/big bs=1k count=2000 2>&1; cat /t/a/b; ls -lL /t/a/b; echo; cat /s/key; echo; cat /d/labels; echo; cat /d/cpu; echo; echo y > /s/no; busybox pwd; echo z > here' \
-  '{"env":[{"name":"WHERE","value":"deep/er"}],"workingDir":"/e","resources":{"limits":{"cpu":"1500m"}},"volumeMounts":[{"name":"mem","mountPath":"/mem"},{"name":"t","mountPath":"/t"},{"name":"s","mountPath":"/s"},{"name":"d","mountPath":"/d"},{"name":"e","mountPath":"/e","subPathExpr":"$(WHERE)"}]}'
-ends volumes "1024" "No space left" "first" "-r--------" "hidden" 'app="volumes"' "1500" "Read-only file system" "/e"
+  'busybox df -k /mem | busybox tail -n 1; busybox dd if=/dev/zero of=/mem/big bs=1k count=2000 2>&1; cat /t/a/b; ls -lL /t/a/b; echo; cat /s/key; echo; cat /d/labels; echo; cat /d/cpu; echo; echo y > /s/no; busybox pwd; echo written here > here; cat /all/deep/er/here' \
+  '{"env":[{"name":"WHERE","value":"deep/er"}],"workingDir":"/e","resources":{"requests":{"cpu":"100m"},"limits":{"cpu":"1500m"}},"volumeMounts":[{"name":"mem","mountPath":"/mem"},{"name":"t","mountPath":"/t"},{"name":"s","mountPath":"/s"},{"name":"d","mountPath":"/d"},{"name":"e","mountPath":"/all"},{"name":"e","mountPath":"/e","subPathExpr":"$(WHERE)"}]}'
+ends volumes tmpfs "written here" "1024" "No space left" "first" "-r--------" "hidden" 'app="volumes"' "1500" "Read-only file system" "/e"
 uid=$(field volumes metadata.uid)
-expect z cat "$KUBUS_STATE/kubelet/pods/$uid/volumes/e/deep/er/here"
-expect tmpfs grep -F "$uid/volumes/mem" /proc/self/mounts
-expect deleted kubus delete pod volumes
 eventually 20 gone sh -c "grep -F $uid /proc/self/mounts || echo gone"
 
 say "a running Pod receives changes of its ConfigMap"
@@ -161,7 +158,7 @@ umount "$work/outer/inner"
 say "resources of a Pod, and other ones for a running container"
 group() { cat "/sys/fs/cgroup/memory/kubus/$1/memory.limit_in_bytes" 2>/dev/null || cat "/sys/fs/cgroup/kubus/$1/memory.max"; }
 own_limit() { kubus exec "$1" -- sh -c 'busybox cat /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || busybox cat /sys/fs/cgroup/memory.max'; }
-run whole '{"resources":{"limits":{"cpu":"1","memory":"48Mi"}}}' 'busybox sleep 1000'
+run whole '{"resources":{"limits":{"cpu":"500m","memory":"48Mi"}}}' 'busybox sleep 1000'
 run sized '{}' 'busybox sleep 1000' '{"resources":{"requests":{"cpu":"50m"},"limits":{"memory":"32Mi"}}}'
 eventually 30 Running kubus get pod whole
 expect 50331648 group "$(field whole metadata.uid)"

@@ -259,9 +259,13 @@ void PodWorkers::step(const std::string& uid) {
     worker->timer = ports_.clock.after(delay, [this, uid] { mark(uid); });
   }
   on_dirty_(uid);
-  if (!next.gone) return;
-  supply_.drop(uid);
   std::error_code code;
+  // The scheduler counts nothing for a finished Pod, so its volumes must not hold memory or disk.
+  bool finished = desired && desired->finished && identity_.on_disk() &&
+                  std::none_of(observed.containers.begin(), observed.containers.end(), may_run);
+  if (next.gone || (finished && std::filesystem::exists(identity_.volumes_dir(uid), code)))
+    supply_.drop(uid);
+  if (!next.gone) return;
   if (identity_.on_disk()) {
     std::filesystem::remove_all(identity_.pod_dir(uid), code);
     remove_pod_cgroup(uid);

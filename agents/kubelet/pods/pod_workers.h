@@ -85,7 +85,7 @@ class PodWorkers {
   // Ids and full names of the images of containers and of Pods that may still start some.
   std::set<std::string> images_in_use() const;
   bool has_processes(const std::string& uid) const;
-  // Removes the containers, volumes and logs of finished Pods. False: there are none.
+  // Removes the containers and logs of finished Pods. False: there are none.
   bool drop_finished();
 
  private:
