@@ -4,7 +4,7 @@
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
-start_node
+start_node "$@"
 kubus image import "$bin/../images/web.tar" >/dev/null
 # pod NAME COMMAND: a Pod with the label app=NAME without its number.
 pod() {

@@ -172,11 +172,20 @@ std::vector<std::string> ipv6_guard(const std::string& bridge, const std::string
   return out;
 }
 
+// IPVS sends what it forwards through the hook "output", with the client's address.
+std::vector<std::string> ipvs_rules() {
+  std::vector<std::string> out = base_rules(ip::Family::kV4);
+  out.insert(out.begin() + 1, "fib saddr type local accept");
+  return out;
+}
+
 // After NAT, so that traffic through a Service is judged by the Pod's address.
-std::string forward_chain(const std::string& table, const std::vector<std::string>& rules) {
+std::string base_chain(const std::string& table, const char* hook,
+                       const std::vector<std::string>& rules) {
   std::string out =
-      fmt::format("add chain {} forward {{ type filter hook forward priority 0; }}\n", table);
-  for (const std::string& rule : rules) out += fmt::format("add rule {} forward {}\n", table, rule);
+      fmt::format("add chain {0} {1} {{ type filter hook {1} priority 0; }}\n", table, hook);
+  for (const std::string& rule : rules)
+    out += fmt::format("add rule {} {} {}\n", table, hook, rule);
   return out;
 }
 
@@ -247,9 +256,10 @@ std::string whole(const std::string& table, const std::string& bridge, const std
     out += changes(table, {}, rules);
     for (std::string& rule : base_rules(rules.family))
       base[rules.family].push_back(std::move(rule));
+    if (rules.family == ip::Family::kV4) out += base_chain("ip " + table, "output", ipvs_rules());
   }
   for (const auto& [family, rules] : base)
-    out += forward_chain(nft_family(family) + " " + table, rules);
+    out += base_chain(nft_family(family) + " " + table, "forward", rules);
   return out;
 }
 
