@@ -31,7 +31,7 @@ void declare_node_options(Options* options) {
       .range(0, UINT16_MAX);
   options->text("proxy-mode", "MODE",
                 "How the node forwards packets to Services: nftables; iptables for kernels and "
-                "tools that need it; ipvs, which isn't tested against a kernel",
+                "tools that need it; ipvs, which lacks some features",
                 "nftables");
   options->text("network", "MODE",
                 "How Pods reach those of other machines: auto (directly on one segment, else over "

@@ -53,7 +53,7 @@ Adapter make_adapter(Mode mode, const bus::Ports& ports, boost::asio::io_context
     return {std::make_unique<Chains>(options), std::make_unique<Iptables>(ports, options.name)};
   if (mode == Mode::kIpvs) {
     return {std::make_unique<VirtualServers>(options, node_addresses()),
-            std::make_unique<Ipvs>(ports.workers)};
+            std::make_unique<Ipvs>(ports)};
   }
   auto nftables = std::make_unique<Nftables>(ports.workers);
   if (Status s = nftables->watch(loop, options.name); !s) ports.log.warn(s.error().message);

@@ -4,7 +4,7 @@
 source "$(dirname "$0")/lib.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 
-start_node
+start_node "$@"
 kubus image import "$bin/../images/web.tar" >/dev/null
 cp "$here/echo.py" "$work/echo.py"
 # udp ADDRESS PORT: the answer to a datagram.

@@ -6,10 +6,13 @@
 #include <netlink/netlink.h>
 #include <netlink/socket.h>
 
+#include <fstream>
+#include <iterator>
 #include <sstream>
 #include <vector>
 
 #include "agents/proxy/host.h"
+#include "agents/proxy/ipvs/draining.h"
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/nft/nftables.h"
@@ -17,6 +20,22 @@
 
 namespace kubus::proxy {
 namespace {
+
+constexpr const char* kIpvsLane = "ipvs";
+constexpr bus::Duration kSweepInterval = std::chrono::seconds(10);
+
+KernelServers kernel_servers() {
+  std::ifstream in("/proc/net/ip_vs");
+  return parse_kernel_servers(std::string(std::istreambuf_iterator<char>(in), {}));
+}
+
+// Returns 0 or an error of libnl.
+int send_line(nl_sock* socket, int family, const std::string& line) {
+  NetlinkMessage message = ipvs_message(line, family);
+  if (!message) return -NLE_INVAL;
+  int error = nl_send_auto(socket, message.get());
+  return error < 0 ? error : nl_wait_for_ack(socket);
+}
 
 Status run_line(const std::string& line) {
   std::istringstream words(line);
@@ -37,13 +56,13 @@ Status change_servers(const std::vector<std::string>& lines) {
                  "mode of the proxy");
   }
   // Without these, masquerading doesn't work and clients stay with endpoints that are gone.
-  for (const char* setting : {"conntrack", "expire_nodest_conn"})
+  for (const char* setting : {"conntrack", "expire_nodest_conn", "expire_quiescent_template"})
     change_setting(std::string("/proc/sys/net/ipv4/vs/") + setting, "1");
   for (const std::string& line : lines) {
-    NetlinkMessage message = ipvs_message(line, family);
-    if (!message) return Error(Code::kInvalid, "IPVS: malformed: " + line);
-    int error = nl_send_auto(socket.get(), message.get());
-    if (error >= 0) error = nl_wait_for_ack(socket.get());
+    int error = send_line(socket.get(), family, line);
+    // It is being drained, or an earlier process added it.
+    if (error == -NLE_EXIST)
+      error = send_line(socket.get(), family, (line[1] == 'A' ? "-E" : "-e") + line.substr(2));
     if (error < 0) return Error(Code::kInvalid, "IPVS: " + line + ": " + nl_geterror(error));
   }
   return {};
@@ -53,11 +72,37 @@ Status change_servers(const std::vector<std::string>& lines) {
 
 void Ipvs::apply(std::string commands, std::function<void(Status)> done) {
   auto result = std::make_shared<Status>();
-  workers_.run(
-      "ipvs", [result, commands = std::move(commands)] { *result = run(commands); },
-      [result, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) done(*result);
+  bool drains =
+      commands.find("-C\n") != std::string::npos || commands.find("-d ") != std::string::npos;
+  ports_.workers.run(
+      kIpvsLane, [result, commands = std::move(commands)] { *result = run(commands); },
+      [this, result, drains, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
+        if (alive.expired()) return;
+        if (drains) sweep_later();
+        done(*result);
       });
+}
+
+// Deletes drained endpoints, and repeats that while others still have connections.
+void Ipvs::sweep_later() {
+  if (sweep_) return;
+  sweep_ = ports_.clock.after(kSweepInterval, [this] {
+    sweep_.reset();
+    auto draining = std::make_shared<bool>();
+    auto result = std::make_shared<Status>();
+    ports_.workers.run(
+        kIpvsLane,
+        [draining, result] {
+          KernelServers kernel = kernel_servers();
+          *draining = is_draining(kernel);
+          *result = change_servers(deletions_of_drained(kernel));
+        },
+        [this, draining, result, alive = std::weak_ptr<bool>(alive_)] {
+          if (alive.expired()) return;
+          if (!*result) ports_.log.warn(result->error().message);
+          if (*draining || !*result) sweep_later();
+        });
+  });
 }
 
 Status Ipvs::run(const std::string& commands) {
@@ -74,7 +119,9 @@ Status Ipvs::run(const std::string& commands) {
     }
   }
   Status framed = nftables.empty() ? Status() : Nftables::run(nftables);
-  return framed ? change_servers(servers) : framed;
+  if (!framed) return framed;
+  bool whole = !servers.empty() && servers.front() == "-C";
+  return change_servers(keeping_connections(servers, whole ? kernel_servers() : KernelServers()));
 }
 
 Status Ipvs::remove(const std::string& name) {

@@ -11,8 +11,9 @@ namespace kubus::proxy {
 
 class Ipvs : public Dataplane {
  public:
-  explicit Ipvs(bus::Workers& workers) : workers_(workers) {}
-  // Not a transaction: the kernel takes virtual servers one by one.
+  explicit Ipvs(const bus::Ports& ports) : ports_(ports) {}
+  // Not a transaction: the kernel takes virtual servers one by one. Endpoints that are removed
+  // keep their connections.
   void apply(std::string commands, std::function<void(Status)> done) override;
   // Changes of other programs aren't noticed.
   void on_foreign_change(std::function<void()>) override {}
@@ -23,7 +24,10 @@ class Ipvs : public Dataplane {
   static bool present(const std::string& name);
 
  private:
-  bus::Workers& workers_;
+  void sweep_later();
+
+  bus::Ports ports_;
+  std::unique_ptr<bus::Timer> sweep_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

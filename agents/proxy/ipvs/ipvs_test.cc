@@ -13,6 +13,7 @@
 
 #include <cstdlib>
 
+#include "agents/proxy/ipvs/draining.h"
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/testing/network.h"
@@ -77,6 +78,10 @@ TEST(Ipvs, MessagesHaveTheKernelsFormat) {
   EXPECT_EQ(nla_get_u32(endpoint.endpoint[IPVS_DEST_ATTR_FWD_METHOD]), 0u) << "masquerading";
   EXPECT_EQ(nla_get_u32(endpoint.endpoint[IPVS_DEST_ATTR_WEIGHT]), 1u);
 
+  Parsed drained("-e -t 10.96.0.9:80 -r 10.0.0.1:8080 -m -w 0");
+  EXPECT_EQ(drained.command, IPVS_CMD_SET_DEST);
+  EXPECT_EQ(nla_get_u32(drained.endpoint[IPVS_DEST_ATTR_WEIGHT]), 0u);
+
   EXPECT_EQ(Parsed("-D -t 10.96.0.9:80").command, IPVS_CMD_DEL_SERVICE);
   EXPECT_EQ(Parsed("-d -t 10.96.0.9:80 -r 10.0.0.1:8080").command, IPVS_CMD_DEL_DEST);
   EXPECT_EQ(Parsed("-C").command, IPVS_CMD_FLUSH);
@@ -98,11 +103,56 @@ TEST(Ipvs, AChangeWritesOnlyWhatChanged) {
   servers.set("d/a", {frontend("10.96.0.9", 80, {{"10.0.0.2", 8080}, {"10.0.0.3", 8080}})});
   EXPECT_EQ(servers.changes(),
             "-a -t 10.96.0.9:80 -r 10.0.0.3:8080 -m -w 1\n"
-            "-d -t 10.96.0.9:80 -r 10.0.0.1:8080\n-D -t 192.0.2.1:30080\n");
+            "-d -t 10.96.0.9:80 -r 10.0.0.1:8080\n-d -t 192.0.2.1:30080 -r 10.0.0.1:8080\n"
+            "-D -t 192.0.2.1:30080\n");
   servers.set("d/a", {});
   EXPECT_EQ(servers.changes(),
             "-a -t 10.96.0.9:80 -r 10.0.0.9:8080 -m -w 1\n"
             "-d -t 10.96.0.9:80 -r 10.0.0.2:8080\n-d -t 10.96.0.9:80 -r 10.0.0.3:8080\n");
+}
+
+using IpvsLines = std::vector<std::string>;
+
+constexpr const char* kKernelText = R"(IP Virtual Server version 1.2.1 (size=4096)
+Prot LocalAddress:Port Scheduler Flags
+  -> RemoteAddress:Port Forward Weight ActiveConn InActConn
+TCP  0A600009:0050 rr persistent 2700000 FFFFFFFF
+  -> 0A000001:1F90      Masq    1      0          0
+  -> 0A000002:1F90      Masq    0      0          1
+FWM  00000001 rr
+  -> 0A000009:1F90      Masq    0      0          0
+TCP  C0000201:7580 rr
+  -> 0A000002:1F90      Masq    0      0          0
+UDP  0A60000A:0035 rr
+  -> 0A000003:0035      Masq    1      0          4
+)";
+
+TEST(Ipvs, RemovedEndpointsAreDrainedExceptForUdp) {
+  EXPECT_EQ(keeping_connections({"-d -t 10.96.0.9:80 -r 10.0.0.1:8080", "-D -t 10.96.0.9:80",
+                                 "-d -u 10.96.0.10:53 -r 10.0.0.3:53", "-D -u 10.96.0.10:53"},
+                                {}),
+            IpvsLines({"-e -t 10.96.0.9:80 -r 10.0.0.1:8080 -m -w 0",
+                       "-d -u 10.96.0.10:53 -r 10.0.0.3:53", "-D -u 10.96.0.10:53"}));
+}
+
+TEST(Ipvs, WritingAllServersRemovesOnlyTheOthers) {
+  EXPECT_EQ(keeping_connections(
+                {"-C", "-A -t 10.96.0.9:80 -s rr", "-a -t 10.96.0.9:80 -r 10.0.0.2:8080 -m -w 1"},
+                parse_kernel_servers(kKernelText)),
+            IpvsLines({"-A -t 10.96.0.9:80 -s rr", "-a -t 10.96.0.9:80 -r 10.0.0.2:8080 -m -w 1",
+                       "-e -t 10.96.0.9:80 -r 10.0.0.1:8080 -m -w 0",
+                       "-e -t 192.0.2.1:30080 -r 10.0.0.2:8080 -m -w 0",
+                       "-d -u 10.96.0.10:53 -r 10.0.0.3:53", "-D -u 10.96.0.10:53"}));
+}
+
+TEST(Ipvs, EndpointsAreDeletedAfterTheirLastConnection) {
+  KernelServers kernel = parse_kernel_servers(kKernelText);
+  EXPECT_TRUE(is_draining(kernel));
+  EXPECT_EQ(deletions_of_drained(kernel),
+            IpvsLines({"-d -t 192.0.2.1:30080 -r 10.0.0.2:8080", "-D -t 192.0.2.1:30080"}));
+  kernel["-t 10.96.0.9:80"]["10.0.0.2:8080"].connections = 0;
+  EXPECT_FALSE(is_draining(kernel));
+  EXPECT_EQ(deletions_of_drained(kernel).front(), "-d -t 10.96.0.9:80 -r 10.0.0.2:8080");
 }
 
 TEST(Ipvs, TheKernelTakesRoutesAndRules) {

@@ -20,7 +20,8 @@ namespace {
 
 const std::map<std::string, int> kCommands = {
     {"-A", IPVS_CMD_NEW_SERVICE}, {"-E", IPVS_CMD_SET_SERVICE}, {"-D", IPVS_CMD_DEL_SERVICE},
-    {"-a", IPVS_CMD_NEW_DEST},    {"-d", IPVS_CMD_DEL_DEST},    {"-C", IPVS_CMD_FLUSH}};
+    {"-a", IPVS_CMD_NEW_DEST},    {"-d", IPVS_CMD_DEL_DEST},    {"-e", IPVS_CMD_SET_DEST},
+    {"-C", IPVS_CMD_FLUSH}};
 const std::map<std::string, uint16_t> kProtocols = {
     {"-t", IPPROTO_TCP}, {"-u", IPPROTO_UDP}, {"--sctp-service", IPPROTO_SCTP}};
 
@@ -62,12 +63,12 @@ void put_options(nl_msg* out, const std::string& scheduler, uint32_t persistence
   nla_put_u32(out, IPVS_SVC_ATTR_NETMASK, ~0u);  // each client for itself
 }
 
-void put_endpoint(nl_msg* out, const Place& place) {
+void put_endpoint(nl_msg* out, const Place& place, uint32_t weight) {
   nla_put_u16(out, IPVS_DEST_ATTR_ADDR_FAMILY, AF_INET);
   put_address(out, IPVS_DEST_ATTR_ADDR, place.address);
   nla_put_u16(out, IPVS_DEST_ATTR_PORT, place.port);
   nla_put_u32(out, IPVS_DEST_ATTR_FWD_METHOD, IP_VS_CONN_F_MASQ);
-  nla_put_u32(out, IPVS_DEST_ATTR_WEIGHT, 1);
+  nla_put_u32(out, IPVS_DEST_ATTR_WEIGHT, weight);
   nla_put_u32(out, IPVS_DEST_ATTR_U_THRESH, 0);
   nla_put_u32(out, IPVS_DEST_ATTR_L_THRESH, 0);
 }
@@ -99,11 +100,11 @@ NetlinkMessage ipvs_message(const std::string& line, int family) {
     put_options(out.get(), options["-s"], persistence);
   }
   nla_nest_end(out.get(), nested);
-  if (command->second != IPVS_CMD_NEW_DEST && command->second != IPVS_CMD_DEL_DEST) return out;
+  if (verb != "-a" && verb != "-e" && verb != "-d") return out;
   auto endpoint = parse_place(options["-r"]);
   if (!endpoint) return none;
   nested = nla_nest_start(out.get(), IPVS_CMD_ATTR_DEST);
-  put_endpoint(out.get(), *endpoint);
+  put_endpoint(out.get(), *endpoint, options["-w"] == "0" ? 0 : 1);
   nla_nest_end(out.get(), nested);
   return out;
 }

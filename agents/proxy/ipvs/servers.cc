@@ -19,6 +19,10 @@ std::string added(const std::string& key, const std::string& endpoint) {
   return fmt::format("-a {} -r {} -m -w 1\n", key, endpoint);
 }
 
+std::string removed(const std::string& key, const std::string& endpoint) {
+  return fmt::format("-d {} -r {}\n", key, endpoint);
+}
+
 std::string created(const std::string& key, const std::string& options,
                     const std::set<std::string>& endpoints) {
   std::string out = fmt::format("-A {} {}\n", key, options);
@@ -59,8 +63,9 @@ std::string frame(const RuleOptions& options) {
          fmt::format("ip saddr {0} ip daddr {0} snat to ip saddr", pods)});
   if (services.empty()) return out;
   // After IPVS, which takes what it forwards. The node's DNS agent may have an address there.
+  // The node itself connects from the Service's address, so replies are sent to that, too.
   chain("input", "filter", 101,
-        {"meta l4proto { tcp, udp } th dport 53 accept",
+        {"ct state established,related accept", "meta l4proto { tcp, udp } th dport 53 accept",
          fmt::format("ip daddr {} meta l4proto tcp reject with tcp reset", services),
          fmt::format("ip daddr {} reject", services)});
   return out;
@@ -120,8 +125,10 @@ std::string VirtualServers::changes() {
     auto claims = claims_.find(key);
     auto before = written_.find(key);
     if (claims == claims_.end()) {
-      if (before != written_.end()) out += fmt::format("-D {}\n", key);
-      written_.erase(key);
+      if (before == written_.end()) continue;
+      for (const std::string& e : before->second.endpoints) out += removed(key, e);
+      out += fmt::format("-D {}\n", key);
+      written_.erase(before);
       continue;
     }
     const Server& now = claims->second.front();
@@ -133,7 +140,7 @@ std::string VirtualServers::changes() {
       for (const std::string& e : now.endpoints)
         if (!old.endpoints.count(e)) out += added(key, e);
       for (const std::string& e : old.endpoints)
-        if (!now.endpoints.count(e)) out += fmt::format("-d {} -r {}\n", key, e);
+        if (!now.endpoints.count(e)) out += removed(key, e);
     }
     written_[key] = now;
   }
