@@ -64,6 +64,7 @@ in_pod() { kubus exec "$1" -- busybox chroot /host "${@:2}"; }
 names() { for _ in {1..20}; do get "$1" | cut -d ' ' -f 1; done | sort -u | xargs; }
 
 say "ports and protocols"
+for pod in one two three; do eventually 20 "$pod 8081 udp" udp "$(field "$pod" status.podIP)" 8081; done # the last port that it opens
 eventually 20 8080 get "$ip"
 expect 8081 get "$ip:81"
 eventually 10 "8080 udp" udp "$ip" 80
