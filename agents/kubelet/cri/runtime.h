@@ -5,6 +5,7 @@
 // kInternal. Times are unix nanoseconds; 0: never.
 #pragma once
 
+#include <boost/container/flat_map.hpp>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -19,7 +20,8 @@
 
 namespace kubus::kubelet {
 
-using Labels = std::map<std::string, std::string>;
+// Flat: every status of a container has two of them, and a tree needs an allocation for each entry.
+using Labels = boost::container::flat_map<std::string, std::string>;
 
 struct PortMapping {
   std::string protocol = "TCP";  // TCP, UDP, SCTP
@@ -42,7 +44,7 @@ struct SandboxConfig {
   std::optional<DnsConfig> dns;  // nullopt: the node's
   std::vector<PortMapping> ports;
   Labels labels, annotations;
-  std::map<std::string, std::string> sysctls;
+  Labels sysctls;
   Sharing sharing;
   bool privileged = false;  // must be set if any container is privileged
   std::string runtime_handler;

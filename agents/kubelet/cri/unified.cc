@@ -19,10 +19,10 @@ bool accounts_for_swap(const std::string& root) {
 
 }  // namespace
 
-std::map<std::string, std::string> unified_settings(const std::string& root) {
+Labels unified_settings(const std::string& root) {
   std::error_code code;
   if (!std::filesystem::exists(root + "/cgroup.controllers", code)) return {};
-  std::map<std::string, std::string> out{{"memory.oom.group", "1"}};
+  Labels out{{"memory.oom.group", "1"}};
   if (accounts_for_swap(root)) out["memory.swap.max"] = "0";
   return out;
 }

@@ -10,16 +10,14 @@ namespace kubus::kubelet::cri {
 namespace {
 
 TEST(UnifiedSettings, DependOnTheKernel) {
-  using Settings = std::map<std::string, std::string>;
   std::string root = testing::TempDir() + "cgroups-XXXXXX";
   ASSERT_TRUE(::mkdtemp(root.data()));
-  EXPECT_EQ(unified_settings(root), Settings());
+  EXPECT_EQ(unified_settings(root), Labels());
   std::ofstream(root + "/cgroup.controllers") << "cpu memory";
   std::filesystem::create_directory(root + "/init.scope");
-  EXPECT_EQ(unified_settings(root), Settings({{"memory.oom.group", "1"}}));
+  EXPECT_EQ(unified_settings(root), Labels({{"memory.oom.group", "1"}}));
   std::ofstream(root + "/init.scope/memory.swap.max") << "max";
-  EXPECT_EQ(unified_settings(root),
-            Settings({{"memory.oom.group", "1"}, {"memory.swap.max", "0"}}));
+  EXPECT_EQ(unified_settings(root), Labels({{"memory.oom.group", "1"}, {"memory.swap.max", "0"}}));
   std::filesystem::remove_all(root);
 }
 
