@@ -250,12 +250,9 @@ Status SegmentFiles::roll(Revision first, size_t needed) {
     closed_.push_back(current_);
   }
   uint64_t size = std::max<uint64_t>(options_.segment_bytes, kSegmentHeader + needed);
-  std::string spare = spare_or_empty(size);
-  if (spare.empty()) {
-    auto made = make_file(size);
-    if (!made.ok()) return made.error();
-    spare = *made;
-  }
+  Result<std::string> taken = take_file(size);
+  if (!taken.ok()) return taken.error();
+  const std::string& spare = *taken;
   int fd = ::open(spare.c_str(), O_WRONLY | O_CLOEXEC);
   if (fd < 0) return failed("opening", spare);
   fd_ = fd;
@@ -285,6 +282,14 @@ Status SegmentFiles::put_header(int fd, const std::string& path, Revision first)
 }
 
 // ---- files ----
+
+// Waits for a spare that is being created: a nearly full disk may have room for only one.
+Result<std::string> SegmentFiles::take_file(uint64_t size) {
+  if (std::string spare = spare_or_empty(size); !spare.empty()) return spare;
+  std::lock_guard creating(creating_);
+  if (std::string spare = spare_or_empty(size); !spare.empty()) return spare;
+  return make_file(size);
+}
 
 std::string SegmentFiles::spare_or_empty(uint64_t size) {
   std::lock_guard lock(mutex_);
@@ -332,6 +337,7 @@ bool SegmentFiles::zero(const Segment& segment) {
 }
 
 void SegmentFiles::prepare() {
+  std::lock_guard creating(creating_);
   {
     std::lock_guard lock(mutex_);
     if (stopped_ || !free_.empty()) return;

@@ -49,6 +49,7 @@ class SegmentFiles {
   Status check_tail(const Segment& segment, ByteView file, uint64_t id, size_t offset) const;
   Status roll(Revision first, size_t needed);
   Status put_header(int fd, const std::string& path, Revision first);
+  Result<std::string> take_file(uint64_t size);
   Result<std::string> make_file(uint64_t size);
   bool zero(const Segment& segment);
   std::string spare_or_empty(uint64_t size);
@@ -64,6 +65,8 @@ class SegmentFiles {
   Segment current_;
   uint64_t id_ = 0, offset_ = 0, synced_ = 0;
   Chain chain_{};
+
+  std::mutex creating_;  // held while a file is created; taken before `mutex_`
 
   std::mutex mutex_;  // guards what follows
   uint64_t next_id_ = 1, next_spare_ = 1;

@@ -12,7 +12,8 @@ constexpr bus::Duration kRecheck = std::chrono::seconds(30);
 constexpr bus::Duration kStepPause = std::chrono::milliseconds(50);
 constexpr bus::Duration kRoomCheck = std::chrono::seconds(1);
 
-constexpr uint64_t kDiskDeletesOnly = 128 << 20, kDiskFull = 16 << 20;  // bytes free
+// Any write may need a new segment of 32 MiB, and a journal that can't create one stops.
+constexpr uint64_t kDiskDeletesOnly = 128 << 20, kDiskFull = 48 << 20;  // bytes free
 constexpr uint64_t kMapDeletesOnly = 90, kMapFull = 97;                 // percent in use
 
 bool is_full(const EngineUsage& usage) {
