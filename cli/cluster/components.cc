@@ -228,6 +228,7 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
     more.insert(more.end(), {"--listen", shared + port});
   ChildSpec spec = own("gateway", layout, "gateway", std::move(more));
   spec.niceness = kFirst;
+  spec.batched = true;  // like the bus server
   return spec;
 }
 
@@ -239,12 +240,14 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     return out;
   }
   // Its heap is small and its garbage grows with each message: collecting less often saves a third
-  // of its CPU time under load. With thousands of nodes the heap isn't small any more.
+  // of its CPU time under load. With thousands of nodes the heap isn't small any more. If it
+  // preempted its clients, it would pass their messages on one at a time: a fifth fewer requests.
   out.push_back({.name = "nats-server",
                  .argv = {find_program("nats-server"), "-c", layout.bus_config()},
                  .environment = {{"GOGC", "400"}, {"GOMEMLIMIT", "256MiB"}},
                  .reload_signal = SIGHUP,
-                 .niceness = kFirst});
+                 .niceness = kFirst,
+                 .batched = true});
   bool replicated = is_replicated(layout);
   if (replicated) {
     out.back().reload_key = routed_bus_key(layout);
@@ -258,7 +261,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.push_back({.name = "nats-nodes",
                    .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
                    .reload_signal = SIGHUP,
-                   .niceness = kFirst});
+                   .niceness = kFirst,
+                   .batched = true});
   }
   if (replicated) {
     out.push_back(keeper("member", layout));

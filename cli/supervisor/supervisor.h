@@ -27,6 +27,7 @@ struct ChildSpec {
   int stop_seconds = 5;                            // from SIGTERM to SIGKILL
   int reload_signal = 0;      // makes it read its files again; 0: it has no such signal
   int niceness = 0;           // -20 (served first) to 19; 0: the supervisor's. Below 0 only as root
+  bool batched = false;       // when woken, it waits for the running process: SCHED_BATCH
   bool uses_proxies = false;  // whether it gets http_proxy and the like; others connect directly
   std::string reload_key = {};  // if set, it gets its reload signal only when this has changed
 };

@@ -1,6 +1,7 @@
 #include "cli/supervisor/supervisor.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/inotify.h>
@@ -81,6 +82,15 @@ struct SupervisorTest : testing::Test {
 
 bool runs(const boost::json::object& c) {
   return c.at("pid").as_int64() != 0;
+}
+
+TEST_F(SupervisorTest, ABatchedChildHasThatPolicy) {
+  run({{.name = "a", .argv = {"sh", "-c", "echo begun; exec sleep 1000"}, .batched = true}});
+  auto child = wait_for([&](auto& c) {
+    auto log = read_file(dir + "/a.log");
+    return runs(c) && log && log->find("begun") != std::string::npos;
+  });
+  EXPECT_EQ(::sched_getscheduler(static_cast<pid_t>(child.at("pid").as_int64())), SCHED_BATCH);
 }
 
 TEST_F(SupervisorTest, AChildThatIsKilledIsStartedAgain) {
