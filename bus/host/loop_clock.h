@@ -1,4 +1,6 @@
-// Clock on an Asio loop. Loop thread only.
+// Clock on an Asio loop. Timers fire in the order in which they are due. If many are, the loop
+// reads its sockets every few milliseconds between them, so that a process that is behind still
+// takes its answers instead of repeating its requests. Loop thread only.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -9,13 +11,14 @@ namespace kubus::bus {
 
 class LoopClock : public Clock {
  public:
-  explicit LoopClock(boost::asio::io_context& loop) : loop_(loop) {}
+  explicit LoopClock(boost::asio::io_context& loop);
   Instant now() const override;
   int64_t wall_ns() const override;
   std::unique_ptr<Timer> after(Duration delay, std::function<void()> f) override;
 
  private:
-  boost::asio::io_context& loop_;
+  class Schedule;
+  std::shared_ptr<Schedule> schedule_;  // timers may outlive the clock
 };
 
 }  // namespace kubus::bus
