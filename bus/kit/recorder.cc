@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "bus/kit/requests.h"
+#include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kit {
@@ -46,7 +47,7 @@ struct Recorder::Impl {
   struct Occurrence {
     std::string key;
     ObjectKey event;
-    json::value body;  // of the Event, until it exists
+    Buffer body;  // of the Event, until it exists
     bus::Instant last;
     int64_t last_wall = 0;
     int count = 1;
@@ -54,6 +55,11 @@ struct Recorder::Impl {
     bool waiting = false;  // for the next request
     bool busy = false;     // in the request under way
     Cause cause;
+  };
+  struct Report {
+    Type type;
+    const Object& about;
+    std::string_view reason, message, field_path;
   };
   using Place = std::list<Occurrence>::iterator;
   struct Bucket {
@@ -107,39 +113,52 @@ struct Recorder::Impl {
       ++stats.held_back;
       return;
     }
-    add(std::move(key), event_of(type, about, reason, text, field_path), cause);
+    add(std::move(key), {type, about, reason, text, field_path}, cause);
   }
 
-  json::value event_of(Type type, const Object& about, std::string_view reason,
-                       const std::string& message, std::string_view field_path) {
-    const schema::KindInfo& kind = about.kind();
-    json::object involved{{"kind", kind.kind},
-                          {"name", about.name()},
-                          {"uid", about.uid()},
-                          {"apiVersion", kind.api_version()},
-                          {"resourceVersion", std::to_string(about.revision().value())}};
-    if (!about.ns().empty()) involved["namespace"] = about.ns();
-    if (!field_path.empty()) involved["fieldPath"] = field_path;
-    json::object source{{"component", options.component}};
-    if (!options.host.empty()) source["host"] = options.host;
-    std::string ns(about.ns().empty() ? "default" : about.ns());
-    std::string name = fmt::format("{}.{:016x}", about.name(), ports.random.next());
-    return {{"metadata", {{"name", name}, {"namespace", ns}}},
-            {"involvedObject", std::move(involved)},
-            {"reason", reason},
-            {"message", message},
-            {"source", std::move(source)},
-            {"firstTimestamp", time_text(ports.clock.wall_ns())},
-            {"type", type == Type::kNormal ? "Normal" : "Warning"},
-            {"reportingComponent", options.component},
-            {"reportingInstance", options.host}};
+  // Encoded at once: thousands may wait, and as a JSON value each takes five times the memory.
+  Buffer event_of(const ObjectKey& named, const Report& report) const {
+    constexpr size_t kUsualBytes = 1024;
+    flatbuffers::FlatBufferBuilder b(kUsualBytes);
+    auto text = [&](std::string_view s) {
+      return s.empty() ? flatbuffers::Offset<flatbuffers::String>() : b.CreateString(s);
+    };
+    auto name = text(named.name), ns = text(named.ns);
+    meta::v1::ObjectMetaBuilder meta(b);
+    meta.add_name(name);
+    meta.add_namespace_(ns);
+    auto metadata = meta.Finish();
+    const Object& about = report.about;
+    auto involved = core::v1::CreateObjectReference(
+        b, text(about.kind().kind), text(about.ns()), text(about.name()), text(about.uid()),
+        text(about.kind().api_version()), text(std::to_string(about.revision().value())),
+        text(report.field_path));
+    auto component = text(options.component), host = text(options.host);
+    auto source = core::v1::CreateEventSource(b, component, host);
+    auto reason = text(report.reason), message = text(report.message);
+    auto type = text(report.type == Type::kNormal ? "Normal" : "Warning");
+    core::v1::EventBuilder event(b);
+    event.add_first_timestamp(ports.clock.wall_seconds());
+    event.add_last_timestamp(ports.clock.wall_seconds());
+    event.add_count(1);
+    event.add_metadata(metadata);
+    event.add_involved_object(involved);
+    event.add_reason(reason);
+    event.add_message(message);
+    event.add_source(source);
+    event.add_type(type);
+    event.add_reporting_component(component);
+    event.add_reporting_instance(host);
+    b.Finish(event.Finish());
+    return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
   }
 
-  void add(std::string key, json::value event, const Cause& cause) {
-    const json::object& meta = event.at("metadata").as_object();
-    ObjectKey named{&schema::builtin_kind("", "events"),
-                    std::string(meta.at("namespace").as_string()),
-                    std::string(meta.at("name").as_string())};
+  void add(std::string key, const Report& report, const Cause& cause) {
+    static const schema::KindInfo& kEvents = schema::builtin_kind("", "events");
+    const Object& about = report.about;
+    ObjectKey named{&kEvents, std::string(about.ns().empty() ? "default" : about.ns()),
+                    fmt::format("{}.{:016x}", about.name(), ports.random.next())};
+    Buffer event = event_of(named, report);
     occurrences.push_front({.key = std::move(key),
                             .event = std::move(named),
                             .body = std::move(event),
@@ -187,14 +206,9 @@ struct Recorder::Impl {
       if (at == by_key.end() || !at->second->waiting) continue;
       Occurrence& o = *at->second;
       o.waiting = false;
-      auto operation = write_of(o);
-      if (!operation) {
-        on_written({o.key, o.event.name}, operation.error());
-        continue;
-      }
       o.busy = true;
       sent.push_back({o.key, o.event.name});
-      request.operations.push_back(*std::move(operation));
+      request.operations.push_back(write_of(o));
     }
     if (sent.empty()) return;
     sending = true;
@@ -206,20 +220,20 @@ struct Recorder::Impl {
   }
 
   // Creates the Event, or raises its count.
-  Result<std::unique_ptr<wire::OperationT>> write_of(Occurrence& o) {
-    WriteOptions options;
-    options.return_object = false;
-    json::object news{{"count", o.count}, {"lastTimestamp", time_text(o.last_wall)}};
+  std::unique_ptr<wire::OperationT> write_of(Occurrence& o) {
     wire::RequestT request;
-    if (!o.body.is_null()) {
-      for (auto& [key, v] : news) o.body.as_object()[key] = std::move(v);
-      auto create = create_request(*o.event.kind, o.event.ns, o.body, options);
-      if (!create) return create.error();
-      request = *std::move(create);
+    if (!o.body.empty()) {
+      auto* event = flatbuffers::GetMutableRoot<flatbuffers::Table>(o.body.data());
+      event->SetField<int32_t>(core::v1::Event::VT_COUNT, o.count);
+      event->SetField<int64_t>(core::v1::Event::VT_LAST_TIMESTAMP, o.last_wall / kNanoseconds);
+      request = request_for(wire::Verb::Create, o.event);
+      request.operations.front()->object = o.body;
     } else {
       ++stats.counted;
-      request = merge_patch_request(o.event, json::serialize(news), options);
+      json::object news{{"count", o.count}, {"lastTimestamp", time_text(o.last_wall)}};
+      request = merge_patch_request(o.event, json::serialize(news), {});
     }
+    request.operations.front()->return_object = false;
     o.sent = o.count;
     request.operations.front()->cause = written(o.cause);
     return std::move(request.operations.front());
@@ -261,7 +275,7 @@ struct Recorder::Impl {
     o.busy = false;
     if (!status)
       return drop(at->second);  // deleted or rejected: the next occurrence creates a new Event
-    o.body = nullptr;
+    o.body = Buffer();
     if (o.count > o.sent) send_later(o);
   }
 
