@@ -186,6 +186,18 @@ TEST_F(InformerTest, ConfidentialObjectsAreRead) {
   EXPECT_EQ(told, "+s! -s ");
 }
 
+TEST_F(InformerTest, ALateDeletionDoesNotRemoveWhatAReadHasFoundSince) {
+  constexpr char kSecret[] = R"({"metadata":{"name":"s"}})";
+  auto informer = make({.kind = &kind("secrets")});
+  c.put("secrets", "d", kSecret);
+  c.store.lose_events(2);
+  c.erase("secrets", "d", "s");
+  c.put("secrets", "d", kSecret);
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(informer->position(), c.store.revision());
+  EXPECT_EQ(told, "+s! ");
+}
+
 TEST_F(InformerTest, MayBeDestroyedByItsHandler) {
   map("a");
   map("b");

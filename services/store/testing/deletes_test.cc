@@ -344,6 +344,20 @@ TEST(KubernetesEvents, AFinalizerDelaysADeleteButNotTheExpiry) {
   EXPECT_EQ(w.list("events", "default").items.size(), 0u);
 }
 
+TEST(KubernetesEvents, ARefusedExpiryIsRepeated) {
+  StoreWorld w;
+  ASSERT_TRUE(w.create("events", "default", R"({"involvedObject":{"namespace":"default"},
+      "metadata":{"name":"old"}})"));
+  w.world.run_for(std::chrono::minutes(59));
+  w.tables().set_failure("disk failure");
+  ASSERT_TRUE(w.create_node("n1"));  // its write to the tables fails
+  w.world.run_for(std::chrono::minutes(2));
+  ASSERT_TRUE(w.get("events", "default", "old"));
+  w.tables().set_failure("");
+  w.world.run_for(std::chrono::minutes(2));
+  EXPECT_EQ(w.get("events", "default", "old").code(), Code::kNotFound);
+}
+
 TEST(KubernetesEvents, AreDeletedLaterWhileMuchIsWritten) {
   StoreOptions options;
   options.maintenance.max_events = 1000;

@@ -64,6 +64,7 @@ class StoreWorld {
   }
   Store& store() { return *store_; }
   MemoryLog& log() { return *log_; }
+  MemoryTables& tables() { return *tables_; }
   // Writes everything to the tables and returns a copy of them.
   std::shared_ptr<MemoryTables> copy_of_tables();
   // Whether the tables contain these bytes.
