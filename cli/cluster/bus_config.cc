@@ -1,5 +1,9 @@
 #include "cli/cluster/bus_config.h"
 
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
 #include <boost/json.hpp>
 
 #include "bus/nats/server_config.h"
@@ -141,6 +145,14 @@ Status add_other_servers(const ClusterConfig& config, const Layout& layout,
 
 }  // namespace
 
+size_t bus_buffer_bytes(const ClusterConfig& config) {
+  constexpr size_t kLeast = size_t{256} << 20, kMost = size_t{2} << 30;
+  constexpr size_t kShare = 6;          // of the machine's memory
+  if (config.hollow > 0) return kMost;  // thousands of nodes share a connection
+  auto memory = static_cast<size_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  return std::clamp(std::bit_floor(memory / kShare), kLeast, kMost);
+}
+
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   bus::ServerConfig server{
       .cluster = ClusterName(config.name), .listen = config.listen, .port = config.bus_port};
@@ -168,8 +180,8 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     for (bus::BusUser& user : node_users(config.node, config.ingress))
       users.push_back(std::move(user));
   }
+  server.max_pending = bus_buffer_bytes(config);
   if (config.hollow > 0) {
-    server.max_pending = size_t{2} << 30;  // thousands of nodes share a connection
     bus::BusUser hollow{.actor = kHollowPrefix, .role = bus::Role::kHollow};
     for (int i = 0; i < config.hollow; ++i)
       hollow.nodes.push_back(std::string(kHollowPrefix) + "-" + std::to_string(i));

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include "bus/nats/server_config.h"
+#include "cli/cluster/bus_config.h"
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/control_plane.h"
 #include "cli/cluster/files.h"
@@ -24,6 +25,16 @@ namespace {
 constexpr int kFirst = -5;
 // Real nodes have processors of their own: simulated ones must not take those of people's commands.
 constexpr int kSimulated = 10;
+
+// The server's heap is small and its garbage grows with each message: collecting less often saves a
+// third of its CPU time under load. The users of thousands of simulated nodes make the heap large.
+// Near the limit the collector takes half of all processors, so a stalled client must not reach it.
+// A server takes a new buffer size only at its start: the changed environment restarts it.
+std::map<std::string, std::string> collector_of_bus(const ClusterConfig& c) {
+  constexpr int kManyNodes = 3000;
+  return {{"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
+          {"GOMEMLIMIT", std::to_string(bus_buffer_bytes(c))}};
+}
 
 ChildSpec own(const std::string& name, const Layout& layout, const std::string& actor,
               std::vector<std::string> more) {
@@ -239,12 +250,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.push_back(keeper_with_proxies("machine", layout));
     return out;
   }
-  // Its heap is small and its garbage grows with each message: collecting less often saves a third
-  // of its CPU time under load. With thousands of nodes the heap isn't small any more. If it
-  // preempted its clients, it would pass their messages on one at a time: a fifth fewer requests.
+  // If it preempted its clients, it would pass their messages on one by one: a fifth fewer
+  // requests.
   out.push_back({.name = "nats-server",
                  .argv = {find_program("nats-server"), "-c", layout.bus_config()},
-                 .environment = {{"GOGC", "400"}, {"GOMEMLIMIT", "256MiB"}},
+                 .environment = collector_of_bus(c),
                  .reload_signal = SIGHUP,
                  .niceness = kFirst,
                  .batched = true});

@@ -7,6 +7,7 @@ import json
 import pathlib
 import resource
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -28,6 +29,8 @@ CONNECTIONS = (1, 64)
 LISTED_OBJECTS, LIST_CLIENTS = 300_000, 16
 ROUNDS = 3  # of measurements whose median counts
 APPLY_PAUSE_S = 0.1  # without a pause, the applies are a load themselves
+STALL_WRITERS = 512
+STALL_S = 9  # the bus server drops a client after ten
 HOUR_S = 3600
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -194,6 +197,29 @@ def measure_https(bench: ModuleType, directory: str, seconds: int, out: Figures)
             out[f"https.creates_ratio.c{connections}"] = round(https["per_s"] / store["per_s"], 2)
 
 
+def create_beside_stalled_follower(bench: ModuleType, cluster: Any) -> Figures:
+    argv = (bench.BIN / "kubus", "events", "configmaps", "--follow", "--state", cluster.state)
+    with subprocess.Popen(argv, stdout=subprocess.PIPE) as follower:
+        try:
+            cluster.load("create", 1, 1)
+            assert follower.stdout and follower.stdout.readline(), "the follower showed no event"
+            follower.send_signal(signal.SIGSTOP)
+            figures: Figures = cluster.load("create", STALL_WRITERS, STALL_S)
+            return figures
+        finally:
+            follower.kill()
+
+
+def measure_stalled(bench: ModuleType, directory: str, out: Figures) -> None:
+    """Measures creates while a follower of them reads nothing, relative to creates without it. Each has a new cluster."""
+    def ratio(number: int) -> float:
+        with new_cluster(bench, f"{directory}/alone{number}") as cluster:
+            alone = cluster.load("create", STALL_WRITERS, STALL_S)
+        with new_cluster(bench, f"{directory}/stalled{number}") as cluster:
+            return float(create_beside_stalled_follower(bench, cluster)["per_s"] / alone["per_s"])
+    out["stalled.creates_ratio"] = round(statistics.median(map(ratio, range(ROUNDS))), 2)
+
+
 def kib_of(file: str, field: str) -> int:
     """Returns a field of /proc/meminfo or /proc/PID/status."""
     lines = pathlib.Path(file).read_text().splitlines()
@@ -234,6 +260,7 @@ def parts(bench: ModuleType, directory: str, args: Namespace, out: Figures) -> d
     return {
         "busy": lambda: measure_busy(bench, directory, share, out),
         "https": lambda: measure_https(bench, directory, args.seconds, out),
+        "stalled": lambda: measure_stalled(bench, directory, out),
         "lists": lambda: measure_lists(bench, directory, share, out),
         "hollow500": lambda: measure_hollow500(bench, directory, share, out),
     }

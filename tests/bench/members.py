@@ -22,7 +22,7 @@ NAMES = ("a", "b", "c")
 STORE, BUS = "store", "bus"
 BOTH = (STORE, BUS)
 NICE = ("nice", "-n", "-5") if os.geteuid() == 0 else ()  # as in cli/cluster/components.cc
-BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "256MiB"}  # the same
+BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}  # the same
 PATIENCE_S = 60
 
 Figures = dict[str, Any]
