@@ -1,7 +1,5 @@
 #include "cli/cluster/bus_config.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <bit>
 #include <boost/json.hpp>
@@ -12,6 +10,7 @@
 #include "cli/cluster/files.h"
 #include "cli/cluster/known_nodes.h"
 #include "cli/cluster/known_users.h"
+#include "cli/cluster/memory_limit.h"
 #include "cli/cluster/needs.h"
 #include "cli/cluster/node_users.h"
 #include "cli/cluster/passwords.h"
@@ -146,11 +145,10 @@ Status add_other_servers(const ClusterConfig& config, const Layout& layout,
 }  // namespace
 
 size_t bus_buffer_bytes(const ClusterConfig& config) {
-  constexpr size_t kLeast = size_t{256} << 20, kMost = size_t{2} << 30;
-  constexpr size_t kShare = 6;          // of the machine's memory
-  if (config.hollow > 0) return kMost;  // thousands of nodes share a connection
-  auto memory = static_cast<size_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  return std::clamp(std::bit_floor(memory / kShare), kLeast, kMost);
+  constexpr size_t kMinBytes = size_t{256} << 20, kMaxBytes = size_t{2} << 30;
+  constexpr size_t kShare = 6;
+  if (config.hollow > 0) return kMaxBytes;  // thousands of nodes share a connection
+  return std::clamp<size_t>(std::bit_floor(memory_limit() / kShare), kMinBytes, kMaxBytes);
 }
 
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {

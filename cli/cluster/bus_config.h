@@ -6,8 +6,8 @@
 
 namespace kubus::cli {
 
-// The bytes that may wait in the server for one slow client. From half of them on it delays the
-// store, and so everybody: they must outlast the ten seconds after which it drops such a client.
+// Returns the size of the server's buffer for each client. A half-full buffer delays the store, so
+// half of it should hold the events of ten seconds: then the server drops a stalled client.
 size_t bus_buffer_bytes(const ClusterConfig& config);
 
 // Also creates missing credentials. The server reads the file when it starts and on SIGHUP.

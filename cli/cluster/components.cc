@@ -28,9 +28,9 @@ constexpr int kSimulated = 10;
 
 // The server's heap is small and its garbage grows with each message: collecting less often saves a
 // third of its CPU time under load. The users of thousands of simulated nodes make the heap large.
-// Near the limit the collector takes half of all processors, so a stalled client must not reach it.
-// A server takes a new buffer size only at its start: the changed environment restarts it.
-std::map<std::string, std::string> collector_of_bus(const ClusterConfig& c) {
+// Near the limit the collector takes half of all processors; one stalled client stays below it. A
+// server takes a new buffer size only at its start: the changed limit restarts it.
+std::map<std::string, std::string> bus_environment(const ClusterConfig& c) {
   constexpr int kManyNodes = 3000;
   return {{"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
           {"GOMEMLIMIT", std::to_string(bus_buffer_bytes(c))}};
@@ -250,11 +250,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.push_back(keeper_with_proxies("machine", layout));
     return out;
   }
-  // If it preempted its clients, it would pass their messages on one by one: a fifth fewer
-  // requests.
+  // Without SCHED_BATCH it preempts its clients and passes their messages on one by one, which
+  // costs a fifth of the requests over HTTPS.
   out.push_back({.name = "nats-server",
                  .argv = {find_program("nats-server"), "-c", layout.bus_config()},
-                 .environment = collector_of_bus(c),
+                 .environment = bus_environment(c),
                  .reload_signal = SIGHUP,
                  .niceness = kFirst,
                  .batched = true});

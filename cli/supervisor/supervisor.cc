@@ -59,7 +59,7 @@ void set_niceness(int niceness) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(127);  // the supervisor died before the line above
   if (spec.niceness != 0) set_niceness(spec.niceness);
-  if (const sched_param none{}; spec.batched) sched_setscheduler(0, SCHED_BATCH, &none);
+  if (const sched_param usual{}; spec.batched) sched_setscheduler(0, SCHED_BATCH, &usual);
   int in = ::open("/dev/null", O_RDONLY);
   dup2(in, 0);
   dup2(out, 1);

@@ -22,7 +22,8 @@ NAMES = ("a", "b", "c")
 STORE, BUS = "store", "bus"
 BOTH = (STORE, BUS)
 NICE = ("nice", "-n", "-5") if os.geteuid() == 0 else ()  # as in cli/cluster/components.cc
-BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}  # the same
+BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}  # the same, with 12 GiB or more
+BATCHED = ("chrt", "--batch", "0")  # the same
 PATIENCE_S = 60
 
 Figures = dict[str, Any]
@@ -116,8 +117,9 @@ class Machine:
         for part in parts:
             if part not in self.running:
                 self.reap(part)
+                argv = [*NICE, *(BATCHED if part == BUS else ()), *self.commands[part]]
                 with self.log(part).open("a") as log:
-                    self.running[part] = subprocess.Popen([*NICE, *self.commands[part]], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                    self.running[part] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                                           env=os.environ | (BUS_ENVIRONMENT if part == BUS else {}))
 
     def send(self, number: signal.Signals, parts: Iterable[str] = BOTH) -> None:
