@@ -51,11 +51,11 @@ class LoopClock::Schedule : public std::enable_shared_from_this<Schedule> {
 
   // Makes sure that a turn runs when the first timer is due, or earlier.
   void arm(Steady::time_point now) {
-    if (calls_.empty() || turn_comes_) return;
+    if (calls_.empty() || turn_pending_) return;
     Steady::time_point due = calls_.begin()->first.first;
     // Most timers have no delay: they don't need a timer of the kernel.
     if (due <= now) {
-      turn_comes_ = true;
+      turn_pending_ = true;
       return boost::asio::post(loop_, [self = shared_from_this()] { self->turn(); });
     }
     if (due >= alarm_at_) return;
@@ -63,7 +63,7 @@ class LoopClock::Schedule : public std::enable_shared_from_this<Schedule> {
     alarm_.async_wait([self = shared_from_this(), due](const boost::system::error_code& code) {
       if (code || self->alarm_at_ != due) return;
       self->alarm_at_ = kNever;
-      if (!std::exchange(self->turn_comes_, true)) self->turn();
+      if (!std::exchange(self->turn_pending_, true)) self->turn();
     });
   }
 
@@ -76,7 +76,7 @@ class LoopClock::Schedule : public std::enable_shared_from_this<Schedule> {
       calls_.extract(calls_.begin()).mapped()();
       now = Steady::now();
     }
-    turn_comes_ = false;
+    turn_pending_ = false;
     arm(now);
   }
 
@@ -85,7 +85,7 @@ class LoopClock::Schedule : public std::enable_shared_from_this<Schedule> {
   Steady::time_point alarm_at_ = kNever;
   std::map<Key, std::function<void()>> calls_;
   uint64_t next_serial_ = 0;
-  bool turn_comes_ = false;  // it is posted, or running
+  bool turn_pending_ = false;  // it is posted, or running
 };
 
 LoopClock::LoopClock(boost::asio::io_context& loop) : schedule_(std::make_shared<Schedule>(loop)) {}

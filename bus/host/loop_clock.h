@@ -1,6 +1,7 @@
 // Clock on an Asio loop. Timers fire in the order in which they are due. If many are, the loop
-// reads its sockets every few milliseconds between them, so that a process that is behind still
-// takes its answers instead of repeating its requests. Loop thread only.
+// reads its sockets every few milliseconds between them, so that a process that is behind receives
+// its replies instead of repeating its requests. A timer's function must neither throw nor run the
+// loop. Loop thread only.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

@@ -30,7 +30,7 @@ class Clock {
   virtual Instant now() const = 0;
   // Wall time, unix nanoseconds. May jump either way.
   virtual int64_t wall_ns() const = 0;
-  // Calls `f` once on the loop, `delay` from now (0: as soon as the present callback has returned).
+  // Calls `f` once on the loop, `delay` from now (0: after the timers that are due already).
   [[nodiscard]] virtual std::unique_ptr<Timer> after(Duration delay, std::function<void()> f) = 0;
 
   int64_t wall_seconds() const { return wall_ns() / 1'000'000'000; }
