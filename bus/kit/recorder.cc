@@ -116,7 +116,7 @@ struct Recorder::Impl {
     add(std::move(key), {type, about, reason, text, field_path}, cause);
   }
 
-  // Encoded at once: thousands may wait, and as a JSON value each takes five times the memory.
+  // Encoded at once: thousands may wait, and JSON values would fragment the heap.
   Buffer event_of(const ObjectKey& named, const Report& report) const {
     constexpr size_t kUsualBytes = 1024;
     flatbuffers::FlatBufferBuilder b(kUsualBytes);
