@@ -1,3 +1,4 @@
+optimize_less()
 component(cli_cluster
   SRCS cluster/bus_config.cc cluster/certificates.cc cluster/claims.cc cluster/cloud_settings.cc cluster/components.cc cluster/config.cc cluster/control_plane.cc cluster/files.cc cluster/founding.cc cluster/history_limits.cc cluster/known_nodes.cc cluster/known_users.cc cluster/kubeconfig.cc cluster/layout.cc cluster/leftovers.cc cluster/memory_limit.cc cluster/needs.cc cluster/node_users.cc cluster/passwords.cc cluster/places.cc cluster/preflight.cc cluster/prepare.cc cluster/queue_server.cc cluster/ranges.cc supervisor/background.cc supervisor/contained.cc supervisor/log_file.cc supervisor/outputs.cc supervisor/supervisor.cc supervisor/title.cc
   TESTS cluster/certificates_test.cc cluster/config_test.cc cluster/history_limits_test.cc cluster/known_users_test.cc cluster/memory_limit_test.cc cluster/places_test.cc supervisor/log_file_test.cc supervisor/supervisor_test.cc

@@ -32,7 +32,9 @@ set(KUBUS_TEST_OPTIONS -O0)
 find_program(KUBUS_CCACHE ccache)
 if(KUBUS_CCACHE)
   # Paths below the checkout count as relative ones, so that what one checkout compiled serves all others.
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${KUBUS_CCACHE})
+  # The sloppiness lets ccache accept precompiled headers.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${KUBUS_CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 find_program(KUBUS_MOLD mold)
@@ -87,3 +89,24 @@ function(use_tcmalloc PROGRAM)
     target_link_libraries(${PROGRAM} PRIVATE ${KUBUS_TCMALLOC_LIBRARY})
   endif()
 endfunction()
+
+# Parsing the libraries' headers takes a third of a batch's time and half of a test's, so they are precompiled: once with
+# optimization and once for tests. A precompiled header serves only files that are compiled with the same macros.
+add_compile_definitions(BOOST_CONTAINER_DYN_LINK BOOST_CONTAINER_NO_LIB BOOST_JSON_DYN_LINK BOOST_JSON_NO_LIB FMT_SHARED)
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fpch-preprocess>)
+set(common_headers <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
+  <sstream> <string> <unordered_map> <variant> <vector> <boost/json.hpp> <flatbuffers/flatbuffers.h> <flatbuffers/reflection.h>
+  <fmt/format.h>)
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/empty.cc CONTENT "")
+foreach(target kubus_headers kubus_test_headers)
+  add_library(${target} OBJECT ${CMAKE_BINARY_DIR}/gen/empty.cc)
+  target_precompile_headers(${target} PRIVATE ${common_headers})
+endforeach()
+target_precompile_headers(kubus_test_headers PRIVATE <gtest/gtest.h> <gmock/gmock.h>)
+target_compile_options(kubus_test_headers PRIVATE ${KUBUS_TEST_OPTIONS})
+target_link_libraries(kubus_test_headers PRIVATE GTest::gmock)
+
+# For folders whose speed no benchmark depends on: -O1 compiles faster.
+macro(optimize_less)
+  add_compile_options(-O1)
+endmacro()

@@ -1,3 +1,4 @@
+optimize_less()
 component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc http/url.cc sinks/file.cc sinks/nats_subjects.cc sinks/webhook.cc
   TESTS bridge_test.cc config_test.cc sinks/file_test.cc
   DEPS kubus_bus kubus_bus_kit kubus_cloudevents kubus_codec kubus_quantity Boost::json
