@@ -9,7 +9,7 @@ namespace {
 std::string shown(const json::value& value) {
   constexpr size_t kMaxShown = 200;
   std::string text = json::serialize(value);
-  if (text.size() > kMaxShown) text = text.substr(0, kMaxShown) + "…";
+  if (text.size() > kMaxShown) text.replace(kMaxShown, text.npos, "…");
   return text;
 }
 
