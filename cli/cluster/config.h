@@ -35,6 +35,7 @@ struct ClusterConfig {
   // Whether the node serves Ingresses, and on which ports of its address.
   bool ingress = false;
   uint16_t ingress_http_port = 80, ingress_https_port = 443;
+  std::string ingress_trusted_proxies;  // address ranges, separated by commas
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
   // More options of the kubelet: "image-gc-high-threshold=90".
   std::vector<std::string> kubelet_args;
