@@ -23,7 +23,7 @@ using core::v1::PersistentVolumeClaim;
 constexpr std::string_view kOldExternalProvisioner =
     "volume.beta.kubernetes.io/storage-provisioner";
 
-std::string quoted(std::string_view name) {
+std::string in_quotes(std::string_view name) {
   return "\"" + std::string(name) + "\"";
 }
 
@@ -89,11 +89,11 @@ class ClaimPlanner {
   Plan keep_bound() const {
     Object volume = object_in_cache(v_.volumes, storage::volume_of(claim_));
     if (!volume)
-      return lose("ClaimLost", "the volume " + quoted(storage::volume_of(claim_)) +
+      return lose("ClaimLost", "the volume " + in_quotes(storage::volume_of(claim_)) +
                                    " of the claim doesn't exist any more; its data is lost");
     if (storage::claim_key_of(volume).empty()) return bind(volume);
     if (!storage::is_reserved_for(volume, claim_))
-      return lose("ClaimMisbound", "the volume " + quoted(volume.name()) + " has another claim");
+      return lose("ClaimMisbound", "the volume " + in_quotes(volume.name()) + " has another claim");
     if (storage::requested(claim_) > storage::capacity_of(volume)) return expand(volume);
     Plan out;
     if (!has_status_of(volume)) out.writes = {status_like(volume)};
@@ -142,14 +142,16 @@ class ClaimPlanner {
     std::string name = storage::volume_of(claim_);
     Object volume = object_in_cache(v_.volumes, name);
     if (!volume)
-      return waiting({"FailedBinding", "the requested volume " + quoted(name) + " doesn't exist"});
+      return waiting(
+          {"FailedBinding", "the requested volume " + in_quotes(name) + " doesn't exist"});
     if (!storage::claim_key_of(volume).empty() && !storage::is_reserved_for(volume, claim_))
       return waiting({"FailedBinding",
-                      "the requested volume " + quoted(name) + " is bound to another claim", true});
+                      "the requested volume " + in_quotes(name) + " is bound to another claim",
+                      true});
     std::string mismatch = storage::Requirements(claim_).mismatch(volume);
     if (!mismatch.empty())
       return waiting({"VolumeMismatch",
-                      "can't bind to the requested volume " + quoted(name) + ": " + mismatch,
+                      "can't bind to the requested volume " + in_quotes(name) + ": " + mismatch,
                       true});
     return bind(volume);
   }
@@ -180,7 +182,7 @@ class ClaimPlanner {
            "no existing volume suits the claim, and it has no StorageClass to create one"});
     if (!c)
       return waiting({"ProvisioningFailed",
-                      "storageclass.storage.k8s.io " + quoted(class_name) + " not found", true});
+                      "storageclass.storage.k8s.io " + in_quotes(class_name) + " not found", true});
     return provision(c, node);
   }
 
@@ -188,7 +190,7 @@ class ClaimPlanner {
     std::string provisioner = storage::provisioner_of(c);
     if (provisioner == storage::kNoProvisioner)
       return waiting({"FailedBinding", "no existing volume suits the claim, and the class " +
-                                           quoted(c.name()) + " creates none"});
+                                           in_quotes(c.name()) + " creates none"});
     if (selected && !object_in_cache(v_.nodes, std::string(*selected)))
       return select_again(*selected);
     if (provisioner != storage::kLocalProvisioner) return leave_to(provisioner);
@@ -221,7 +223,7 @@ class ClaimPlanner {
     json::object annotations{{storage::kSelectedNode, nullptr}};
     return {
         .writes = {patch(claim_, {{"metadata", {{"annotations", std::move(annotations)}}}})},
-        .report = Report{"ProvisioningFailed", "node " + quoted(node) + " doesn't exist", true}};
+        .report = Report{"ProvisioningFailed", "node " + in_quotes(node) + " doesn't exist", true}};
   }
 
   Plan create(const Object& c, const Object& node) const {
