@@ -16,12 +16,22 @@ constexpr bus::Duration kCheckPortsAgain = std::chrono::seconds(30);
 // A manifest may create an Ingress before its Service: that isn't worth an Event.
 constexpr bus::Duration kReportAfter = std::chrono::seconds(3);
 
-// Whether the status has this address and no other.
-bool has_address(const Object& ingress, const std::string& address) {
+// Returns the patch that gives the status its addresses; "": it has them.
+std::string address_patch(const Object& ingress, const Addresses& addresses) {
+  if (!addresses.is_known()) return "";
   const auto* status = ingress.as<networking::v1::Ingress>()->status();
   const auto* balancer = status ? status->load_balancer() : nullptr;
-  const auto* all = balancer ? balancer->ingress() : nullptr;
-  return all && all->size() == 1 && text_of(all->Get(0)->ip()) == address;
+  std::set<std::string> listed;
+  if (balancer && balancer->ingress()) {
+    for (const auto* entry : *balancer->ingress()) listed.insert(string_of(entry->ip()));
+  }
+  std::set<std::string> wanted = addresses.updated(listed, true);
+  if (wanted == listed) return "";
+  boost::json::array list;
+  for (const std::string& address : wanted) list.push_back(boost::json::object{{"ip", address}});
+  boost::json::object patch;
+  patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
+  return boost::json::serialize(patch);
 }
 
 }  // namespace
@@ -33,7 +43,8 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
       client_(ports, options_.client),
       classes_(ports, client_, {.kind = &schema::builtin_kind(kGroup, "ingressclasses")}),
       ingresses_(ports, client_, {.kind = &schema::builtin_kind(kGroup, "ingresses")}),
-      gateways_(ports, client_, options_.settings.address, [this] { on_objects(); }),
+      nodes_(ports, client_, options_.node, options_.settings.address, [this] { arm(); }),
+      gateways_(ports, client_, nodes_.addresses(), [this] { on_objects(); }),
       secrets_(ports, client_, [this] { arm(); }),
       status_(ports, client_, {.name = "ingress"}, {&ingresses_},
               [this](kit::Pass& pass) { report_status(pass); }),
@@ -65,6 +76,7 @@ void Controller::on_resumed(Result<Running> running) {
   if (!running) return retry(running.error());
   known_ = true;
   running_ = *std::move(running);
+  nodes_.set_serving(!running_.id.empty());
   arm();
 }
 
@@ -164,10 +176,11 @@ void Controller::on_applied(const Running& now, const Status& status) {
   bool waited = std::exchange(busy_, false);
   if (!status) return retry(status.error());
   running_ = now;
+  nodes_.set_serving(!running_.id.empty());
   trouble_.clear();
   failures_in_a_row_ = 0;
   for (const auto& [key, ingress] : served_) {
-    if (!has_address(ingress, options_.settings.address)) status_.add(key);
+    if (!address_patch(ingress, nodes_.addresses()).empty()) status_.add(key);
   }
   if (waited) arm();
 }
@@ -182,12 +195,12 @@ void Controller::retry(const Error& error) {
 
 void Controller::report_status(kit::Pass& pass) {
   auto ingress = served_.find(pass.key());
-  const std::string& address = options_.settings.address;
-  if (ingress == served_.end() || has_address(ingress->second, address)) return;
-  boost::json::object balancer{{"ingress", boost::json::array{{{"ip", address}}}}};
-  boost::json::object patch{{"status", {{"loadBalancer", std::move(balancer)}}}};
-  pass.merge_patch(ingress->second.key(), boost::json::serialize(patch), "status",
-                   ingress->second.uid());
+  if (ingress == served_.end()) return;
+  const Object& object = ingress->second;
+  std::string patch = address_patch(object, nodes_.addresses());
+  // Other nodes write the same list.
+  if (!patch.empty())
+    pass.merge_patch(object.key(), std::move(patch), "status", object.uid(), object.revision());
 }
 
 void Controller::report_problems() {

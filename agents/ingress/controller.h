@@ -1,5 +1,5 @@
 // Keeps haproxy up to date with the Ingresses and Gateways of this controller's classes, and
-// reports their address and what keeps them from being served. haproxy runs only while there are
+// reports their addresses and what keeps them from being served. haproxy runs only while there are
 // such objects; it stays as it is while the bus is unavailable. Loop thread only.
 #pragma once
 
@@ -12,6 +12,7 @@
 #include "agents/ingress/config/dataplane.h"
 #include "agents/ingress/gateway_watch.h"
 #include "agents/ingress/secrets.h"
+#include "agents/ingress/serving_nodes.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
@@ -50,6 +51,7 @@ class Controller {
   ControllerOptions options_;
   kit::Client client_;
   kit::Informer classes_, ingresses_;
+  ServingNodes nodes_;
   GatewayWatch gateways_;
   Secrets secrets_;
   kit::Reconciler status_;

@@ -199,5 +199,91 @@ TEST_F(GatewayTest, PortsOfOtherProgramsAreLeftOut) {
   EXPECT_TRUE(binds());
 }
 
+// A second node, and one Ingress and one Gateway for both.
+struct TwoNodesTest : GatewayTest {
+  TwoNodesTest() { ingress("mine", ""); }
+  void start_both() {
+    start();
+    second =
+        std::make_unique<Controller>(c.host("second").ports(), second_haproxy,
+                                     ControllerOptions{.client = c.client_options("ingress:n2"),
+                                                       .node = "n2",
+                                                       .settings = {.address = "192.0.2.2"}});
+    c.world.run_for(seconds(10));
+  }
+  // The last digits of the addresses of the Ingress and of the Gateway: "12/12".
+  std::string listed() {
+    Object o =
+        c.store.find({&kit::testing::kind("ingresses", "networking.k8s.io"), "shop", "mine"});
+    std::string out;
+    for (const std::string& text : {boost::json::serialize(codec::to_value(o.kind(), o.bytes())),
+                                    read("gateways", "shop", "g")}) {
+      const std::string_view net = "192.0.2.";
+      for (size_t at = text.find("\"status\""); (at = text.find(net, at)) != text.npos; ++at)
+        out += text[at + net.size()];
+      out += '/';
+    }
+    out.pop_back();
+    return out;
+  }
+  size_t status_writes() {
+    size_t out = 0;
+    for (const auto& write : c.store.writes())
+      out += write.operations[0]->resource == "leases" ? 0 : 1;
+    return out;
+  }
+  void expect_rest() {
+    size_t before = status_writes();
+    c.world.run_for(seconds(300));
+    EXPECT_EQ(status_writes(), before);
+  }
+
+  testing::FakeHaproxy second_haproxy{c.host("second").ports().clock};
+  std::unique_ptr<Controller> second;
+};
+
+TEST_F(TwoNodesTest, BothAreListedUntilOneIsGone) {
+  start_both();
+  EXPECT_EQ(listed(), "12/12");
+  expect_rest();
+  controller.reset();
+  c.world.run_for(seconds(90));
+  EXPECT_EQ(listed(), "2/2");
+  size_t writes = c.store.writes().size();
+  c.world.run_for(seconds(300));
+  EXPECT_EQ(c.store.writes().size(), writes) << "a node that is alone renews nothing";
+  start();
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(listed(), "12/12");
+}
+
+TEST_F(TwoNodesTest, AnUnavailableStoreRemovesNoAddress) {
+  start_both();
+  size_t before = status_writes();
+  c.store.away(true);
+  c.world.run_for(seconds(600));
+  c.store.away(false);
+  c.world.run_for(seconds(120));
+  EXPECT_EQ(status_writes(), before);
+}
+
+TEST_F(TwoNodesTest, DifferentFindingsComeToRest) {
+  second_haproxy.busy = {8000};
+  start_both();
+  EXPECT_EQ(listed(), "12/12");
+  expect_rest();
+  for (auto [requested, addresses] : {std::pair("2", "12/2"), {"9", "12/"}}) {
+    put("gateways", kGroup, "shop",
+        std::string(R"({"metadata":{"name":"g","generation":2},"spec":{"gatewayClassName":"kubus",
+        "listeners":[{"name":"a","port":80,"protocol":"HTTP"}],"addresses":[{"value":"192.0.2.)") +
+            requested + "\"}]}}");
+    c.world.run_for(seconds(10));
+    EXPECT_EQ(listed(), addresses);
+    bool refused = read("gateways", "shop", "g").find("PortUnavailable") != std::string::npos;
+    EXPECT_EQ(refused, requested[0] == '9');
+    expect_rest();
+  }
+}
+
 }  // namespace
 }  // namespace kubus::ingress

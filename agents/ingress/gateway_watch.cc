@@ -26,10 +26,10 @@ bool is_own(const Object& gateway_class) {
 
 }  // namespace
 
-GatewayWatch::GatewayWatch(bus::Ports ports, kit::Client& client, std::string address,
+GatewayWatch::GatewayWatch(bus::Ports ports, kit::Client& client, const Addresses& addresses,
                            std::function<void()> changed)
     : ports_(ports),
-      address_(std::move(address)),
+      addresses_(addresses),
       changed_(std::move(changed)),
       classes_(ports, client, {.kind = &kind_of("gatewayclasses")}),
       gateways_(ports, client, {.kind = &kind_of("gateways")}),
@@ -86,6 +86,7 @@ std::set<std::string> GatewayWatch::secrets() const {
 }
 
 void GatewayWatch::report(Findings findings) {
+  if (std::exchange(serving_, addresses_.serving) != addresses_.serving) checked_.clear();
   std::map<std::string, Revision> checked;
   auto check = [&](const Object& object, bool same) {
     std::string key = object.key().str();
@@ -132,7 +133,7 @@ std::string GatewayWatch::status_of(const Object& object) const {
   }
   auto gateway = findings_.gateways.find(joined_name(object));
   bool known = gateway != findings_.gateways.end() && !gateway->second.conditions.empty();
-  return known ? gateway_status(object, gateway->second, address_, now) : "";
+  return known ? gateway_status(object, gateway->second, addresses_, now) : "";
 }
 
 void GatewayWatch::write_status(kit::Pass& pass) {
@@ -142,7 +143,7 @@ void GatewayWatch::write_status(kit::Pass& pass) {
   if (patch.empty()) {
     checked_[pass.key()] = object.revision();
   } else {
-    // Other controllers write the status of HTTPRoutes, too.
+    // Other nodes and controllers write the status, too.
     pass.merge_patch(object.key(), patch, "status", object.uid(), object.revision());
   }
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/ingress/routing/addresses.h"
 #include "agents/ingress/routing/findings.h"
 #include "agents/ingress/routing/gateways.h"
 #include "bus/kit/client.h"
@@ -18,8 +19,8 @@ namespace kubus::ingress {
 
 class GatewayWatch {
  public:
-  // `address`: of the node. `changed` is called after changes once everything is known.
-  GatewayWatch(bus::Ports ports, kit::Client& client, std::string address,
+  // `addresses` must outlive this. `changed` is called after changes once everything is known.
+  GatewayWatch(bus::Ports ports, kit::Client& client, const Addresses& addresses,
                std::function<void()> changed);
   GatewayWatch(const GatewayWatch&) = delete;
 
@@ -39,7 +40,8 @@ class GatewayWatch {
   void write_status(kit::Pass& pass);
 
   bus::Ports ports_;
-  std::string address_;
+  const Addresses& addresses_;
+  std::set<std::string> serving_;  // at the last report()
   std::function<void()> changed_;
   kit::Informer classes_, gateways_, routes_;
   kit::Informer grants_, namespaces_;  // from the first Gateway on

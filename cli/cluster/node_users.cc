@@ -15,6 +15,7 @@ std::vector<bus::LaneId> ingress_lanes() {
           {.group = kGateways, .resource = "httproutes"},
           {.group = kGateways, .resource = "referencegrants"},
           {.group = "", .resource = "namespaces"},
+          {.group = "coordination.k8s.io", .resource = "leases", .ns = "kube-system"},
           {.group = "", .resource = "secrets"}};  // events without content
 }
 

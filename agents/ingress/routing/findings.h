@@ -26,6 +26,7 @@ struct ListenerFindings {
 struct GatewayFindings {
   std::vector<Finding> conditions;
   std::vector<ListenerFindings> listeners;
+  bool served = false;  // by this node
   friend bool operator==(const GatewayFindings&, const GatewayFindings&) = default;
 };
 

@@ -4,6 +4,7 @@
 
 #include "agents/ingress/routing/ingresses.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -89,6 +90,14 @@ class StatusWriter {
   std::string now_;
 };
 
+std::set<std::string> listed_addresses(const Object& gateway) {
+  std::set<std::string> out;
+  const auto* status = gateway.as<gateway::v1::Gateway>()->status();
+  if (!status || !status->addresses()) return out;
+  for (const auto* address : *status->addresses()) out.insert(string_of(address->value()));
+  return out;
+}
+
 }  // namespace
 
 std::string class_status(const Object& gateway_class, int64_t now) {
@@ -104,8 +113,18 @@ std::string class_status(const Object& gateway_class, int64_t now) {
 }
 
 std::string gateway_status(const Object& gateway, const GatewayFindings& findings,
-                           const std::string& address, int64_t now) {
+                           const Addresses& addresses, int64_t now) {
+  if (!addresses.is_known()) return "";
   StatusWriter writer(gateway, now);
+  std::set<std::string> serving = addresses.updated(listed_addresses(gateway), findings.served);
+  json::value list;  // null if it is empty, as in a stored object
+  if (!serving.empty()) list.emplace_array();
+  for (const std::string& address : serving)
+    list.get_array().push_back(json::object{{"type", "IPAddress"}, {"value", address}});
+  json::object status;
+  status["addresses"] = std::move(list);
+  if (*(serving.empty() ? addresses.serving : serving).begin() != addresses.own)
+    return writer.patch(std::move(status));
   json::array listeners;
   for (const ListenerFindings& l : findings.listeners) {
     json::array kinds;
@@ -119,11 +138,10 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
         {"attachedRoutes", l.attached_routes},
         {"conditions", writer.conditions(l.conditions, member(before, "conditions"))}});
   }
-  json::object balancer{{"type", "IPAddress"}, {"value", address}};
-  return writer.patch({{"addresses", json::array{std::move(balancer)}},
-                       {"conditions", writer.conditions(findings.conditions,
-                                                        member(writer.status(), "conditions"))},
-                       {"listeners", std::move(listeners)}});
+  status["conditions"] =
+      writer.conditions(findings.conditions, member(writer.status(), "conditions"));
+  status["listeners"] = std::move(listeners);
+  return writer.patch(std::move(status));
 }
 
 std::string route_status(const Object& route, const std::vector<ParentFindings>& parents,

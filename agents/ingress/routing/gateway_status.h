@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/ingress/routing/addresses.h"
 #include "agents/ingress/routing/findings.h"
 #include "schemas/lib/object.h"
 
@@ -12,8 +13,10 @@ namespace kubus::ingress {
 
 // These return a merge patch; "": the object has that status. `now`: in unix seconds.
 std::string class_status(const Object& gateway_class, int64_t now);
+// Nodes can differ in what they find, for example a port in use. The first node that serves the
+// Gateway writes the conditions; if none does, the first of all nodes.
 std::string gateway_status(const Object& gateway, const GatewayFindings& findings,
-                           const std::string& address, int64_t now);
+                           const Addresses& addresses, int64_t now);
 // Keeps what other controllers have written.
 std::string route_status(const Object& route, const std::vector<ParentFindings>& parents,
                          int64_t now);

@@ -179,6 +179,7 @@ class GatewayRouter {
               "listener " + listener.name + ": " + listener.findings.conditions.back().message;
         found.listeners.push_back(std::move(listener.findings));
       }
+      found.served = serves;
       found.conditions = {
           {"Accepted", serves, problem.empty() ? "Accepted" : "ListenersNotValid", problem},
           {"Programmed", serves, serves ? "Programmed" : "Invalid", serves ? "" : problem}};

@@ -217,8 +217,8 @@ TEST_F(GatewaysTest, StatusesKeepTimesAndOtherControllers) {
       R"("gatewayClassName":"kubus","listeners":[{"name":"a","port":80,"protocol":"HTTP"}])",
       "shop", R"(,"generation":1)")};
   run();
-  std::string first =
-      gateway_status(objects.gateways[0], findings.gateways["shop/g"], "192.0.2.1", 100);
+  const Addresses alone{"192.0.2.1", {"192.0.2.1"}};
+  std::string first = gateway_status(objects.gateways[0], findings.gateways["shop/g"], alone, 100);
   EXPECT_NE(first.find(R"("addresses":[{"type":"IPAddress","value":"192.0.2.1"}])"), first.npos);
   auto with = [](const char* resource, const std::string& spec, const std::string& patch) {
     return testing::object_of(
@@ -226,7 +226,7 @@ TEST_F(GatewaysTest, StatusesKeepTimesAndOtherControllers) {
         testing::meta("g", R"(,"generation":1)") + R"("spec":{)" + spec + "}," + patch.substr(1));
   };
   Object written = with("gateways", R"("gatewayClassName":"kubus","listeners":[])", first);
-  EXPECT_EQ(gateway_status(written, findings.gateways["shop/g"], "192.0.2.1", 200), "");
+  EXPECT_EQ(gateway_status(written, findings.gateways["shop/g"], alone, 200), "");
 
   const std::string spec = R"("parentRefs":[{"name":"g"}])";
   Object route = with("httproutes", spec, R"({"status":{"parents":[{"parentRef":{"name":"x"},

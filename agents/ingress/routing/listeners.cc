@@ -51,7 +51,7 @@ class ListenerReader {
     if (Refusal refusal = check_port(spec, listener)) accepted = *refusal;
     if (!has_address(gateway))
       accepted = {"Accepted", false, "PortUnavailable",
-                  "the node has only the address " + ports_.address};
+                  "no node that serves Gateways has one of the requested addresses"};
     Refusal conflict = accepted.holds ? check_conflicts(listener) : std::nullopt;
     if (conflict) conflicted = *conflict;
     Finding resolved = resolve(gateway, spec, &listener);

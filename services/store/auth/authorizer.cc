@@ -201,6 +201,9 @@ class FixedRoles final : public Authorizer {
       return writes || follows(a);
     }
     if (r == "namespaces") return follows(a);
+    // Each node that serves has a Lease, which the others delete when it expires.
+    if (r == "leases")
+      return a.ns == "kube-system" && (follows(a) || a.name.starts_with("ingress-"));
     if (r == "events") return one_of(a.verb, kEventWrites);
     if (r != "secrets") return false;
     bool reads = a.verb == Verb::Get && a.subresource.empty();

@@ -416,6 +416,10 @@ TEST(Actors, TheIngressControllerReadsTheSecretsOfCertificatesOnly) {
   EXPECT_EQ(w.patch("ingresses", "default", "i", R"({"spec":{}})", "", me).code(),
             Code::kForbidden);
   EXPECT_EQ(w.list("pods", "", "", "", me).code(), Code::kForbidden);
+  EXPECT_TRUE(
+      w.create("leases", "kube-system", R"({"metadata":{"name":"ingress-192.0.2.1"}})", me));
+  EXPECT_EQ(w.create("leases", "kube-system", R"({"metadata":{"name":"scheduler"}})", me).code(),
+            Code::kForbidden);
 }
 
 TEST(Actors, AKubeletWithoutANodeHasNoPermissions) {

@@ -1,0 +1,83 @@
+#include "agents/ingress/serving_nodes.h"
+
+#include <boost/json.hpp>
+
+#include "schemas/lib/base/ip.h"
+#include "schemas/lib/codec/scalars.h"
+
+namespace kubus::ingress {
+namespace {
+
+constexpr std::string_view kLeaseNamespace = "kube-system", kLeasePrefix = "ingress-";
+constexpr std::chrono::seconds kRenewEvery{15};
+constexpr int kMaxMissed = 4;
+
+}  // namespace
+
+ServingNodes::ServingNodes(bus::Ports ports, kit::Client& client, std::string node,
+                           std::string address, std::function<void()> changed)
+    : ports_(ports),
+      node_(std::move(node)),
+      addresses_{std::move(address), {}},
+      changed_(std::move(changed)),
+      leases_(ports, client,
+              {.kind = &schema::builtin_kind("coordination.k8s.io", "leases"),
+               .ns = std::string(kLeaseNamespace)}),
+      writer_(ports, client, {.name = "ingress-lease"}, {&leases_},
+              [this](kit::Pass& pass) { reconcile(pass); }) {
+  leases_.on_change([this](const kit::Informer::Change& c) { on_lease(c); });
+  leases_.on_synced([this] { writer_.add(addresses_.own); });
+}
+
+void ServingNodes::set_serving(bool serving) {
+  if (!serving) return timer_.reset();
+  if (!std::exchange(started_, true)) leases_.start();
+  if (!timer_) on_timer();
+}
+
+void ServingNodes::on_timer() {
+  timer_ = ports_.clock.after(kRenewEvery, [this] { on_timer(); });
+  renewal_due_ = true;
+  writer_.add(addresses_.own);
+}
+
+void ServingNodes::on_lease(const kit::Informer::Change& change) {
+  const Object& any = change.now ? change.now : change.before;
+  if (!any || !any.name().starts_with(kLeasePrefix)) return;
+  std::string address = ip::canonical(any.name().substr(kLeasePrefix.size()), ip::Family::kV4);
+  if (address.empty()) return;
+  if (address != addresses_.own) {
+    change.now ? void(missed_[address] = 0) : void(missed_.erase(address));
+  } else if (!change.now) {
+    writer_.add(address);
+  } else {
+    // Counting renewals instead of seconds, no Lease expires while the store is unavailable.
+    for (auto& [other, missed] : missed_) {
+      if (++missed >= kMaxMissed) writer_.add(other);
+    }
+  }
+  if (change.now ? addresses_.serving.insert(address).second
+                 : addresses_.serving.erase(address) > 0)
+    changed_();
+}
+
+void ServingNodes::reconcile(kit::Pass& pass) {
+  if (!timer_ || !leases_.synced()) return;
+  std::string name = std::string(kLeasePrefix) + pass.key();
+  Object lease = leases_.find(kLeaseNamespace, name);
+  if (pass.key() != addresses_.own) {
+    if (lease && missed_[pass.key()] >= kMaxMissed) pass.remove(lease.key(), lease.uid());
+    return;
+  }
+  boost::json::object value{
+      {"metadata", boost::json::object{{"name", name}}},
+      {"spec",
+       {{"holderIdentity", node_},
+        {"leaseDurationSeconds", kRenewEvery.count() * kMaxMissed},
+        {"renewTime", codec::format_micro_time(ports_.clock.wall_seconds() * 1'000'000)}}}};
+  bool due = std::exchange(renewal_due_, false);
+  if (!lease) return pass.create(*leases_.options().kind, kLeaseNamespace, value);
+  if (due && !missed_.empty()) pass.merge_patch(lease.key(), boost::json::serialize(value));
+}
+
+}  // namespace kubus::ingress

@@ -1,0 +1,47 @@
+// The nodes that serve Ingresses and Gateways. Each has the Lease kube-system/ingress-ADDRESS, and
+// deletes the Leases that others no longer renew. So all nodes see the same list, whatever their
+// clocks show. A node that is alone doesn't renew its Lease. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "agents/ingress/routing/addresses.h"
+#include "bus/kit/client.h"
+#include "bus/kit/informer.h"
+#include "bus/kit/reconciler.h"
+#include "bus/ports/ports.h"
+
+namespace kubus::ingress {
+
+class ServingNodes {
+ public:
+  // `address`: of this node. `changed` is called after a node was added or removed.
+  ServingNodes(bus::Ports ports, kit::Client& client, std::string node, std::string address,
+               std::function<void()> changed);
+  ServingNodes(const ServingNodes&) = delete;
+
+  // Whether this node's haproxy runs.
+  void set_serving(bool serving);
+  const Addresses& addresses() const { return addresses_; }
+
+ private:
+  void on_lease(const kit::Informer::Change& change);
+  void on_timer();
+  void reconcile(kit::Pass& pass);
+
+  bus::Ports ports_;
+  std::string node_;
+  Addresses addresses_;
+  std::function<void()> changed_;
+  kit::Informer leases_;
+  kit::Reconciler writer_;  // keys are addresses
+  // For each other node: how often this one has renewed its Lease since the other did.
+  std::map<std::string, int> missed_;
+  bool started_ = false, renewal_due_ = false;
+  std::unique_ptr<bus::Timer> timer_;  // while this node serves
+};
+
+}  // namespace kubus::ingress
