@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <utility>
 
 #include "cli/cluster/cloud_settings.h"
 #include "cli/cluster/control_plane.h"
@@ -120,7 +121,8 @@ void note(const std::string& text) {
   if (!text.empty()) std::printf("  note       %s\n", text.c_str());
 }
 
-// Keeps the chosen address as long as this machine has it.
+// Keeps the saved address as long as this machine has it. At boot it may come late, so it is only
+// replaced by another real address, and never if other machines depend on it.
 Status choose_address(const Invocation& call, ClusterConfig* c) {
   auto requested = text_given(call, "address");
   if (requested) c->address = *requested;
@@ -129,7 +131,13 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
     return Error(Code::kBadRequest, "cannot listen on " + *requested +
                                         "; --address takes an IPv4 address of this machine");
   }
-  c->address = primary_address();
+  std::string saved = std::exchange(c->address, primary_address());
+  if (!saved.empty() && (c->address.empty() || c->nodes_port != 0)) {
+    return Error(Code::kUnavailable, "this machine doesn't have the cluster's address " + saved +
+                                         "; run `kubus up` again when the network is up, or "
+                                         "choose another address with --address");
+  }
+  if (!saved.empty()) note("this machine no longer has " + saved + "; using " + c->address);
   if (!c->address.empty()) return {};
   c->address = c->listen;
   std::printf(
