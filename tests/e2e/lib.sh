@@ -7,8 +7,11 @@ work=$(mktemp -d)
 export KUBUS_STATE=$work/cluster
 
 kubus() { "$bin/kubus" "$@"; }
+rest=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/rest.py
+# Ends every test. One that has passed fails if its cluster is still running and doesn't come to rest.
 cleanup() {
   local rc=$?
+  if ((rc == 0)) && is_running "$KUBUS_STATE"; then "$rest" "$bin/kubus" || rc=1; fi
   if ((rc != 0)); then
     for log in "$KUBUS_STATE"/logs/*.log; do
       printf '== %s\n' "$log"
@@ -20,8 +23,11 @@ cleanup() {
   left=$(jobs -p)
   [[ -z $left ]] || kill $left 2>/dev/null || true
   rm -rf "$work"
+  exit "$rc"
 }
 trap cleanup EXIT
+# is_running STATE: whether a supervisor runs for that state directory.
+is_running() { [[ -s $1/run/supervisor.pid ]] && grep -qsF "$1" "/proc/$(<"$1/run/supervisor.pid")/cmdline"; }
 
 say() { printf '%s\n' "$*"; }
 # expect TEXT COMMAND…: the command succeeds and its output contains the text.

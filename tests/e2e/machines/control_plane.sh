@@ -46,7 +46,7 @@ eventually 20 "two members" on "$alive" kubus status
 power_on "$lost"
 read -ra join_plane < <(on "$alive" kubus token create --control-plane)
 start_writes
-expect "member     votes" on "$lost" "${join_plane[@]}" --ingress off
+expect "member     votes" on "$lost" "${join_plane[@]}"
 stop_writes
 
 step "the leader's cable is cut"

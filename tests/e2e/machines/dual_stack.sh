@@ -21,13 +21,13 @@ on router sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'
 for host in a b; do on "$host" ip route add default via 10.77.0.254; done
 on c ip route add default via 10.78.0.254
 
-up=(on a kubus up --address 10.77.0.1 --ingress off --pod-cidr "10.244.0.0/16,fd44::/56" --service-cidr "10.96.0.0/16,fd96::/112")
+up=(on a kubus up --address 10.77.0.1 --pod-cidr "10.244.0.0/16,fd44::/56" --service-cidr "10.96.0.0/16,fd96::/112")
 refuse "doesn't support dual stack" "${up[@]}" --proxy-mode iptables
 "${up[@]}" --load-balancer-range 10.77.0.200-10.77.0.202,fd77::200-fd77::202 >/dev/null
 refuse "doesn't support dual stack" on a kubus up --restart --proxy-mode iptables
 read -ra join < <(on a kubus token create)
-on b "${join[@]}" --ingress off >/dev/null
-refuse "doesn't support dual stack" on c "${join[@]}" --ingress off --proxy-mode iptables
+on b "${join[@]}" >/dev/null
+refuse "doesn't support dual stack" on c "${join[@]}" --proxy-mode iptables
 on c kubus up --proxy-mode nftables >/dev/null
 export KUBUS_STATE=$work/a
 kubus() { on a "$bin/kubus" "$@"; }

@@ -3,7 +3,7 @@
 # shares processes, disk and cgroups with this machine. Source it after ../lib.sh.
 lab=$work/lab
 hosts=()
-trap 'show_logs; stop_lab; cleanup' EXIT
+trap end_lab EXIT
 
 # make_lab: a private place that keeps the namespaces.
 make_lab() {
@@ -108,8 +108,27 @@ stop_load() {
   verdict=$(cat "$work/load")
   say "load: $verdict"
 }
-# show_logs: after a failure, the end of the logs of all machines.
-show_logs() { (($? == 0)) || tail -n 12 "$work"/*/logs/*.log 2>/dev/null || true; }
+# lab_rests: checks for rest on the first machine that runs a control plane.
+lab_rests() {
+  local host
+  for host in "${hosts[@]}"; do
+    if [[ -e $work/$host/credentials/admin.json ]] && is_running "$work/$host"; then
+      on "$host" "$rest" kubus
+      return $?
+    fi
+  done
+}
+# end_lab [COMMAND…]: ends the test. The command runs before the machines are removed.
+end_lab() {
+  local rc=$?
+  set +e
+  ((rc != 0)) || lab_rests || rc=1
+  ((rc == 0)) || tail -n 12 "$work"/*/logs/*.log 2>/dev/null
+  "$@"
+  stop_lab
+  (exit "$rc")
+  cleanup
+}
 # stop_lab: stops the clusters' parts on all hosts and removes the machines.
 stop_lab() {
   local host

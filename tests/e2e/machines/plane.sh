@@ -5,12 +5,12 @@ api=10.77.0.100
 # make_plane: creates the machines; start_plane: the cluster. The node joins while there is one machine.
 make_plane() { make_lan a b c n user; }
 start_plane() {
-  on a kubus up --address 10.77.0.1 --ingress off "$@" >/dev/null
+  on a kubus up --address 10.77.0.1 "$@" >/dev/null
   read -ra join_node < <(on a kubus token create)
-  on n "${join_node[@]}" --ingress off >/dev/null
+  on n "${join_node[@]}" >/dev/null
   read -ra join_plane < <(on a kubus token create --control-plane --api-address $api)
   local host
-  for host in b c; do expect "member     votes" on $host "${join_plane[@]}" --ingress off; done
+  for host in b c; do expect "member     votes" on $host "${join_plane[@]}"; done
   cp -r "$work/a/pki" "$work/a/kubeconfig" "$work"
 }
 step() { say "[$SECONDS s] $*"; }

@@ -5,7 +5,7 @@
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
 source "$here/lab.sh"
-trap 'power_off; stop_lab; cleanup' EXIT
+trap 'end_lab power_off' EXIT
 
 # Prints the mount point of each cgroup hierarchy, and b's directory in it, below this process's.
 cgroups() {
