@@ -1,0 +1,5 @@
+{{- define "notes.labels" -}}
+app.kubernetes.io/instance: {{ .Release.Name }}
+release: {{ .Release.Name }}
+tier: application
+{{- end }}
