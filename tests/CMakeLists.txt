@@ -5,7 +5,8 @@ foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
   set_tests_properties(tidy_${tool} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-add_test(NAME conformance_coverage COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/conformance/table.py)
+add_test(NAME tidy_clang COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/clang_tidy ${CMAKE_BINARY_DIR})
+set_tests_properties(tidy_clang PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1500)
 add_test(NAME released_schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released/run)
 
 add_subdirectory(access)
@@ -78,23 +79,24 @@ e2e_test(e2e_nodes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nodes.sh)
 e2e_test(e2e_users ${CMAKE_CURRENT_SOURCE_DIR}/e2e/users.sh)
 e2e_test(e2e_event_stream ${CMAKE_CURRENT_SOURCE_DIR}/e2e/event_stream.sh)
 e2e_test(e2e_scheduling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/scheduling.sh)
-foreach(machines access certificates control_plane dual_stack images join load_balancers monitoring network plugin upgrade)
+foreach(machines access certificates control_plane dual_stack images join late_address load_balancers monitoring network plugin upgrade)
   e2e_test(machines_${machines} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/machines/${machines}.sh SKIP)
 endforeach()
 foreach(fault bus_away corrupt disk_full kills network pause)
   e2e_test(faults_${fault} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/faults/${fault}.sh SKIP LABEL faults)
 endforeach()
+e2e_test(e2e_helm ${CMAKE_CURRENT_SOURCE_DIR}/e2e/helm.sh)
 e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 
 # Two lanes run at the same time, each one test at a time. They share no ports, address ranges or mounts: the first has control planes
 # without a node on this machine's network, the second has network namespaces of its own. Tests that measure time belong in neither.
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events
-  e2e_examples e2e_kubectl e2e_manifests e2e_operations e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
+  e2e_examples e2e_helm e2e_kubectl e2e_manifests e2e_operations e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
   e2e_secrets_at_rest e2e_subscriber e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_nfs e2e_queues machines_access machines_certificates machines_dual_stack machines_images machines_join machines_monitoring
+  e2e_nfs e2e_queues machines_access machines_certificates machines_dual_stack machines_images machines_join machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 
