@@ -34,9 +34,9 @@ std::string plain_key(std::string key) {
   for (const char* scheme : {"https://", "http://"}) {
     if (key.rfind(scheme, 0) == 0) key.erase(0, std::string(scheme).size());
   }
-  while (!key.empty() && key.back() == '/') key.pop_back();
+  key.resize(key.find_last_not_of('/') + 1);
   for (const char* end : {"/v1", "/v2"}) {
-    if (key.size() > 3 && key.compare(key.size() - 3, 3, end) == 0) key.resize(key.size() - 3);
+    if (key.size() > 3 && key.ends_with(end)) key.resize(key.size() - 3);
   }
   return key;
 }
