@@ -60,6 +60,14 @@ std::string controller_key(const Object& object, const schema::KindInfo& kind) {
   return (kind.namespaced ? std::string(object.ns()) : "") + "/" + std::string(owner.name);
 }
 
+bool same_lifecycle(const Object& before, const Object& now) {
+  const meta::v1::ObjectMeta &a = before.meta(), &b = now.meta();
+  return before.uid() == now.uid() && controller_of(before).uid == controller_of(now).uid &&
+         before.terminating() == now.terminating() &&
+         a.deletion_grace_period_seconds() == b.deletion_grace_period_seconds() &&
+         strings_of(a.finalizers()) == strings_of(b.finalizers());
+}
+
 json::object controller_ref(const Object& owner) {
   return {{"apiVersion", owner.kind().api_version()},
           {"kind", owner.kind().kind},

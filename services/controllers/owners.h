@@ -25,6 +25,8 @@ struct OwnerRef {
 OwnerRef controller_of(const Object& object);
 // The key of that owner, "namespace/name", if it is of this kind; else "".
 std::string controller_key(const Object& object, const schema::KindInfo& kind);
+// Whether two versions are of one object, and agree in its controller, finalizers and deletion.
+bool same_lifecycle(const Object& before, const Object& now);
 // The reference that a new dependent needs.
 boost::json::object controller_ref(const Object& owner);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "services/common/pods/pods.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
 
@@ -14,9 +15,8 @@ constexpr bus::Duration kMaxReadinessDelay = std::chrono::milliseconds(100);
 
 // Whether a change of a Pod is at most one of its readiness, to its owner.
 bool is_same_member(const Object& before, const Object& now) {
-  return controller_of(before).uid == controller_of(now).uid && !controller_of(now).uid.empty() &&
-         active(before) == active(now) && before.terminating() == now.terminating() &&
-         now.has_labels_of(before);
+  return controller_of(now) && same_lifecycle(before, now) &&
+         pods::is_finished(before) == pods::is_finished(now) && now.has_labels_of(before);
 }
 
 // A ReplicationController selects by labels; without any, by those of its template.

@@ -1,9 +1,11 @@
 // Jobs and CronJobs: the store accepts what their controllers write.
+#include "bus/kit/requests.h"
 #include "tests/controllers/world.h"
 
 namespace kubus::controllers::testing {
 namespace {
 
+namespace json = boost::json;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
@@ -94,6 +96,37 @@ TEST(JobsOnAStore, StartBySchedule) {
   auto active = w.api.get("cronjobs", "default", "c").at("status.active");
   ASSERT_TRUE(active.is_array());
   EXPECT_EQ(Names{std::string(active.at(0).at("name").as_string())}, w.names("jobs", "default"));
+}
+
+// Returns the name of the Job's Pod, which is on a node afterwards.
+std::string bind_pod(JobStore& w) {
+  w.run();
+  std::string pod = *w.names("pods", "default").begin();
+  json::object binding{{"metadata", json::object{{"name", pod}}},
+                       {"target", json::object{{"name", "n"}}}};
+  auto request = kit::create_request(schema::builtin_kind("", "pods"), "default", binding,
+                                     {.subresource = "binding"});
+  EXPECT_TRUE(request && w.api.call(*std::move(request)));
+  return pod;
+}
+
+// Its kubelet reports the end by the phase, or by deleting it without a grace period.
+TEST(JobsOnAStore, CountADeletedPodThatNeverStarted) {
+  for (bool by_phase : {true, false}) {
+    JobStore w;
+    w.job(R"("podReplacementPolicy":"Failed")");
+    std::string pod = bind_pod(w);
+    ASSERT_TRUE(w.api.remove("pods", "default", pod));
+    w.run();
+    ASSERT_EQ(w.names("pods", "default"), Names{pod});
+    ObjectKey key{&schema::builtin_kind("", "pods"), "default", pod};
+    ASSERT_TRUE(
+        by_phase ? w.api.patch("pods", "default", pod, R"({"status":{"phase":"Failed"}})", "status")
+                 : w.api.call(kit::delete_request(key, 0, {})));
+    w.run();
+    EXPECT_EQ(w.api.get("jobs", "default", "j").at("status.failed"), 1) << by_phase;
+    EXPECT_EQ(w.there("pods", "default", pod), by_phase);
+  }
 }
 
 }  // namespace

@@ -179,5 +179,19 @@ TEST(Namespaces, SurviveLostMessages) {
   }
 }
 
+TEST(Namespaces, ReportTheFinalizersThatRemain) {
+  World w;
+  ASSERT_TRUE(w.api.create("namespaces", "", R"({"metadata":{"name":"n"}})"));
+  ASSERT_TRUE(w.api.create("configmaps", "n",
+                           R"({"metadata":{"name":"m","finalizers":["a.io/one","a.io/two"]}})"));
+  ASSERT_TRUE(w.api.remove("namespaces", "", "n"));
+  w.run();
+  ASSERT_TRUE(w.api.patch("configmaps", "n", "m", R"({"metadata":{"finalizers":["a.io/two"]}})"));
+  w.run();
+  std::string status = boost::json::serialize(w.api.get("namespaces", "", "n").at("status"));
+  EXPECT_EQ(status.find("a.io/one"), std::string::npos) << status;
+  EXPECT_NE(status.find("a.io/two"), std::string::npos) << status;
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing

@@ -6,10 +6,10 @@
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
+#include "services/common/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/deployment/plan.h"
 #include "services/controllers/owners.h"
-#include "services/controllers/pods.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::deployment {
@@ -57,7 +57,9 @@ Deployments::Deployments(Shared& shared)
   });
   sets_.on_change([this](const kit::Informer::Change& c) { on_set(c); });
   pods_.on_change([this](const kit::Informer::Change& c) {
-    bool ended = c.before && (!c.now || (active(c.before) && !active(c.now)));
+    if (!c.before || pods::is_finished(c.before)) return;
+    bool ended = !c.now || pods::is_finished(c.now) ||
+                 controller_of(c.now).uid != controller_of(c.before).uid;
     if (ended) on_pod_gone(c.before, revision_of(c));
   });
 }
@@ -96,7 +98,7 @@ void Deployments::on_pod_gone(const Object& pod, Revision revision) {
 
 bool Deployments::has_pods(const Object& set) const {
   for (const Object& p : pods_by_owner_.owned_by(set.uid())) {
-    if (active(p) || p.terminating()) return true;
+    if (!pods::is_finished(p)) return true;
   }
   return false;
 }

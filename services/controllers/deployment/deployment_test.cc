@@ -287,5 +287,69 @@ TEST(Deployments, WaitForARestartingStore) {
   EXPECT_TRUE(w.violations.empty()) << w.violations.front();
 }
 
+// Labels on both sides of pod-template-hash.
+void add_labels(json::object& owner) {
+  json::object& labels = owner["spec"].at("template").at("metadata").at("labels").as_object();
+  for (const char* key : {"env", "role", "tier", "version", "zone"}) labels[key] = "x";
+}
+
+TEST(Deployments, FindTheirSetWhateverItsLabels) {
+  Workloads w;
+  w.deploy("one", 2);
+  w.edit("deployments", "web", add_labels);
+  w.run(seconds(2));
+  EXPECT_EQ(sets(w), (Sets{{"one", 2, 1}}));
+  EXPECT_EQ(status(w, "collisionCount"), 0);
+}
+
+TEST(Deployments, KeepTheRunningOneOfManyEqualSets) {
+  Workloads w;
+  w.deploy("one", 2);
+  w.edit("deployments", "web", add_labels);
+  w.run(seconds(2));
+  w.crash();
+  auto pod_uids = [&] {
+    std::set<std::string> out;
+    for (const Object& pod : w.all("pods")) out.emplace(pod.uid());
+    return out;
+  };
+  std::set<std::string> before = pod_uids();
+  json::value running = w.get("replicasets", w.all("replicasets").at(0).name());
+  for (int i = 0; i < 200; ++i) {
+    std::string hash = "b" + std::to_string(i);
+    json::value spec = running.at("spec");
+    spec.at("replicas") = 0;
+    spec.at("selector").at("matchLabels").at(deployment::kHashLabel) = hash;
+    json::value& labels = spec.at("template").at("metadata").at("labels");
+    labels.at(deployment::kHashLabel) = hash;
+    json::object meta{{"name", "a-" + hash},
+                      {"creationTimestamp", time_text(1000 + i)},
+                      {"labels", labels},
+                      {"annotations", json::object{{deployment::kRevision, std::to_string(i + 2)}}},
+                      {"ownerReferences", running.at("metadata").at("ownerReferences")}};
+    w.put("replicasets", json::serialize(json::object{{"metadata", meta}, {"spec", spec}}));
+  }
+  w.start();
+  w.run();
+  EXPECT_EQ(pod_uids(), before);
+  ASSERT_EQ(sets(w).size(), 11U);
+  EXPECT_EQ(sets(w).back(), (SetView{"one", 2, 202}));
+}
+
+TEST(Deployments, RecreateWaitsForThePodsOfEveryOldSet) {
+  Workloads w;
+  w.deploy("one", 2, kRecreate);
+  w.run();
+  w.kubelet_works = false;
+  w.set_image("two");
+  w.run();
+  w.set_image("three");
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"one", 0, 1}, {"two", 0, 2}, {"three", 0, 3}}));
+  w.kubelet_works = true;
+  w.run();
+  EXPECT_EQ(w.pods(true), 2U);
+}
+
 }  // namespace
 }  // namespace kubus::controllers

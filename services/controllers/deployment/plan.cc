@@ -39,7 +39,7 @@ class Planner {
         now_(now),
         spec_(object_in(o.value, "spec")),
         limits_(limits_of(spec_)),
-        text_(template_text(spec_)),
+        template_(template_of(spec_)),
         collisions_(int_in(object_in(o.value, "status"), "collisionCount").value_or(0)) {}
 
   Plan run() {
@@ -72,16 +72,29 @@ class Planner {
       return std::make_pair(a.created, a.object.name()) <
              std::make_pair(b.created, b.object.name());
     });
+    const Set* chosen = choose_fresh(sets);
     for (Set& s : sets) {
       newest_ = std::max(newest_, s.revision);
-      bool same =
-          !fresh_ && !s.object.terminating() && template_text(object_in(s.value, "spec")) == text_;
-      if (same) {
+      if (&s == chosen) {
         fresh_ = std::move(s);
       } else {
         old_.push_back(std::move(s));
       }
     }
+  }
+
+  // Returns the set of the present template. If there are several, the one with the most Pods:
+  // those of the others are replaced.
+  const Set* choose_fresh(const std::vector<Set>& sets) const {
+    auto rank = [](const Set& s) {
+      return std::tuple(s.confirmed_available(), s.spec, s.revision);
+    };
+    const Set* best = nullptr;
+    for (const Set& s : sets) {
+      if (s.object.terminating() || template_of(object_in(s.value, "spec")) != template_) continue;
+      if (!best || rank(s) > rank(*best)) best = &s;
+    }
+    return best;
   }
 
   // Whether spec.replicas changed since the sets were annotated with it.
@@ -93,6 +106,11 @@ class Planner {
     return (fresh_ && differs(*fresh_)) || std::any_of(old_.begin(), old_.end(), differs);
   }
 
+  bool has_old_pods() const {
+    return std::any_of(old_.begin(), old_.end(),
+                       [&](const Set& s) { return s.spec > 0 || o_.has_pods(s.object); });
+  }
+
   // ---- decisions ----
 
   void roll_out() {
@@ -102,9 +120,7 @@ class Planner {
       annotate_fresh();
     }
     if (limits_.recreate) {
-      bool pods = std::any_of(old_.begin(), old_.end(),
-                              [&](const Set& s) { return o_.has_pods(s.object); });
-      apply(recreate(limits_, fresh(), old_, pods));
+      apply(recreate(limits_, fresh(), old_, has_old_pods()));
     } else {
       apply(roll(limits_, fresh(), old_));
     }
@@ -113,16 +129,15 @@ class Planner {
 
   // false: the name is in use; the next pass tries another.
   bool create_fresh() {
-    std::string hash = template_hash(text_, collisions_);
+    std::string hash = template_hash(json::serialize(template_), collisions_);
     fresh_name_ = set_name(o_.deployment, hash);
     if (o_.taken(fresh_name_)) {
       ++collisions_;
       return false;
     }
     // With the strategy Recreate, a new set starts at 0 and grows when the old ones are gone.
-    bool old_there = std::any_of(old_.begin(), old_.end(), [](const Set& s) { return s.spec > 0; });
     int64_t replicas =
-        limits_.recreate ? (old_there ? 0 : limits_.wanted) : new_set_size(limits_, 0, old_);
+        limits_.recreate ? (has_old_pods() ? 0 : limits_.wanted) : new_set_size(limits_, 0, old_);
     plan_.create =
         new_set(o_.deployment, o_.value, hash, replicas, limits_.max_pods(), newest_ + 1);
     plan_.event = "Scaled up replica set " + fresh_name_ + " from 0 to " + std::to_string(replicas);
@@ -248,7 +263,7 @@ class Planner {
   int64_t now_;
   const json::object& spec_;
   Limits limits_;
-  std::string text_;
+  json::object template_;
   int64_t collisions_;
   std::optional<Set> fresh_;
   std::vector<Set> old_;  // by age

@@ -31,7 +31,7 @@ json::object selector_with(const json::object& spec, const std::string& hash) {
 
 }  // namespace
 
-std::string template_text(const json::object& spec) {
+json::object template_of(const json::object& spec) {
   json::object t = object_in(spec, "template");
   json::object meta = object_in(t, "metadata");
   json::object labels = object_in(meta, "labels");
@@ -39,7 +39,7 @@ std::string template_text(const json::object& spec) {
   meta["labels"] = std::move(labels);
   meta.erase("creationTimestamp");
   t["metadata"] = std::move(meta);
-  return json::serialize(t);
+  return t;
 }
 
 std::string set_name(const Object& deployment, const std::string& hash) {

@@ -15,8 +15,9 @@ inline constexpr std::string_view kRevisionHistory = "deployment.kubernetes.io/r
 inline constexpr std::string_view kDesired = "deployment.kubernetes.io/desired-replicas";
 inline constexpr std::string_view kMaxReplicas = "deployment.kubernetes.io/max-replicas";
 
-// Returns a text that is equal for equal templates, without the hash label.
-std::string template_text(const boost::json::object& spec);
+// Returns the Pod template without the hash label. Compare templates as values: the order of their
+// keys can differ.
+boost::json::object template_of(const boost::json::object& spec);
 // The name of the set with that hash: "web-6c9f4b8d".
 std::string set_name(const Object& deployment, const std::string& hash);
 

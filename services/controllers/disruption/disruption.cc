@@ -21,6 +21,10 @@ std::optional<Scale> scale_of(const Object& object) {
   return Scale{std::string(object.uid()), spec == nullptr ? 1 : spec->replicas().value_or(1)};
 }
 
+bool same_spec(const Object& before, const Object& now) {
+  return before && now && before.generation() == now.generation() && same_lifecycle(before, now);
+}
+
 }  // namespace
 
 class Budgets : public Controller {
@@ -78,7 +82,7 @@ void Budgets::on_budget(const kit::Informer::Change& change) {
     return;
   }
   std::string key = key_of(change.now);
-  bool known = change.before && change.before.generation() == change.now.generation();
+  bool known = same_spec(change.before, change.now);
   if (!known || !selectors_.contains(key)) {
     auto selector = selectors::LabelSelector::from_value(
         codec::part_to_value(change.now.kind(), change.now.bytes(), "spec.selector"));
@@ -106,8 +110,8 @@ void Budgets::wake_selecting(const Object& pod, Revision revision) {
 void Budgets::on_pod(const kit::Informer::Change& change) {
   const Object &before = change.before, &now = change.now;
   if (selectors_.empty()) return;
-  bool same = before && now && ready(before) == ready(now) &&
-              before.terminating() == now.terminating() && now.has_labels_of(before);
+  bool same = before && now && ready(before) == ready(now) && same_lifecycle(before, now) &&
+              now.has_labels_of(before);
   if (same) return;
   if (before) wake_selecting(before, revision_of(change));
   if (now) wake_selecting(now, revision_of(change));
@@ -116,7 +120,7 @@ void Budgets::on_pod(const kit::Informer::Change& change) {
 void Budgets::on_workload(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
   if (!any || selectors_.empty()) return;
-  if (change.before && change.now && change.before.generation() == change.now.generation()) return;
+  if (same_spec(change.before, change.now)) return;
   each_budget(any.ns(), [&](const std::string& key, const selectors::LabelSelector&) {
     reconciler_.add(key, revision_of(change), kPodDelay);
   });

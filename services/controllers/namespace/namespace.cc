@@ -113,10 +113,10 @@ Namespaces::Namespaces(Shared& shared)
   }
 }
 
-// An object was deleted, or created at the last moment.
+// An object was deleted, lost a finalizer, or was created at the last moment.
 void Namespaces::on_content(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
-  if (!any || (change.now && change.before)) return;
+  if (!any || (change.now && change.before && same_lifecycle(change.before, change.now))) return;
   Object ns = namespaces_.find("", any.ns());
   if (!ns) return;
   bool companion = !change.now && (any.name() == kAccount || any.name() == kAuthority);

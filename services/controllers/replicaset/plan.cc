@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "services/common/pods/pods.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/removal_order.h"
@@ -47,7 +48,7 @@ class Planner {
     for (const Object& p : o_.pods) {
       if (active(p)) {
         active_.push_back(p);
-      } else if (p.terminating()) {
+      } else if (!pods::is_finished(p)) {
         ++counts_.terminating;
       }
     }

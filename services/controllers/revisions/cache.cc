@@ -6,10 +6,17 @@ Cache::Cache(Shared& shared, const schema::KindInfo& owners,
              std::function<void(const std::string&, Revision)> wake)
     : revisions_(shared.informers.of("apps", "controllerrevisions")),
       index_(shared.informers.by_owner("apps", "controllerrevisions")) {
-  revisions_.on_change([&owners, wake = std::move(wake)](const kit::Informer::Change& c) {
-    if (c.before && c.now) return;
-    std::string key = controller_key(c.now ? c.now : c.before, owners);
-    if (!key.empty()) wake(key, revision_of(c));
+  const auto& all = shared.informers.of(owners.group, owners.resource).all();
+  revisions_.on_change([&owners, &all, wake = std::move(wake)](const kit::Informer::Change& c) {
+    for (const Object& revision : {c.before, c.now}) {
+      std::string key = revision ? controller_key(revision, owners) : "";
+      if (!key.empty()) wake(key, revision_of(c));
+    }
+    if (!c.now || controller_of(c.now)) return;
+    // Any owner of the namespace may adopt it.
+    for (auto at = all.lower_bound({std::string(c.now.ns()), ""});
+         at != all.end() && at->first.first == c.now.ns(); ++at)
+      wake(key_of(at->second), revision_of(c));
   });
 }
 

@@ -68,10 +68,7 @@ StatefulSets::StatefulSets(Shared& shared)
 }
 
 void StatefulSets::on_claim(const kit::Informer::Change& change) {
-  bool same = change.before && change.now &&
-              change.before.terminating() == change.now.terminating() &&
-              controller_of(change.before).uid == controller_of(change.now).uid;
-  if (same) return;
+  if (change.before && change.now && same_lifecycle(change.before, change.now)) return;
   for (const std::string& key : possible_sets(change.now ? change.now : change.before)) {
     if (find(sets_, key)) reconciler_.add(key, revision_of(change));
   }

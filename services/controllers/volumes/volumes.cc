@@ -135,6 +135,8 @@ void Volumes::on_claim(const kit::Informer::Change& c) {
   if (c.before && (!c.now || c.before.uid() != c.now.uid())) {
     reported_.erase(std::string(c.before.uid()));
     heads_.erase(key);
+    if (std::string pod = controller_key(c.before, *pods_.options().kind); !pod.empty())
+      pod_reconciler_.add(pod, revision_of(c));
     if (std::string old = storage::volume_of(c.before); !old.empty())
       volume_reconciler_.add("/" + old, revision_of(c));
   }
@@ -151,6 +153,8 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
     reported_.erase(std::string(volume.uid()));
   }
   volume_reconciler_.add(key_of(volume), revision_of(c));
+  if (std::string old = c.before ? storage::claim_key_of(c.before) : ""; !old.empty())
+    claim_reconciler_.add(old, revision_of(c));
   if (!claim.empty()) {
     claim_reconciler_.add(claim, revision_of(c));
   } else if (c.now) {
@@ -161,6 +165,7 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
 
 // Nobody deletes the directories of a deleted node.
 void Volumes::on_node(const kit::Informer::Change& c) {
+  if (!c.now || !c.before) wake_unbound(nullptr, revision_of(c));
   if (c.now) return;
   for (const auto& [key, volume] : volumes_.all()) {
     if (volume.label(storage::kHostname) == c.before.name())
