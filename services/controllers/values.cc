@@ -58,6 +58,18 @@ std::vector<std::string> changed_members(const json::object& old, const json::ob
   return out;
 }
 
+json::object map_patch(const json::object& before, const json::object& after) {
+  json::object out;
+  for (const auto& [key, v] : after) {
+    const json::value* old = before.if_contains(key);
+    if (!old || *old != v) out[key] = v;
+  }
+  for (const auto& [key, v] : before) {
+    if (!after.if_contains(key)) out[key] = nullptr;
+  }
+  return out;
+}
+
 std::string time_text(int64_t unix_seconds) {
   return codec::format_time(unix_seconds);
 }

@@ -25,6 +25,8 @@ int64_t share_in(const boost::json::object& o, std::string_view key, int64_t tot
 // as 0 and "".
 std::vector<std::string> changed_members(const boost::json::object& old,
                                          const boost::json::object& now);
+// Returns a merge patch that replaces a map; empty: they are equal.
+boost::json::object map_patch(const boost::json::object& before, const boost::json::object& after);
 // RFC 3339.
 std::string time_text(int64_t unix_seconds);
 std::optional<int64_t> parse_time_text(std::string_view text);

@@ -152,5 +152,23 @@ TEST_F(Disruptions, AReplicaSetReportsAQuotaAndContinuesLater) {
   EXPECT_EQ(pods().size(), 5u);
 }
 
+TEST(ReplicaFailure, EndsWhenTheSetIsScaledToFitItsQuota) {
+  World w(1, {"replicationcontroller"});
+  ASSERT_TRUE(w.api.create("resourcequotas", "default",
+                           R"({"metadata":{"name":"q"},"spec":{"hard":{"pods":"2"}}})"));
+  ASSERT_TRUE(
+      w.api.create("replicationcontrollers", "default",
+                   R"({"metadata":{"name":"r"},"spec":{"replicas":3,"template":{"metadata":)"
+                   R"({"labels":{"a":"b"}},"spec":{"containers":[{"name":"c","image":"i"}]}}}})"));
+  auto fails = [&] {
+    w.run();
+    auto status = w.api.get("replicationcontrollers", "default", "r").at("status");
+    return boost::json::serialize(status).find("ReplicaFailure") != std::string::npos;
+  };
+  EXPECT_TRUE(fails());
+  ASSERT_TRUE(w.api.patch("replicationcontrollers", "default", "r", R"({"spec":{"replicas":2}})"));
+  EXPECT_FALSE(fails());
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing

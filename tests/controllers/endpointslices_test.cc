@@ -167,5 +167,26 @@ TEST(EndpointSlices, SurviveLostMessages) {
   }
 }
 
+TEST(EndpointSlices, HaveThePresentLabelsOfTheirService) {
+  World w(1, {"endpointslice", "endpoints"});
+  service(w, "one", "a");
+  ASSERT_TRUE(w.api.create("services", "default",
+                           R"({"metadata":{"name":"two"},"spec":{"selector":{"app":"a"},)"
+                           R"("clusterIP":"None"}})"));
+  // Of slices and Endpoints together.
+  auto labelled = [&](const std::string& label) {
+    w.run();
+    return w.api.list("endpointslices", "default", label).items.size() +
+           w.api.list("endpoints", "default", label).items.size();
+  };
+  ASSERT_TRUE(
+      w.api.patch("services", "default", "one",
+                  R"({"metadata":{"labels":{"x":"y","service.kubernetes.io/headless":""}}})"));
+  EXPECT_EQ(labelled("x"), 2U);
+  EXPECT_EQ(labelled("service.kubernetes.io/headless"), 2U);
+  ASSERT_TRUE(w.api.patch("services", "default", "one", R"({"metadata":{"labels":{"x":null}}})"));
+  EXPECT_EQ(labelled("x"), 0U);
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing

@@ -13,7 +13,7 @@ constexpr const char* kTemplate =
     R"("template":{"spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"i"}]}})";
 
 struct JobStore : World {
-  JobStore() : World(1, {"job", "cronjob", "namespaces", "gc"}) { run(); }
+  JobStore() : World(1, {"job", "cronjob", "namespaces", "gc", "podgc"}) { run(); }
 
   void job(const std::string& spec) {
     auto made = api.create("jobs", "default",
@@ -61,7 +61,10 @@ TEST(JobsOnAStore, CompleteAllIndexes) {
   w.job(R"("completions":3,"parallelism":2,"completionMode":"Indexed","backoffLimitPerIndex":1)");
   w.end_pods("Succeeded");
   EXPECT_EQ(w.end(), "Complete");
-  EXPECT_EQ(w.api.get("jobs", "default", "j").text("status.completedIndexes"), "0-2");
+  auto job = w.api.get("jobs", "default", "j");
+  EXPECT_EQ(job.text("status.completedIndexes"), "0-2");
+  EXPECT_EQ(job.at("status.ready"), 0);
+  EXPECT_EQ(job.at("status.terminating"), 0);
 }
 
 TEST(JobsOnAStore, Fail) {
@@ -127,6 +130,17 @@ TEST(JobsOnAStore, CountADeletedPodThatNeverStarted) {
     EXPECT_EQ(w.api.get("jobs", "default", "j").at("status.failed"), 1) << by_phase;
     EXPECT_EQ(w.there("pods", "default", pod), by_phase);
   }
+}
+
+TEST(JobsOnAStore, CanIgnoreTheLossOfANode) {
+  JobStore w;
+  w.job(R"("backoffLimit":0,"podFailurePolicy":{"rules":[{"action":"Ignore",)"
+        R"("onPodConditions":[{"type":"DisruptionTarget"}]}]})");
+  std::string pod = bind_pod(w);
+  w.run(minutes(1));
+  EXPECT_FALSE(w.there("pods", "default", pod));
+  EXPECT_EQ(w.names("pods", "default").size(), 1U);
+  EXPECT_EQ(w.end(), "");
 }
 
 }  // namespace

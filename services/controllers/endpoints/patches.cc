@@ -9,23 +9,6 @@ namespace kubus::controllers::endpoints {
 
 namespace json = boost::json;
 
-namespace {
-
-// A merge patch that replaces a map; empty: they are equal.
-json::object map_patch(const json::object& before, const json::object& after) {
-  json::object out;
-  for (const auto& [key, v] : after) {
-    const json::value* old = before.if_contains(key);
-    if (!old || *old != v) out[key] = v;
-  }
-  for (const auto& [key, v] : before) {
-    if (!after.if_contains(key)) out[key] = nullptr;
-  }
-  return out;
-}
-
-}  // namespace
-
 json::object stored_form(const schema::KindInfo& kind, const json::object& object) {
   auto bytes = codec::from_value(kind, object, nullptr);
   return bytes ? codec::to_value(kind, ByteView(*bytes)).as_object() : object;

@@ -16,7 +16,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr const char* kOverCapacity = "endpoints.kubernetes.io/over-capacity";
-constexpr const char* kHeadless = "service.kubernetes.io/headless";
 
 // The ready and the other addresses that have the same ports.
 struct Subset {
@@ -58,10 +57,8 @@ class EndpointsPlanner {
       subsets.push_back(std::move(out));
     }
     const json::object& from = object_in(service_.as_object(), "metadata");
-    json::object labels = object_in(from, "labels"), annotations;
+    json::object labels = endpointslice::inherited_labels(service_.as_object()), annotations;
     labels[kManagedBy] = kManager;
-    if (text_in(object_in(service_.as_object(), "spec"), "clusterIP") == "None")
-      labels[kHeadless] = "";
     if (over) annotations[kOverCapacity] = "truncated";
     json::object meta = {{"name", text_in(from, "name")}, {"labels", std::move(labels)}};
     if (!annotations.empty()) meta["annotations"] = std::move(annotations);

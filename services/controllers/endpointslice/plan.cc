@@ -88,6 +88,7 @@ std::string uid_of(const json::value& endpoint) {
 struct Draft {
   Object slice;
   json::array before, endpoints;
+  json::object labels;
 };
 
 // Adds what the slices of one family need to a plan.
@@ -110,7 +111,10 @@ class Planner {
     for (const Object& s : o_.slices) {
       if (s.terminating() || address_type_of(s) != ip::name_of(family_)) continue;
       json::value v = codec::to_value(s.kind(), s.bytes());
-      Draft d{s, array_in(v.as_object(), "endpoints"), {}};
+      Draft d{s,
+              array_in(v.as_object(), "endpoints"),
+              {},
+              object_in(object_in(v.as_object(), "metadata"), "labels")};
       drafts[json::serialize(canonical_ports(array_in(v.as_object(), "ports")))].push_back(
           std::move(d));
     }
@@ -184,10 +188,9 @@ class Planner {
   }
 
   json::object labels() const {
-    json::object out = object_in(object_in(whole_.as_object(), "metadata"), "labels");
+    json::object out = inherited_labels(whole_.as_object());
     out[kServiceName] = o_.service.name();
     out[kManagedBy] = kManager;
-    if (text_in(spec_, "clusterIP") == "None") out["service.kubernetes.io/headless"] = "";
     return out;
   }
 
@@ -204,11 +207,8 @@ class Planner {
   void change(const Draft& d) {
     json::object patch;
     if (canonical(d.endpoints) != canonical(d.before)) patch["endpoints"] = d.endpoints;
-    for (const auto& l : labels()) {
-      if (d.slice.label(l.key()) != std::string_view(l.value().as_string())) {
-        patch["metadata"] = json::object{{"labels", labels()}};
-      }
-    }
+    if (json::object changes = map_patch(d.labels, labels()); !changes.empty())
+      patch["metadata"] = json::object{{"labels", std::move(changes)}};
     if (!patch.empty()) plan_.change.push_back({d.slice, json::serialize(patch)});
   }
 
@@ -251,6 +251,14 @@ json::array canonical_ports(json::array ports) {
     return json::serialize(a) < json::serialize(b);
   });
   return ports;
+}
+
+json::object inherited_labels(const json::object& service) {
+  constexpr std::string_view kHeadless = "service.kubernetes.io/headless";
+  json::object out = object_in(object_in(service, "metadata"), "labels");
+  out.erase(kHeadless);
+  if (text_in(object_in(service, "spec"), "clusterIP") == "None") out[kHeadless] = "";
+  return out;
 }
 
 std::vector<std::string> families_of(const Object& service) {

@@ -45,4 +45,8 @@ std::vector<std::string> families_of(const Object& service);
 // Whether this controller manages the Service's endpoints: it has a selector and no external name.
 bool is_managed(const Object& service);
 
+// Returns the labels that slices and Endpoints get from their Service. The label "headless" depends
+// on its cluster IP alone.
+boost::json::object inherited_labels(const boost::json::object& service);
+
 }  // namespace kubus::controllers::endpointslice

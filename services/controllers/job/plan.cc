@@ -213,8 +213,8 @@ class JobPlanner {
     int64_t active =
         std::ssize(tally_.active) + created - std::ssize(plan_.remove) - std::ssize(plan_.withdraw);
     draft.set("active", active);
-    draft.set("ready", std::min(tally_.ready, active));
-    draft.set("terminating", tally_.terminating);
+    draft.set_present("ready", std::min(tally_.ready, active));
+    draft.set_present("terminating", tally_.terminating);
     if (!o_.job.terminating()) {
       bool over = tally_.active.empty() && tally_.terminating == 0 &&
                   counted_.size() == tally_.ended.size();

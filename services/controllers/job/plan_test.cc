@@ -114,6 +114,7 @@ void check(const std::vector<Case>& cases, bool terminating = false) {
     spec["template"] = json::parse(R"({"spec":{"restartPolicy":"Never",
         "containers":[{"name":"c","image":"i"}]}})");
     json::object status = json::parse("{" + std::string(c.status) + "}").as_object();
+    for (const char* count : {"ready", "terminating"}) status.emplace(count, 0);
     if (!status.contains("startTime")) status["startTime"] = time_text(kNow - 100);
     json::value value = json::object{
         {"metadata", std::move(meta)}, {"spec", std::move(spec)}, {"status", std::move(status)}};

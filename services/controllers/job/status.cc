@@ -20,6 +20,10 @@ void StatusDraft::set(std::string_view field, int64_t number) {
   if (int_in(old_, field).value_or(0) != number) changes_[field] = number;
 }
 
+void StatusDraft::set_present(std::string_view field, int64_t number) {
+  if (int_in(old_, field) != number) changes_[field] = number;
+}
+
 void StatusDraft::count(const Tally& tally, const std::vector<const Ended*>& counted) {
   std::set<std::string_view> still_listed;
   for (const Ended& e : tally.ended) {

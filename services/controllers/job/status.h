@@ -20,6 +20,8 @@ class StatusDraft {
   StatusDraft(const boost::json::object& value, const Spec& spec, int64_t now);
 
   void set(std::string_view field, int64_t number);
+  // The same for a field that is present at 0.
+  void set_present(std::string_view field, int64_t number);
   // Counts those ended Pods of the tally that lose their finalizer now.
   void count(const Tally& tally, const std::vector<const Ended*>& counted);
   // `over`: no Pod runs any more and all are counted.

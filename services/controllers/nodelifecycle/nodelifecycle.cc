@@ -6,6 +6,7 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
+#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/core/v1/node_generated.h"
@@ -292,10 +293,16 @@ void NodeLifecycle::evict(kit::Pass& pass, const Object& pod) {
       "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint")};
   bool silent = heartbeats_.presence(node_of(pod), ports_.clock.now()) == Presence::kSilent;
   if (silent && ready(pod)) conditions.push_back(not_ready_condition());
-  pass.merge_patch(pod.key(),
-                   condition_patch(pod, std::move(conditions), ports_.clock.wall_seconds()),
-                   "status", pod.uid());
-  pass.remove(pod.key(), pod.uid());
+  // One transaction: a Job must not count the Pod without its condition.
+  kit::WriteOptions options;
+  options.uid = pod.uid();
+  auto removal = kit::delete_request(pod.key(), std::nullopt, options);
+  options.subresource = "status";
+  auto request = kit::merge_patch_request(
+      pod.key(), condition_patch(pod, std::move(conditions), ports_.clock.wall_seconds()), options);
+  request.operations.push_back(std::move(removal.operations.front()));
+  request.atomic = true;
+  pass.send(std::move(request));
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

@@ -8,20 +8,48 @@
 
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
+#include "services/common/pods/pods.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/podgc/plan.h"
+#include "services/controllers/values.h"
 
 namespace kubus::controllers::podgc {
 namespace {
 
-constexpr size_t kOperations = 256;  // per request
+namespace json = boost::json;
+
+constexpr size_t kPodsPerRequest = 128;
 
 void add_removal(wire::RequestT* request, const ObjectKey& key, std::string_view uid) {
   kit::WriteOptions options;
   options.uid = uid;
   auto one = kit::delete_request(key, 0, options);
   request->operations.push_back(std::move(one.operations.front()));
+}
+
+// A Pod that a finalizer keeps shows that it failed, and why, so that its Job can count it.
+// `disruption`: the message of DisruptionTarget; "" : the Pod wasn't disrupted.
+void add_end(wire::RequestT* request, const Object& pod, std::string_view disruption, int64_t now) {
+  if (!pods::is_finished(pod)) {
+    json::object status{{"phase", "Failed"}};
+    if (!disruption.empty()) {
+      status["conditions"] = json::array{json::object{{"type", "DisruptionTarget"},
+                                                      {"status", "True"},
+                                                      {"reason", "DeletionByPodGC"},
+                                                      {"message", disruption},
+                                                      {"lastTransitionTime", time_text(now)}}};
+    }
+    kit::WriteOptions options;
+    options.subresource = "status";
+    options.uid = pod.uid();
+    options.return_object = false;
+    auto one = kit::merge_patch_request(
+        pod.key(), json::serialize(json::object{{"status", std::move(status)}}), options);
+    one.operations.front()->patch_type = wire::PatchType::Strategic;
+    request->operations.push_back(std::move(one.operations.front()));
+  }
+  add_removal(request, pod.key(), pod.uid());
 }
 
 }  // namespace
@@ -114,7 +142,12 @@ void PodGc::reconcile_pod(kit::Pass& pass) {
   if (!pod) return;
   std::string_view name = node_of(pod);
   Object node = name.empty() ? Object() : nodes_.find("", name);
-  if (decide(pod, node) != Verdict::kKeep) pass.remove(pod.key(), pod.uid(), 0);
+  Verdict verdict = decide(pod, node);
+  if (verdict == Verdict::kKeep) return;
+  wire::RequestT request;
+  add_end(&request, pod, verdict == Verdict::kOutOfService ? "PodGC: node is out of service" : "",
+          ports_.clock.wall_seconds());
+  pass.send(std::move(request));
 }
 
 void PodGc::reconcile_node(kit::Pass& pass) {
@@ -127,10 +160,10 @@ void PodGc::reconcile_node(kit::Pass& pass) {
   if (now - missing.since < grace_) return pass.again_after(grace_ - (now - missing.since));
   if (!missing.confirmed) return confirm(pass.key());
   std::vector<Object> pods = bound_.on(pass.key());
-  for (size_t from = 0; from < pods.size(); from += kOperations) {
+  for (size_t from = 0; from < pods.size(); from += kPodsPerRequest) {
     wire::RequestT request;
-    for (size_t i = from; i < std::min(pods.size(), from + kOperations); ++i) {
-      add_removal(&request, pods[i].key(), pods[i].uid());
+    for (size_t i = from; i < std::min(pods.size(), from + kPodsPerRequest); ++i) {
+      add_end(&request, pods[i], "PodGC: node no longer exists", ports_.clock.wall_seconds());
     }
     pass.send(std::move(request));
   }
@@ -153,7 +186,7 @@ void PodGc::confirm(const std::string& node) {
 }
 
 void PodGc::reconcile_finished(kit::Pass& pass) {
-  size_t left = std::min(finished_.excess(), kOperations);
+  size_t left = std::min(finished_.excess(), kPodsPerRequest);
   wire::RequestT request;
   for (const Finished::Entry& e : finished_.oldest_first()) {
     if (left == 0) break;

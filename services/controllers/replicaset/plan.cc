@@ -116,7 +116,7 @@ class Planner {
     auto* at = std::find_if(conditions->begin(), conditions->end(), [](const json::value& c) {
       return text_in(c.as_object(), "type") == "ReplicaFailure";
     });
-    if (!o_.failure) {
+    if (!o_.failure || (plan_.create == 0 && plan_.remove.empty())) {
       if (at == conditions->end()) return false;
       conditions->erase(at);
       return true;

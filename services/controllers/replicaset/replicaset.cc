@@ -67,6 +67,7 @@ void ReplicaSets::reconcile(kit::Pass& pass) {
 
 void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& value,
                       const Plan& plan) {
+  if (plan.create == 0 && plan.remove.empty()) pod_control_.forget(pass.key());
   if (plan.create > 0) pod_control_.create(pass, set, value, plan.create);
   if (!plan.remove.empty()) pod_control_.remove(pass, set, plan.remove);
   bool waits = !plan.status_patch.empty() && !plan.urgent && pass.defer_status(plan.status_wait);

@@ -14,7 +14,7 @@ namespace kubus::controllers::revisions {
 
 class Cache {
  public:
-  // `wake` is called with the key of an owner when one of its revisions is added or deleted.
+  // `wake` is called with the key of an owner when one of its revisions changes.
   Cache(Shared& shared, const schema::KindInfo& owners,
         std::function<void(const std::string& key, Revision revision)> wake);
   Cache(const Cache&) = delete;
