@@ -143,5 +143,26 @@ TEST(JobsOnAStore, CanIgnoreTheLossOfANode) {
   EXPECT_EQ(w.end(), "");
 }
 
+TEST(JobsOnAStore, DoNotStartForATimeBeforeTheScheduleChanged) {
+  JobStore w;
+  int64_t minute = w.host().ports().clock.wall_seconds() / 60;
+  auto in_minutes = [&](int64_t n) { return std::to_string((minute + n) % 60) + " * * * *"; };
+  auto schedule = [&](int64_t n) {
+    return w.api.patch("cronjobs", "default", "c",
+                       R"({"spec":{"schedule":")" + in_minutes(n) + R"("}})");
+  };
+  ASSERT_TRUE(w.api.create("cronjobs", "default",
+                           R"({"metadata":{"name":"c"},"spec":{"schedule":")" + in_minutes(30) +
+                               R"(","jobTemplate":{"spec":{)" + kTemplate + "}}}}"));
+  w.run(minutes(3));
+  ASSERT_TRUE(schedule(2));
+  ASSERT_TRUE(w.api.patch("cronjobs", "default", "c", R"({"metadata":{"annotations":null}})"));
+  w.run();
+  EXPECT_EQ(w.names("jobs", "default").size(), 0U);
+  ASSERT_TRUE(schedule(5));
+  w.run(minutes(3));
+  EXPECT_EQ(w.names("jobs", "default").size(), 1U);
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing

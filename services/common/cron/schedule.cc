@@ -140,6 +140,20 @@ int64_t next_day(int64_t time, const TimeZone& zone) {
   return same_day && midnight > time ? midnight : guess;
 }
 
+// The first moment at which the zone's clocks show `local` or a later time.
+int64_t first_moment(int64_t local, const TimeZone& zone) {
+  int32_t old_offset = zone.offset_at(local - kDay), new_offset = zone.offset_at(local + kDay);
+  int64_t late = local - old_offset, early = local - new_offset;
+  if (zone.offset_at(late) == old_offset) return late;
+  if (zone.offset_at(early) == new_offset) return early;
+  // The time is skipped: the clocks change between the two.
+  while (late - early > 1) {
+    int64_t middle = early + (late - early) / 2;
+    (zone.offset_at(middle) == old_offset ? early : late) = middle;
+  }
+  return late;
+}
+
 }  // namespace
 
 Result<Schedule> Schedule::parse(std::string_view text) {
@@ -174,6 +188,7 @@ Result<Schedule> Schedule::parse(std::string_view text) {
   out.days_ = static_cast<uint32_t>(values[2].bits);
   out.months_ = static_cast<uint32_t>(values[3].bits);
   out.weekdays_ = static_cast<uint32_t>(values[4].bits);
+  out.fixed_time_ = parts[0].find_first_of("*?") != 0 && parts[1].find_first_of("*?") != 0;
   out.any_day_ = values[2].any;
   out.any_weekday_ = values[4].any;
   return out;
@@ -192,6 +207,17 @@ bool Schedule::matches_day(int64_t local_day) const {
 
 std::optional<int64_t> Schedule::next(int64_t after, const TimeZone& zone) const {
   if (every_ > 0) return after + every_;
+  if (!fixed_time_) return next_match(after, zone);
+  const TimeZone steady;
+  for (auto local = next_match(after + zone.offset_at(after), steady); local;
+       local = next_match(*local, steady)) {
+    if (int64_t time = first_moment(*local, zone); time > after) return time;
+  }
+  return std::nullopt;
+}
+
+// The next moment at which the zone's clocks show a matching minute.
+std::optional<int64_t> Schedule::next_match(int64_t after, const TimeZone& zone) const {
   int64_t time = after + 1;
   int64_t seconds = (time + zone.offset_at(time)) % kMinute;
   if (seconds != 0) time += kMinute - seconds;

@@ -11,6 +11,10 @@
 
 namespace kubus::cron {
 
+// The annotation of a CronJob with the time at which its schedule or zone was last changed. The
+// store sets it; no Job starts for an earlier time.
+inline constexpr std::string_view kChangedAt = "kubus.io/schedule-changed";
+
 class Schedule {
  public:
   // Returns kBadRequest that names the wrong part. Zones belong into their own field, so "TZ=" is
@@ -19,8 +23,9 @@ class Schedule {
 
   // The first start after `after`; nullopt: none within five years.
   //
-  // A start is each moment at which the zone's clocks show a matching minute. So a start in the
-  // hour that summer time skips doesn't happen, and one in the hour that is repeated happens twice.
+  // Changes of the zone's clocks are handled as by Debian's cron. A schedule whose minute or hour
+  // begins with "*" starts whenever the clocks show a matching minute. Other schedules start once
+  // for each time: at the change if the time is skipped, and not again if it is repeated.
   std::optional<int64_t> next(int64_t after, const TimeZone& zone) const;
 
   // The starts after `after` and up to `now`.
@@ -33,11 +38,13 @@ class Schedule {
 
  private:
   bool matches_day(int64_t local_day) const;
+  std::optional<int64_t> next_match(int64_t after, const TimeZone& zone) const;
 
   int64_t every_ = 0;  // seconds; 0: the fields below apply
   uint64_t minutes_ = 0;
   uint32_t hours_ = 0, days_ = 0, months_ = 0, weekdays_ = 0;  // a bit for each value
   bool any_day_ = false, any_weekday_ = false;
+  bool fixed_time_ = false;  // neither minute nor hour begins with "*"
 };
 
 }  // namespace kubus::cron

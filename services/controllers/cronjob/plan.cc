@@ -139,13 +139,19 @@ class CronPlanner {
     if (!schedule) return tell(true, "UnparseableSchedule", schedule.error().message);
     int64_t last = parse_time_text(text_in(status_, "lastScheduleTime"))
                        .value_or(o_.cron_job.meta().creation_timestamp().value_or(now_));
+    if (auto changed = parse_time_text(o_.cron_job.annotation(cron::kChangedAt).value_or("")))
+      last = std::max(last, *changed);
     cron::Schedule::Missed missed = schedule->missed(last, now_, *o_.zone);
     plan_.next_start = schedule->next(missed.latest.value_or(last), *o_.zone);
     if (!missed.latest) return;
     if (auto deadline = int_in(spec_, "startingDeadlineSeconds")) {
-      if (*missed.latest < now_ - *deadline) return;
-      // Only these could still have been started.
+      // Only starts after this time are within the deadline.
       int64_t after = std::max(last, now_ - *deadline - 1);
+      if (auto dropped = schedule->missed(last, after, *o_.zone).latest)
+        tell(true, "MissSchedule",
+             "Missed the start at " + local_time_text(*dropped, *o_.zone) +
+                 ": startingDeadlineSeconds has passed");
+      if (*missed.latest <= after) return;
       missed.count = schedule->missed(after, now_, *o_.zone).count;
     }
     if (!may_start(*missed.latest)) return;

@@ -1,4 +1,5 @@
 // CronJob: its schedule and time zone. Jobs get their defaults when they are created.
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/cron/schedule.h"
 #include "services/store/kinds/job_rules.h"
 #include "services/store/kinds/kinds.h"
@@ -34,9 +35,32 @@ void check_job_template(const Checked& job) {
   if (spec.flag("manualSelector")) spec.not_supported("manualSelector", {"false"});
 }
 
+// "" : the schedule was never changed.
+void set_change_time(json::object& object, const std::string& time) {
+  json::object& meta = make_object(object, "metadata");
+  if (!time.empty()) {
+    make_object(meta, "annotations")[cron::kChangedAt] = time;
+  } else if (json::object* annotations = object_at(meta, "annotations")) {
+    annotations->erase(cron::kChangedAt);
+  }
+}
+
 class CronJob final : public KindBehaviour {
  public:
   bool has_generation() const override { return true; }
+
+  void prepare_create(Context& ctx, json::object& object) const override {
+    KindBehaviour::prepare_create(ctx, object);
+    set_change_time(object, "");
+  }
+  void prepare_update(Context& ctx, const json::object& before,
+                      json::object& after) const override {
+    const json::object &old = object_in(before, "spec"), &spec = object_in(after, "spec");
+    const json::object& annotations = object_in(object_in(before, "metadata"), "annotations");
+    bool kept = same(old, spec, "schedule") && same(old, spec, "timeZone");
+    set_change_time(after, kept ? std::string(text_in(annotations, cron::kChangedAt))
+                                : codec::format_time(ctx.now_unix_seconds));
+  }
 
   void default_before(json::object& object) const override {
     json::object& job = make_object(make_object(object, "spec"), "jobTemplate");
