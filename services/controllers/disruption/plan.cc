@@ -17,10 +17,16 @@ namespace json = boost::json;
 constexpr int64_t kDeletionTimeout = 120;  // for a Pod whose eviction was allowed
 constexpr const char* kAllowed = "DisruptionAllowed";
 
+bool has_scale(const OwnerRef& owner) {
+  return owner.kind == "ReplicaSet" || owner.kind == "StatefulSet" ||
+         owner.kind == "ReplicationController";
+}
+
 class Planner {
  public:
   Planner(const Observed& observed, int64_t now)
       : o_(observed),
+        counted_(observed.pods),
         now_(now),
         spec_(object_in(observed.value, "spec")),
         old_(object_in(observed.value, "status")) {}
@@ -31,7 +37,7 @@ class Planner {
       return plan_;
     }
     json::object evicted = evicted_pods();
-    int64_t healthy = std::count_if(o_.pods.begin(), o_.pods.end(), [&](const Object& pod) {
+    int64_t healthy = std::count_if(counted_.begin(), counted_.end(), [&](const Object& pod) {
       const json::value* time = evicted.if_contains(pod.name());
       return !pod.terminating() && ready(pod) && (time == nullptr || time->is_null());
     });
@@ -66,10 +72,18 @@ class Planner {
   }
 
   // A percentage is one of what the controllers of the Pods should have together.
+  // Beside such Pods, those of Jobs and other controllers without a scale don't count at all.
   Status expect_scale() {
+    if (std::ranges::any_of(counted_,
+                            [](const Object& p) { return has_scale(controller_of(p)); })) {
+      std::erase_if(counted_, [](const Object& pod) {
+        OwnerRef owner = controller_of(pod);
+        return owner && !has_scale(owner);
+      });
+    }
     std::map<std::string, int64_t> scales;
     std::set<std::string_view> known;
-    for (const Object& pod : o_.pods) {
+    for (const Object& pod : counted_) {
       OwnerRef owner = controller_of(pod);
       if (!owner || !known.insert(owner.uid).second) continue;
       std::optional<Scale> scale = o_.scale_of_owner(pod);
@@ -134,6 +148,7 @@ class Planner {
   }
 
   const Observed& o_;
+  std::vector<Object> counted_;  // Pods
   int64_t now_;
   const json::object &spec_, &old_;
   int64_t expected_ = 0, desired_ = 0;

@@ -16,8 +16,8 @@ namespace json = boost::json;
 
 constexpr int64_t kNow = 4'000'000'000;  // behind the creation of every Pod
 
-// Pods are given as "a+ b- c+x": name, ready or not, and "x" if terminating. All belong to a
-// controller of `scale` Pods; 0: one that can't be scaled.
+// Pods are given as "a+ b- c+x": name, ready or not, and "x" if terminating. The Pod "j" belongs to
+// a Job, the others to a controller of `scale` Pods; 0: an unknown one.
 struct DisruptionPlan : ::testing::Test {
   Plan run(const std::string& spec, const std::string& names, int64_t scale,
            const std::string& status = "") {
@@ -28,9 +28,11 @@ struct DisruptionPlan : ::testing::Test {
     std::vector<Object> pods;
     std::istringstream in(names);
     for (std::string p; in >> p;) {
-      std::string meta = R"({"metadata":{"name":")" + p.substr(0, 1) +
-                         R"(","ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet",)"
-                         R"("name":"w","uid":"u","controller":true}])";
+      std::string meta =
+          R"({"metadata":{"name":")" + p.substr(0, 1) +
+          R"(","ownerReferences":[{"name":"w","controller":true,)" +
+          (p[0] == 'j' ? R"("apiVersion":"batch/v1","kind":"Job","uid":"j"}])"
+                       : R"("apiVersion":"apps/v1","kind":"ReplicaSet","uid":"u"}])");
       if (p.ends_with('x')) meta += R"(,"deletionTimestamp":"2026-01-01T00:00:00Z")";
       c.put("pods", "d",
             meta + R"(},"status":{"conditions":[{"type":"Ready","status":")" +
@@ -39,11 +41,12 @@ struct DisruptionPlan : ::testing::Test {
     }
     Object budget = c.store.find({&budgets, "d", "b"});
     json::value value = codec::to_value(budget.kind(), budget.bytes());
-    return plan({budget, value.as_object(), pods,
-                 [&](const Object&) {
-                   return scale == 0 ? std::nullopt : std::optional(Scale{"u", scale});
-                 }},
-                kNow);
+    return plan(
+        {budget, value.as_object(), pods,
+         [&](const Object& pod) {
+           return scale == 0 || pod.name() == "j" ? std::nullopt : std::optional(Scale{"u", scale});
+         }},
+        kNow);
   }
   // "allowed/healthy/desired/expected"
   std::string numbers(const std::string& spec, const std::string& pods, int64_t scale,
@@ -97,6 +100,12 @@ TEST_F(DisruptionPlan, ACurrentStatusIsLeftAlone) {
   status.pop_back();
   EXPECT_EQ(run(R"("minAvailable":1)", "a+ b+", 2, status).status_patch, "");
   EXPECT_NE(run(R"("minAvailable":1)", "a+ b-", 2, status).status_patch, "");
+}
+
+TEST_F(DisruptionPlan, PodsOfJobsNeitherBlockNorAllowEvictions) {
+  EXPECT_EQ(numbers(R"("maxUnavailable":1)", "a+ b+ c+ j-", 3), "1/3/2/3");
+  EXPECT_EQ(numbers(R"("maxUnavailable":1)", "a+ b+ c- j+", 3), "0/2/2/3");
+  EXPECT_EQ(numbers(R"("maxUnavailable":1)", "j+", 3), "0/-1/-1/-1");
 }
 
 }  // namespace
