@@ -17,7 +17,10 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t kMaxNamePrefix = 253 - kTemplateHashLength - 1;
+// The Pods of a StatefulSet have the name of their revision in a label.
+size_t max_revision_name(const Object& owner) {
+  return owner.kind().kind == "StatefulSet" ? 63 : 253;
+}
 
 // Equal objects get equal texts, and kubectl compares the texts.
 json::value sorted(const json::value& value) {
@@ -67,12 +70,15 @@ History::History(const Object& owner, const json::object& value,
   std::sort(versions_.begin(), versions_.end(), [](const Version& a, const Version& b) {
     return std::make_pair(a.number, a.object.name()) < std::make_pair(b.number, b.object.name());
   });
+  // Earlier releases created revisions whose names are too long for any Pod.
   for (const Version& v : versions_) {
-    if (!v.object.terminating() && v.data == data_) present_ = &v;
+    bool usable = !v.object.terminating() && v.object.name().size() <= max_revision_name(owner);
+    if (usable && v.data == data_) present_ = &v;
   }
 }
 
 const Version* History::find(std::string_view name) const {
+  if (name.size() > max_revision_name(owner_)) return nullptr;
   auto at = std::find_if(versions_.begin(), versions_.end(),
                          [&](const Version& v) { return v.object.name() == name; });
   return at == versions_.end() ? nullptr : &*at;
@@ -102,11 +108,11 @@ json::object History::new_revision(const std::string& hash, int64_t number) cons
   labels[kHashLabel] = hash;
   json::object annotations = object_in(object_in(value_, "metadata"), "annotations");
   annotations.erase("kubectl.kubernetes.io/last-applied-configuration");
-  return {{"metadata",
-           json::object{{"name", std::string(owner_.name()).substr(0, kMaxNamePrefix) + "-" + hash},
-                        {"labels", std::move(labels)},
-                        {"annotations", std::move(annotations)},
-                        {"ownerReferences", json::array{controller_ref(owner_)}}}},
+  std::string prefix(owner_.name().substr(0, max_revision_name(owner_) - hash.size() - 1));
+  return {{"metadata", json::object{{"name", prefix + "-" + hash},
+                                    {"labels", std::move(labels)},
+                                    {"annotations", std::move(annotations)},
+                                    {"ownerReferences", json::array{controller_ref(owner_)}}}},
           {"data", data_},
           {"revision", number}};
 }

@@ -31,6 +31,32 @@ bool is_expiring(const Object& claim, const std::string& pod_name) {
 
 }  // namespace
 
+std::vector<ClaimChange> undersized_claims(const Object& set, const json::object& value,
+                                           const storage::Objects& claims) {
+  const json::object& spec = object_in(value, "spec");
+  int64_t first = int_in(object_in(spec, "ordinals"), "start").value_or(0);
+  int64_t end = first + int_in(spec, "replicas").value_or(1);
+  std::vector<ClaimChange> out;
+  for (const json::value& v : array_in(spec, "volumeClaimTemplates")) {
+    const json::object& resources = object_in(object_in(v.as_object(), "spec"), "resources");
+    auto size = Quantity::parse(text_in(object_in(resources, "requests"), "storage"));
+    if (!size) continue;
+    std::string patch =
+        R"({"spec":{"resources":{"requests":{"storage":")" + size->str() + R"("}}}})";
+    std::string prefix = std::string(text_in(object_in(v.as_object(), "metadata"), "name")) + "-";
+    std::pair from(std::string(set.ns()), prefix + std::string(set.name()) + "-");
+    for (auto at = claims.lower_bound(from); at != claims.end(); ++at) {
+      const Object& claim = at->second;
+      if (claim.ns() != from.first || !claim.name().starts_with(from.second)) break;
+      auto ordinal = ordinal_of(set, claim.name().substr(prefix.size()));
+      bool member = ordinal && *ordinal >= first && *ordinal < end && !claim.terminating();
+      if (member && storage::is_bound(claim) && storage::requested(claim) < *size)
+        out.push_back({claim, patch});
+    }
+  }
+  return out;
+}
+
 ClaimPlan::ClaimPlan(const Object& set, const json::object& value,
                      std::function<Object(const std::string&)> find)
     : set_(set), value_(value), find_(std::move(find)) {

@@ -1,5 +1,5 @@
-// When claims of a StatefulSet are created, and who owns them: with an owner, they are deleted
-// after it. Pure.
+// When claims of a StatefulSet are created or grow, and who owns them: with an owner, they are
+// deleted after it. Pure.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
+#include "services/common/storage/storage.h"
 
 namespace kubus::controllers::statefulset {
 
@@ -16,6 +17,11 @@ struct ClaimChange {
   Object claim;
   std::string patch;
 };
+
+// Returns the bound claims of the set's ordinals that are smaller than their template, each with a
+// patch that requests its size.
+std::vector<ClaimChange> undersized_claims(const Object& set, const boost::json::object& value,
+                                           const storage::Objects& claims);
 
 class ClaimPlan {
  public:

@@ -139,16 +139,18 @@ class Planner {
       const Object& pod = at->second;
       if (is_available(pod)) continue;
       keep(i, pod);
-      if (is_outdated(i, pod)) replace_unstartable(pod);
+      if (is_outdated(i, pod)) replace_blocking(i, pod);
       return false;
     }
     return true;
   }
 
-  // Its successors would wait forever for a Pod that can't start, although its template is
-  // repaired.
-  void replace_unstartable(const Object& pod) {
-    if (!ready(pod) && waits_to_start(pod)) {
+  // The update would wait forever for a broken Pod, although its template is repaired. A running
+  // Pod of the established version may recover, so it is replaced only if it is the next in order.
+  void replace_blocking(int64_t ordinal, const Object& pod) {
+    bool established = pod.label(revisions::kPodLabel) == current_->name();
+    bool last = ordinal == members_.rbegin()->first;
+    if (!ready(pod) && (waits_to_start(pod) || !established || last)) {
       plan_.remove.push_back(pod);
     } else {
       retry_in(kRecheckAfter);

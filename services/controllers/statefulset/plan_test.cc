@@ -136,6 +136,8 @@ const Case kCases[] = {
     {R"("replicas":3)", "0o 1o 2n", "-1"},
     {R"("replicas":3)", "0o 1o! 2o", ""},
     {R"("replicas":3)", "0o 1o? 2o", "-1"},
+    {R"("replicas":3)", "0o 1o 2o!", "-2"},
+    {R"("replicas":3)", "0o!", "-0"},
     {kTwoAtOnce, "0o 1o 2o 3o", "-3 -2"},
     {kPartition, "0o 1o 2o", "-2"},
     {kPartition, "0o 1o 2n", ""},
@@ -188,6 +190,13 @@ TEST_F(StatefulSetPlan, LimitsThePodsOfOnePass) {
   prepare();
   set("new", R"("podManagementPolicy":"Parallel","replicas":2000000000)");
   EXPECT_LE(look().create.size(), 1000u);
+}
+
+TEST_F(StatefulSetPlan, ReplacesTheUnreadyPodOfARevertedVersion) {
+  prepare();
+  set("old", R"("replicas":3)");
+  for (const char* one : {"0o", "1n!", "2n"}) pod(one);
+  EXPECT_EQ(steps(look()), "-1");
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
+#include "schemas/storage/v1/storage_generated.h"
 #include "services/controllers/batched_creates.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/failure_delays.h"
@@ -17,21 +18,29 @@ namespace kubus::controllers::statefulset {
 
 namespace json = boost::json;
 
+constexpr bus::Duration kGrowthDelay =
+    std::chrono::milliseconds(100);  // many claims change at once
+
 class StatefulSets : public Controller {
  public:
   explicit StatefulSets(Shared& shared);
-  void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
+  void set_fence(std::optional<kit::Fence> fence) override {
+    reconciler_.set_fence(fence);
+    growth_.set_fence(std::move(fence));
+  }
 
  private:
   void on_claim(const kit::Informer::Change& change);
   void reconcile(kit::Pass& pass);
+  void grow_claims(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& set, const Plan& plan);
   void create_claims(kit::Pass& pass, const Object& set, const std::vector<json::object>& claims);
 
   bus::Ports ports_;
   kit::Informer& sets_;
   kit::Informer& pods_;
-  kit::Informer& claims_;  // metadata only
+  kit::Informer& claims_;
+  kit::Informer& classes_;
   kit::Informer& revisions_;
   PodOwners owners_;
   revisions::Cache revision_cache_;
@@ -39,13 +48,15 @@ class StatefulSets : public Controller {
   PodControl pod_control_;
   FailureDelays delays_;
   kit::Reconciler reconciler_;
+  kit::Reconciler growth_;  // of claims; its failures must not delay Pods
 };
 
 StatefulSets::StatefulSets(Shared& shared)
     : ports_(shared.ports),
       sets_(shared.informers.of("apps", "statefulsets")),
       pods_(shared.informers.of("", "pods")),
-      claims_(shared.informers.metadata("", "persistentvolumeclaims")),
+      claims_(shared.informers.of("", "persistentvolumeclaims")),
+      classes_(shared.informers.of("storage.k8s.io", "storageclasses")),
       revisions_(shared.informers.of("apps", "controllerrevisions")),
       owners_(shared, sets_,
               [this](const std::string& key, Revision revision, bus::Duration delay) {
@@ -58,8 +69,16 @@ StatefulSets::StatefulSets(Shared& shared)
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
       reconciler_(shared.ports, shared.client, {.name = "statefulset"},
                   {&sets_, &pods_, &claims_, &revisions_},
-                  [this](kit::Pass& pass) { reconcile(pass); }) {
+                  [this](kit::Pass& pass) { reconcile(pass); }),
+      growth_(shared.ports, shared.client, {.name = "statefulset-claims"},
+              {&sets_, &claims_, &classes_}, [this](kit::Pass& pass) { grow_claims(pass); }) {
+  classes_.on_change([this](const kit::Informer::Change& c) {
+    for (const auto& [name, set] : sets_.all()) growth_.add(key_of(set), revision_of(c));
+  });
   sets_.on_change([this](const kit::Informer::Change& c) {
+    bool same = c.before && c.now && c.before.uid() == c.now.uid() &&
+                c.before.generation() == c.now.generation();
+    if (c.now && !same) growth_.add(key_of(c.now), revision_of(c));
     if (c.now || !c.before) return;
     pod_control_.forget(key_of(c.before));
     delays_.forget(c.before);
@@ -68,9 +87,37 @@ StatefulSets::StatefulSets(Shared& shared)
 }
 
 void StatefulSets::on_claim(const kit::Informer::Change& change) {
-  if (change.before && change.now && same_lifecycle(change.before, change.now)) return;
+  bool same = change.before && change.now && same_lifecycle(change.before, change.now);
   for (const std::string& key : possible_sets(change.now ? change.now : change.before)) {
-    if (find(sets_, key)) reconciler_.add(key, revision_of(change));
+    if (!find(sets_, key)) continue;
+    if (!same) reconciler_.add(key, revision_of(change));
+    growth_.add(key, revision_of(change), kGrowthDelay);
+  }
+}
+
+void StatefulSets::grow_claims(kit::Pass& pass) {
+  Object set = find(sets_, pass.key());
+  if (!set || set.terminating()) return;
+  json::value whole = codec::to_value(set.kind(), set.bytes(), {}, patch::FieldsForm::kOpaque);
+  for (const ClaimChange& c : undersized_claims(set, whole.as_object(), claims_.all())) {
+    auto warn = [this, set, claim = c.claim, cause = pass.cause()](const std::string& why) {
+      recorder_.warning(set, "FailedResize",
+                        "Claim " + std::string(claim.name()) + " keeps its size: " + why, "",
+                        cause);
+    };
+    Object of = classes_.find("", storage::class_of_claim(c.claim).value_or(""));
+    if (!of || !of.as<storage::v1::StorageClass>()->allow_volume_expansion().value_or(false)) {
+      warn("it needs a StorageClass with allowVolumeExpansion");
+      continue;
+    }
+    kit::WriteOptions options;
+    options.uid = c.claim.uid();
+    options.revision = c.claim.revision();
+    pass.send(kit::merge_patch_request(c.claim.key(), c.patch, options),
+              [warn](const Result<kit::Answer>& answer) {
+                Status ok = answer ? kit::status_of(answer->outcome()) : Status();
+                if (!ok && ok.error().code != Code::kConflict) warn(ok.error().message);
+              });
   }
 }
 

@@ -246,5 +246,26 @@ TEST_F(StatefulSetFaults, RecoverFromAStaleCacheAndMissedEvents) {
   }
 }
 
+TEST_F(StatefulSets, HoldAVersionBackAcrossScalingToZero) {
+  w.create(kSets, "db", R"("replicas":3,"updateStrategy":{"rollingUpdate":{"partition":2}})");
+  w.run();
+  w.set_image(kSets, "db", "two");
+  for (int count : {3, 0, 3}) {
+    replicas(count);
+    w.run();
+  }
+  EXPECT_EQ(pods(), "db-0=one db-1=one db-2=two");
+}
+
+TEST_F(StatefulSets, KeepTheirRevisionWhateverTheirLabels) {
+  w.create(kSets, "db", R"("replicas":1)");
+  w.edit(kSets, "db", [](json::object& o) {
+    json::object& labels = o["spec"].at("template").at("metadata").at("labels").as_object();
+    for (const char* key : {"zone", "tier", "version", "component"}) labels[key] = "x";
+  });
+  w.run();
+  EXPECT_EQ(w.all("controllerrevisions").size(), 1U);
+}
+
 }  // namespace
 }  // namespace kubus::controllers

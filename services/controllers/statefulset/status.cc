@@ -34,8 +34,11 @@ MemberCounts count_members(const StatusInput& in, int64_t now) {
 bool is_complete(const StatusInput& in, const MemberCounts& c) {
   const json::object& spec = object_in(in.value, "spec");
   int64_t wanted = int_in(spec, "replicas").value_or(1);
-  return text_in(object_in(spec, "updateStrategy"), "type") != "OnDelete" && c.all == wanted &&
-         c.updated == wanted && c.ready == wanted;
+  const json::object& strategy = object_in(spec, "updateStrategy");
+  // Without Pods, nothing shows that the partition still holds the version back.
+  if (wanted == 0 && int_in(object_in(strategy, "rollingUpdate"), "partition") > 0) return false;
+  return text_in(strategy, "type") != "OnDelete" && c.all == wanted && c.updated == wanted &&
+         c.ready == wanted;
 }
 
 }  // namespace

@@ -173,6 +173,8 @@ class ClaimPlanner {
         v_.volumes, claim_, [&](const Object& each) { return !waits && v_.is_free(each); });
     if (volume) return bind(volume);
     auto node = claim_.annotation(storage::kSelectedNode);
+    if (Object user = object_in_cache(v_.nodes, v_.user_node); waits && !node && user)
+      return place_on(c, user);
     if (waits && !node)
       return waiting({"WaitForFirstConsumer",
                       "waiting for a Pod that uses the claim: it decides where the volume is"});
@@ -184,6 +186,26 @@ class ClaimPlanner {
       return waiting({"ProvisioningFailed",
                       "storageclass.storage.k8s.io " + in_quotes(class_name) + " not found", true});
     return provision(c, node);
+  }
+
+  // A Pod that names its node never reaches the scheduler, which chooses for other Pods.
+  Plan place_on(const Object& c, const Object& node) const {
+    storage::NodeView view{node.name(), [&](std::string_view key) { return node.label(key); }};
+    Object volume = storage::best_volume(v_.volumes, claim_, [&](const Object& each) {
+      return v_.is_free(each) && storage::is_reachable(each, view);
+    });
+    if (volume) return bind(volume);
+    std::string provisioner = storage::provisioner_of(c);
+    // An outside provisioner removes the selection if it can't serve the node.
+    bool refused =
+        provisioner != storage::kLocalProvisioner && claim_.annotation(storage::kClaimProvisioner);
+    if (provisioner == storage::kNoProvisioner || refused || !storage::allows(c, view))
+      return waiting({"FailedBinding",
+                      "the claim's Pod names the node " + in_quotes(node.name()) +
+                          ", for which the class " + in_quotes(c.name()) + " provides no volume",
+                      true});
+    json::object annotations{{storage::kSelectedNode, node.name()}};
+    return {.writes = {patch(claim_, {{"metadata", {{"annotations", std::move(annotations)}}}})}};
   }
 
   Plan provision(const Object& c, std::optional<std::string_view> selected) const {

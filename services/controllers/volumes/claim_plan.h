@@ -17,7 +17,8 @@ struct ClaimView {
   const storage::Objects& nodes;
   // Whether no other claim is being bound to the volume.
   std::function<bool(const Object& volume)> is_free;
-  int64_t now = 0;  // unix seconds
+  int64_t now = 0;             // unix seconds
+  std::string user_node = "";  // of a Pod that uses the claim; "" : none has a node
 };
 
 // All writes of a binding are one transaction, so claim and volume never contradict each other.

@@ -2,6 +2,7 @@
 
 #include "services/common/storage/storage.h"
 #include "services/controllers/bound_pods.h"
+#include "services/controllers/pods.h"
 
 namespace kubus::controllers::volumes {
 
@@ -23,8 +24,18 @@ ClaimUsers::ClaimUsers(kit::Informer& pods) {
       }
     }
     if (!c.now || node_of(c.now).empty()) return;
-    for (const std::string& claim : claim_keys_of(c.now)) users_[claim].emplace(c.now.name());
+    for (const std::string& claim : claim_keys_of(c.now))
+      users_[claim].emplace(c.now.name(), c.now);
   });
+}
+
+std::string ClaimUsers::node_of_any(std::string_view claim) const {
+  auto at = users_.find(claim);
+  if (at == users_.end()) return "";
+  for (const auto& [name, pod] : at->second) {
+    if (active(pod)) return std::string(node_of(pod));
+  }
+  return "";
 }
 
 }  // namespace kubus::controllers::volumes

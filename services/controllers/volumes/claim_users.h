@@ -2,7 +2,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,9 +18,12 @@ class ClaimUsers {
 
   // By "namespace/name". Pods count until they are deleted, also finished ones.
   bool any_of(std::string_view claim) const { return users_.contains(claim); }
+  // Returns the node of one that isn't finished; "" : there is none.
+  std::string node_of_any(std::string_view claim) const;
 
  private:
-  std::map<std::string, std::set<std::string>, std::less<>> users_;  // names of Pods by claim
+  // By claim and name.
+  std::map<std::string, std::map<std::string, Object>, std::less<>> users_;
 };
 
 // The keys of the claims that the Pod uses, "namespace/name".

@@ -10,6 +10,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
+#include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/volumes/claim_plan.h"
@@ -165,7 +166,7 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
 
 // Nobody deletes the directories of a deleted node.
 void Volumes::on_node(const kit::Informer::Change& c) {
-  if (!c.now || !c.before) wake_unbound(nullptr, revision_of(c));
+  if (!c.now || !c.before || !c.now.has_labels_of(c.before)) wake_unbound(nullptr, revision_of(c));
   if (c.now) return;
   for (const auto& [key, volume] : volumes_.all()) {
     if (volume.label(storage::kHostname) == c.before.name())
@@ -182,7 +183,10 @@ void Volumes::on_pod(const kit::Informer::Change& c) {
   }
   if (!c.now) return;
   for (const storage::PodClaim& claim : storage::claims_of(c.now)) {
-    if (claim.ephemeral) return pod_reconciler_.add(key_of(c.now), revision_of(c));
+    if (claim.ephemeral) pod_reconciler_.add(key_of(c.now), revision_of(c));
+    std::string key = std::string(c.now.ns()) + "/" + claim.name;
+    if (unbound_.contains(key) && !node_of(c.now).empty())
+      claim_reconciler_.add(key, revision_of(c));
   }
 }
 
@@ -208,7 +212,7 @@ void Volumes::reconcile_claim(kit::Pass& pass) {
   };
   act(pass, claim,
       plan_claim({claim, volumes_.all(), classes_.all(), nodes_.all(), is_free,
-                  ports_.clock.wall_seconds()}));
+                  ports_.clock.wall_seconds(), users_.node_of_any(pass.key())}));
 }
 
 // Removes the protection of a terminating claim once no Pod uses it. The cache of Pods may be

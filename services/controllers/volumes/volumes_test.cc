@@ -173,5 +173,20 @@ TEST_F(VolumesTest, EphemeralVolumesGetTheirClaim) {
   EXPECT_EQ(field("persistentvolumeclaims", "p-v", "spec.storageClassName"), "local");
 }
 
+TEST_F(VolumesTest, APodThatNamesItsNodeGetsAVolumeThere) {
+  volume("existing", {{"storageClassName", "local"}});
+  for (const char* name : {"a", "b", "c"}) claim(name);
+  c.world.run_for(seconds(5));
+  for (const char* name : {"a", "b", "c"}) {
+    pod(name, {{"persistentVolumeClaim", json::object{{"claimName", name}}}},
+        name[0] == 'c' ? "absent" : "n");
+  }
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(claim_phase("a"), "Bound");
+  EXPECT_EQ(claim_phase("b"), "Bound");
+  EXPECT_EQ(claim_phase("c"), "Pending");
+  EXPECT_EQ(volume_phase("existing"), "Bound");
+}
+
 }  // namespace
 }  // namespace kubus::controllers::volumes

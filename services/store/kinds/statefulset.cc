@@ -2,6 +2,7 @@
 #include <array>
 #include <set>
 
+#include "schemas/lib/quantity.h"
 #include "services/store/kinds/claim_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_count.h"
@@ -12,8 +13,8 @@
 namespace kubus::store::kinds {
 namespace {
 
-constexpr std::array kFixedFields = {"selector", "volumeClaimTemplates", "serviceName",
-                                     "podManagementPolicy"};
+constexpr std::array kFixedFields = {"selector", "serviceName", "podManagementPolicy"};
+constexpr size_t kMaxMemberName = 63;  // it is the Pod's host name
 
 // Pods are replaced one at a time, as in a Kubernetes cluster without MaxUnavailableStatefulSet.
 void drop_max_unavailable(json::object& object) {
@@ -85,6 +86,36 @@ void check_claim_names(const Checked& spec) {
   });
 }
 
+void check_member_names(const json::object& object, FieldErrors* errors) {
+  std::string_view name = text_in(object_in(object, "metadata"), "name");
+  const json::object& spec = object_in(object, "spec");
+  int64_t replicas = number_in(spec, "replicas");
+  std::string last = std::to_string(number_in(object_in(spec, "ordinals"), "start") + replicas - 1);
+  bool fits = name.size() + 1 + last.size() <= kMaxMemberName;
+  // A name that is too long by itself is reported already.
+  if (replicas <= 0 || fits || name.size() > kMaxMemberName) return;
+  errors->invalid("metadata.name", json::value(name),
+                  "is too long: with a dash and the highest ordinal, the names of its Pods must "
+                  "have up to 63 characters");
+}
+
+// Whether the templates of claims are the same, except for larger sizes.
+bool claims_only_grow(const json::object& before, const json::object& after) {
+  json::array old = array_in(before, "volumeClaimTemplates"),
+              now = array_in(after, "volumeClaimTemplates");
+  auto take_size = [](json::value& claim) {
+    json::object& resources = make_object(make_object(claim.as_object(), "spec"), "resources");
+    json::object& requests = make_object(resources, "requests");
+    auto size = Quantity::parse(text_in(requests, "storage"));
+    requests.erase("storage");
+    return size;
+  };
+  for (size_t i = 0; i < old.size() && i < now.size(); ++i) {
+    if (take_size(now[i]) < take_size(old[i])) return false;
+  }
+  return old == now;
+}
+
 class StatefulSet final : public KindBehaviour {
  public:
   bool has_generation() const override { return true; }
@@ -115,6 +146,7 @@ class StatefulSet final : public KindBehaviour {
     const Checked spec(object_in(object, "spec"), "spec", errors);
     check_workload_template(as_in_pods(spec.value()), "stateful set", errors);
     check_claim_names(spec);
+    check_member_names(object, errors);
     spec.each("volumeClaimTemplates",
               [](const Checked& claim, size_t) { check_claim_spec(claim.at("spec")); });
     const Checked strategy = spec.at("updateStrategy");
@@ -162,10 +194,10 @@ class StatefulSet final : public KindBehaviour {
   static void check_fixed_fields(const json::object& before, const Checked& spec) {
     bool kept = std::all_of(kFixedFields.begin(), kFixedFields.end(),
                             [&](const char* key) { return same(before, spec.value(), key); });
-    if (!kept) {
+    if (!kept || !claims_only_grow(before, spec.value())) {
       spec.forbidden("",
                      "selector, volumeClaimTemplates, serviceName and podManagementPolicy cannot "
-                     "be changed");
+                     "be changed, except for larger sizes of claims");
     }
   }
 };
