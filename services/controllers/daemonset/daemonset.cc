@@ -91,6 +91,7 @@ void DaemonSets::reconcile(kit::Pass& pass) {
   auto replace_in = [&](const Object& pod) { return delays_.left(set, target_of(pod), pod, now); };
   revisions::History history(set, value,
                              revision_cache_.claim(pass, set, *owners_.selector_of(set, value)));
+  if (!history.present() && revision_cache_.has_predecessor(set)) return;
   act(pass, set, value,
       plan({set, value, nodes_.all(), *pods, history, revision_cache_.taken(set), replace_in}, now),
       history);

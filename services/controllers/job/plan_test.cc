@@ -442,7 +442,8 @@ TEST(JobPlan, ReportsNoPodsThatCannotBeCreated) {
   json::value value = json::parse(R"({"metadata":{"name":"j"},"status":{"active":2},
       "spec":{"completions":2,"parallelism":2}})");
   Object job = object_from("batch", "jobs", value);
-  EXPECT_EQ(shown(plan({job, value.as_object(), {}, true}, kNow)), "create 2; active=0 ");
+  EXPECT_EQ(shown(plan({job, value.as_object(), {}, true}, kNow)),
+            "create 2; active=0 ready=0 terminating=0 ");
 }
 
 TEST(JobPlan, PodsKnowTheirIndex) {

@@ -2,6 +2,9 @@
 
 namespace kubus::controllers::revisions {
 
+// The name of a revision begins with at least this much of its owner's name.
+constexpr size_t kMinNamePrefix = 52;
+
 Cache::Cache(Shared& shared, const schema::KindInfo& owners,
              std::function<void(const std::string&, Revision)> wake)
     : revisions_(shared.informers.of("apps", "controllerrevisions")),
@@ -27,6 +30,19 @@ std::vector<Object> Cache::claim(kit::Pass& pass, const Object& owner,
                          [](const Object& revision) { return !revision.terminating(); });
   send_claims(pass, owner, claims);
   return std::move(claims.owned);
+}
+
+bool Cache::has_predecessor(const Object& owner) const {
+  const auto& all = revisions_.all();
+  std::pair from(std::string(owner.ns()), std::string(owner.name().substr(0, kMinNamePrefix)));
+  for (auto at = all.lower_bound(from); at != all.end(); ++at) {
+    const Object& revision = at->second;
+    if (revision.ns() != from.first || !revision.name().starts_with(from.second)) break;
+    if (!revision.terminating() && controller_of(revision).uid != owner.uid() &&
+        controller_key(revision, owner.kind()) == key_of(owner))
+      return true;
+  }
+  return false;
 }
 
 std::function<bool(const std::string&)> Cache::taken(const Object& owner) const {

@@ -23,6 +23,9 @@ class Cache {
   // releases.
   std::vector<Object> claim(kit::Pass& pass, const Object& owner,
                             const selectors::LabelSelector& selector);
+  // Whether a deleted owner of the same name still has revisions. They are about to be deleted or
+  // orphaned; a new revision beside an orphan would replace the Pods that are adopted with it.
+  bool has_predecessor(const Object& owner) const;
   // Returns a test whether a name is in use in the owner's namespace.
   std::function<bool(const std::string& name)> taken(const Object& owner) const;
 

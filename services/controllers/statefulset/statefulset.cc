@@ -135,6 +135,7 @@ void StatefulSets::reconcile(kit::Pass& pass) {
   auto replace_in = [&](const Object& pod) { return delays_.left(set, pod.name(), pod, now); };
   revisions::History history(set, value,
                              revision_cache_.claim(pass, set, *owners_.selector_of(set, value)));
+  if (!history.present() && revision_cache_.has_predecessor(set)) return;
   act(pass, set,
       plan({set, value, *pods, history, revision_cache_.taken(set), claim, replace_in}, now));
 }
