@@ -15,6 +15,7 @@
   X(endpoints)               \
   X(networkpolicy)           \
   X(namespaces)              \
+  X(clusterinfo)             \
   X(gc)                      \
   X(nodelifecycle)           \
   X(podgc)                   \

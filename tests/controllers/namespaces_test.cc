@@ -193,5 +193,22 @@ TEST(Namespaces, ReportTheFinalizersThatRemain) {
   EXPECT_NE(status.find("a.io/two"), std::string::npos) << status;
 }
 
+TEST(ClusterInfo, NamesTheApiUnlessAUserTakesItOver) {
+  store::StoreOptions options;
+  options.cluster_ca = "abc";
+  options.api_address = "192.0.2.7";
+  World w(1, {"clusterinfo"}, options);
+  auto config_after = [&](std::string_view patch) {
+    w.run();
+    EXPECT_TRUE(w.api.patch("configmaps", "kube-public", "cluster-info", patch));
+    w.run();
+    return w.api.get("configmaps", "kube-public", "cluster-info").text("data.kubeconfig");
+  };
+  std::string config = config_after(R"({"data":{"kubeconfig":"x"}})");
+  EXPECT_NE(config.find("-data: YWJj\n    server: https://192.0.2.7:6443\n"), std::string::npos)
+      << config;
+  EXPECT_EQ(config_after(R"({"metadata":{"labels":null},"data":{"kubeconfig":"x"}})"), "x");
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing
