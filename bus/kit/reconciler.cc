@@ -349,6 +349,8 @@ void Reconciler::Impl::on_finished(Run& run) {
     if (!transient(error.code)) ports.log.warn(options.name + " " + key + ": " + error.message);
     bus::Duration delay =
         backoff(ports.random, options.backoff_first, options.backoff_most, state.failures);
+    // A refusal may last, and must not hold back a status.
+    if (run.deferred() && !transient(error.code)) delay = std::min(delay, *run.again());
     if (error.retry_after_seconds) {
       delay = std::max<bus::Duration>(delay, std::chrono::seconds(*error.retry_after_seconds));
     }

@@ -166,6 +166,11 @@ TEST(ReplicaFailure, EndsWhenTheSetIsScaledToFitItsQuota) {
     return boost::json::serialize(status).find("ReplicaFailure") != std::string::npos;
   };
   EXPECT_TRUE(fails());
+  w.run(std::chrono::minutes(5));
+  ASSERT_TRUE(w.api.patch("replicationcontrollers", "default", "r", R"({"spec":{"replicas":4}})"));
+  EXPECT_TRUE(fails());
+  EXPECT_EQ(w.api.get("replicationcontrollers", "default", "r").at("status.observedGeneration"), 2)
+      << "the status doesn't wait for the next attempt";
   ASSERT_TRUE(w.api.patch("replicationcontrollers", "default", "r", R"({"spec":{"replicas":2}})"));
   EXPECT_FALSE(fails());
 }

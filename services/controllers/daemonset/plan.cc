@@ -153,7 +153,10 @@ class Planner {
   // Deletes outdated Pods: all that aren't available, and others within the limit.
   void remove_outdated(int64_t max_unavailable) {
     int64_t room = max_unavailable;
-    for (const Pair& p : pairs_) room -= !p.old && !(p.updated && is_available(*p.updated));
+    for (const Pair& p : pairs_) {
+      const Object* pod = p.old ? p.old : p.updated;
+      room -= !pod || !is_available(*pod);
+    }
     for (const Pair& p : pairs_) {
       if (!p.old) continue;
       bool free = !is_available(*p.old);

@@ -351,5 +351,13 @@ TEST(Deployments, RecreateWaitsForThePodsOfEveryOldSet) {
   EXPECT_EQ(w.pods(true), 2U);
 }
 
+TEST(Deployments, ReportPodsThatAreMissing) {
+  Workloads w(1, {"deployment"});
+  w.deploy("one", 3, kRecreate);
+  w.run();
+  EXPECT_EQ(status(w, "unavailableReplicas"), 3);
+  EXPECT_EQ(w.condition("Available"), "Available=False/MinimumReplicasUnavailable");
+}
+
 }  // namespace
 }  // namespace kubus::controllers

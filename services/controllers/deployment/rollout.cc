@@ -52,10 +52,7 @@ Limits limits_of(const json::object& spec) {
   out.wanted = int_in(spec, "replicas").value_or(1);
   const json::object& strategy = object_in(spec, "strategy");
   out.recreate = text_in(strategy, "type") == "Recreate";
-  if (out.recreate) {
-    out.unavailable = out.wanted;
-    return out;
-  }
+  if (out.recreate) return out;
   const json::object& rolling = object_in(strategy, "rollingUpdate");
   out.surge = share_in(rolling, "maxSurge", out.wanted, true, "25%");
   out.unavailable = share_in(rolling, "maxUnavailable", out.wanted, false, "25%");

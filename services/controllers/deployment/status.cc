@@ -26,7 +26,9 @@ struct Counts {
 
 Counts count(const StatusInput& in) {
   Counts out;
+  int64_t wanted = 0;
   auto add = [&](const Set& s) {
+    wanted += s.spec;
     out.replicas += s.replicas;
     out.ready += s.ready;
     out.available += s.available;
@@ -37,7 +39,7 @@ Counts count(const StatusInput& in) {
     out.updated = in.fresh->replicas;
   }
   for (const Set& s : in.old) add(s);
-  out.unavailable = std::max<int64_t>(0, out.replicas - out.available);
+  out.unavailable = std::max<int64_t>(0, wanted - out.available);
   return out;
 }
 

@@ -232,5 +232,15 @@ TEST_F(EndpointsTest, BecomeRightAfterLostEventsAndCrashes) {
   EXPECT_EQ(listed(), 10);
 }
 
+TEST_F(EndpointsTest, OmitPodsWithoutTheNamedPort) {
+  service(R"({"selector":{"app":"web"},"ports":[{"port":80,"targetPort":"http"}]})");
+  pod("a");
+  run();
+  EXPECT_EQ(addresses(), "");
+  service(R"({"selector":{"app":"web"},"clusterIP":"None"})");
+  run();
+  EXPECT_EQ(addresses(), "10.0.0.1");
+}
+
 }  // namespace
 }  // namespace kubus::controllers::endpoints

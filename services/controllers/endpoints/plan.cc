@@ -67,6 +67,9 @@ class EndpointsPlanner {
 
  private:
   void add(const json::object& slice) {
+    // These Pods have none of the ports that the Service names.
+    bool needs_ports = !array_in(object_in(service_.as_object(), "spec"), "ports").empty();
+    if (needs_ports && array_in(slice, "ports").empty()) return;
     Subset& subset = subsets_[json::serialize(array_in(slice, "ports"))];
     for (const json::value& v : array_in(slice, "endpoints")) {
       const json::object& conditions = object_in(v.as_object(), "conditions");
