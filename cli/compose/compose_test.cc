@@ -130,6 +130,29 @@ TEST_F(ComposeTest, Ports) {
   EXPECT_EQ(w.at("spec").at("strategy").at("type"), "Recreate");
 }
 
+TEST_F(ComposeTest, TheOldContainerStopsFirst) {
+  auto stops_first = [&](const std::string& service) {
+    return only_workload(service).at("spec").as_object().contains("strategy");
+  };
+  EXPECT_TRUE(stops_first(""));
+  EXPECT_TRUE(stops_first("    scale: 2\n    volumes: [v:/v]\nvolumes: {v: }\n"));
+  EXPECT_TRUE(stops_first("    scale: 2\n    volumes: [./v:/v]\n"));
+  EXPECT_TRUE(stops_first("    scale: 2\n    network_mode: host\n"));
+  EXPECT_FALSE(stops_first("    scale: 2\n    volumes: [./v:/v:ro]\n"));
+  EXPECT_FALSE(stops_first("    deploy: {update_config: {order: start-first}}\n"));
+}
+
+TEST_F(ComposeTest, ExternalObjectsAreNotCreated) {
+  Translation t = translate_text(
+      "services: {a: {image: i}}\nsecrets: {s: {external: true, name: theirs}}\n"
+      "volumes: {v: {external: True}, w: {external: {name: old_form}}}\n");
+  std::set<ObjectName> expected{
+      {"PersistentVolumeClaim", "v"}, {"PersistentVolumeClaim", "old-form"}, {"Secret", "theirs"}};
+  EXPECT_EQ(external_objects(project_), expected);
+  ASSERT_EQ(t.shared.size(), 1U);
+  EXPECT_EQ(t.shared[0].at("kind"), "Service");
+}
+
 TEST_F(ComposeTest, DependenciesComeFirst) {
   Translation t = translate_text(
       "services:\n  a: {image: i, depends_on: [b]}\n"

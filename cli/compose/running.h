@@ -13,6 +13,7 @@ namespace kubus::cli::compose {
 struct Place {
   std::string project;  // the value of kProjectLabel
   std::string ns;
+  std::set<ObjectName> external;  // never changed or deleted, whatever their labels
 };
 
 struct StartOptions {
@@ -21,13 +22,16 @@ struct StartOptions {
 };
 
 // Applies everything, each workload once those that it depends on are far enough. Prints a line for
-// each object. kTimeout names the service that isn't ready, and why.
+// each object. kConflict, and nothing is changed: an object of somebody else has one of the names.
+// kTimeout names the service that isn't ready, and why.
 Status start(Session& session, const Place& place, const Translation& translation,
              const StartOptions& options, const Deadline& deadline, const schema::Registry& kinds);
 
-// Deletes the project's objects and waits until its Pods are gone. Claims stay unless `volumes`,
-// and so does then the namespace.
-Status stop(Session& session, const Place& place, bool volumes, const Deadline& deadline);
+// Deletes the objects that the project created and waits until its Pods are gone. Claims stay
+// unless `volumes`. The namespace is deleted only if the project created it and nothing is left in
+// it.
+Status stop(Session& session, const Place& place, bool volumes, const Deadline& deadline,
+            const schema::Registry& kinds);
 
 // Returns the Pods of these services; none named: of all.
 Result<std::vector<Object>> pods_of(Session& session, const Place& place,

@@ -25,6 +25,7 @@ struct Service {
   std::map<std::string, std::string> environment = {};
   std::vector<std::string> aliases = {};  // further DNS names
   bool publishes = false;                 // it has ports of the node
+  bool writes = false;                    // to files that outlive its Pods
 
   // Returns the object at that path of `in`, created if it is missing.
   static boost::json::object& part(boost::json::object& in, std::string_view name) {
@@ -51,6 +52,5 @@ void set_resources(Service& service, const Node& resources);
 
 // Returns the manifests of the project's volumes, configs and secrets that services use.
 boost::json::array storage_objects(const Project& project, Report* report);
-std::string claim_name(const Project& project, std::string_view volume);
 
 }  // namespace kubus::cli::compose

@@ -7,6 +7,7 @@
 
 #include "cli/cluster/files.h"
 #include "cli/compose/service.h"
+#include "cli/compose/translate.h"
 #include "cli/compose/values.h"
 
 namespace kubus::cli::compose {
@@ -78,12 +79,29 @@ void mount(Service& s, std::string name, json::object volume, const Mount& m) {
   s.mounts.emplace_back(std::move(place));
 }
 
+// `external: true`, or the older `external: {name: …}`.
+bool is_external(const Node& definition) {
+  const Node* external = definition.find("external");
+  if (external == nullptr) return false;
+  Report ignored;
+  return external->is_map() || bool_of(*external, &ignored).value_or(false);
+}
+
+// Returns the name that the definition of a volume, config or secret gives its object.
+std::string defined_name(const Node& definition, std::string_view key) {
+  const Node* external = definition.find("external");
+  std::string_view given = definition.text_of("name");
+  if (given.empty() && external != nullptr) given = external->text_of("name");
+  return object_name(given.empty() ? key : given);
+}
+
 void add_mount(Service& s, const Node& v) {
   Mount m = v.is_map() ? long_mount(v, &s.report) : short_mount(v.text);
   if (!m.target.starts_with("/"))
     return s.report.error(v,
                           "the path in the container must be absolute, not \"" + m.target + "\"");
   std::string own = "volume-" + std::to_string(s.mounts.size());
+  s.writes |= !m.read_only && !m.source.empty();
   if (m.type == "tmpfs") {
     mount(s, own, memory_volume(m.size), m);
   } else if (m.type == "bind") {
@@ -96,7 +114,7 @@ void add_mount(Service& s, const Node& v) {
     const Node* all = s.project.root.find("volumes");
     if (all == nullptr || all->find(m.source) == nullptr)
       return s.report.error(v, "the volume " + m.source + " isn't listed in `volumes`");
-    std::string claim = claim_name(s.project, m.source);
+    std::string claim = defined_name(*all->find(m.source), m.source);
     mount(s, claim, {{"persistentVolumeClaim", json::object{{"claimName", claim}}}}, m);
   }
 }
@@ -135,9 +153,7 @@ constexpr FileKind kConfigs{"configs", "config-", "/"};
 constexpr FileKind kSecrets{"secrets", "secret-", "/run/secrets/"};
 
 std::string file_object_name(const FileKind& kind, const Node* definition, std::string_view name) {
-  bool external = definition != nullptr && definition->text_of("external") == "true";
-  std::string_view given = definition == nullptr ? "" : definition->text_of("name");
-  if (external) return object_name(given.empty() ? name : given);
+  if (is_external(*definition)) return defined_name(*definition, name);
   return kind.prefix + object_name(name);
 }
 
@@ -203,7 +219,7 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
   const Node* all = project.root.find(kind.list);
   if (all == nullptr) return;
   for (const auto& [name, definition] : all->members) {
-    if (definition.text_of("external") == "true") continue;
+    if (is_external(definition)) continue;
     auto content = content_of(project, definition, report);
     if (!content) continue;
     bool secret = kind.list == kSecrets.list;
@@ -222,11 +238,18 @@ std::string claim_size(const Node& definition, Report* report) {
 
 }  // namespace
 
-std::string claim_name(const Project& project, std::string_view volume) {
-  const Node* all = project.root.find("volumes");
-  const Node* definition = all == nullptr ? nullptr : all->find(volume);
-  std::string_view given = definition == nullptr ? "" : definition->text_of("name");
-  return object_name(given.empty() ? volume : given);
+std::set<ObjectName> external_objects(const Project& project) {
+  std::set<ObjectName> out;
+  for (const auto& [list, kind] :
+       {std::pair("volumes", "PersistentVolumeClaim"), std::pair("configs", "ConfigMap"),
+        std::pair("secrets", "Secret")}) {
+    const Node* all = project.root.find(list);
+    if (all == nullptr) continue;
+    for (const auto& [name, definition] : all->members) {
+      if (is_external(definition)) out.emplace(kind, defined_name(definition, name));
+    }
+  }
+  return out;
 }
 
 json::array storage_objects(const Project& project, Report* report) {
@@ -234,8 +257,8 @@ json::array storage_objects(const Project& project, Report* report) {
   const Node* volumes = project.root.find("volumes");
   for (size_t i = 0; volumes != nullptr && i < volumes->members.size(); ++i) {
     const auto& [name, definition] = volumes->members[i];
-    if (definition.text_of("external") == "true") continue;
-    json::object claim = object("PersistentVolumeClaim", claim_name(project, name));
+    if (is_external(definition)) continue;
+    json::object claim = object("PersistentVolumeClaim", defined_name(definition, name));
     claim["spec"] = {{"accessModes", json::array{"ReadWriteOnce"}},
                      {"resources", {{"requests", {{"storage", claim_size(definition, report)}}}}}};
     out.emplace_back(std::move(claim));

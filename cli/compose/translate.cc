@@ -176,18 +176,28 @@ json::object pod_template(Service& s) {
 json::object job_spec(Service& s, const Restart& restart) {
   bool again = restart.policy == "on-failure";
   s.pod["restartPolicy"] = again ? "OnFailure" : "Never";
-  return {{"backoffLimit", again ? restart.attempts : 0}, {"template", pod_template(s)}};
+  return {{"backoffLimit", again ? restart.attempts : 0},
+          {"podReplacementPolicy", "Failed"},
+          {"template", pod_template(s)}};
+}
+
+// Docker stops a container before it starts the next one. Several replicas are replaced one by one
+// instead, unless old and new Pods would compete for ports or files.
+bool stops_first(const Service& s, int64_t replicas) {
+  if (s.publishes || s.pod.contains("hostNetwork")) return true;
+  const Node* order = member(member(s.node.find("deploy"), "update_config"), "order");
+  if (order != nullptr) return order->text != "start-first";
+  return s.writes || replicas <= 1;
 }
 
 json::object server_spec(Service& s, bool global) {
   json::object spec{{"selector", {{"matchLabels", labels_of(s.project, s.name)}}}};
   const Node* replicas = member(s.node.find("deploy"), "replicas");
   if (replicas == nullptr) replicas = s.node.find("scale");
-  if (replicas != nullptr && !global)
-    spec["replicas"] = integer_of(*replicas, &s.report).value_or(1);
-  // The old Pod must release its ports of the node first.
-  if (s.publishes && !global) spec["strategy"] = {{"type", "Recreate"}};
-  if (s.publishes && replicas != nullptr && replicas->text != "1")
+  int64_t count = replicas == nullptr ? 1 : integer_of(*replicas, &s.report).value_or(1);
+  if (replicas != nullptr && !global) spec["replicas"] = count;
+  if (!global && stops_first(s, count)) spec["strategy"] = {{"type", "Recreate"}};
+  if (s.publishes && count > 1)
     s.report.note(*replicas,
                   "each replica needs a node of its own, because of the published ports");
   spec["template"] = pod_template(s);

@@ -3,7 +3,9 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/compose/project.h"
@@ -34,5 +36,9 @@ struct Translation {
 
 // Reports all that has no equivalent. If there are errors, the result is incomplete.
 Translation translate(const Project& project, Report* report);
+
+using ObjectName = std::pair<std::string, std::string>;  // kind and name
+// Returns the volumes, configs and secrets that are `external`. Works on files with errors too.
+std::set<ObjectName> external_objects(const Project& project);
 
 }  // namespace kubus::cli::compose

@@ -34,7 +34,8 @@ Result<compose::Project> project_of(const OptionValues& o) {
 }
 
 compose::Place place_of(const compose::Project& project, const OptionValues& o) {
-  return {project.name, o.has("namespace") ? o.text("namespace") : project.name};
+  return {project.name, o.has("namespace") ? o.text("namespace") : project.name,
+          compose::external_objects(project)};
 }
 
 // Prints what has no effect, and returns all errors.
@@ -46,8 +47,8 @@ Result<compose::Translation> translation_of(const compose::Project& project) {
   std::vector<Cause> all;
   for (const std::string& error : report.errors()) all.push_back({"", error, ""});
   if (all.size() == 1) return Error(Code::kBadRequest, all[0].message);
-  return Error(Code::kBadRequest,
-               std::to_string(all.size()) + " problems, nothing was sent:", std::move(all));
+  std::string summary = std::to_string(all.size()) + " problems, nothing was sent:";
+  return Error(Code::kBadRequest, summary, std::move(all));
 }
 
 Status config(const Invocation&, const compose::Project& project) {
@@ -83,7 +84,7 @@ Status down(const Invocation& call, const compose::Project& project) {
   if (!session) return session.error();
   Deadline deadline(**session, *timeout);
   return compose::stop(**session, place_of(project, call.options), call.options.flag("volumes"),
-                       deadline);
+                       deadline, call.kinds);
 }
 
 // The services that are named after the subcommand.
