@@ -1,5 +1,6 @@
 #include "agents/dns/dns.h"
 
+#include "agents/dns/zone/further_names.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -58,6 +59,7 @@ void Dns::update(const std::string& key) {
   Object service = services_.find(key);
   std::vector<Record> records;
   if (service) records = records_of(service, services_.slices_of(key), zone_.domain());
+  if (service) add_further_names(service, zone_.domain(), &records);
   zone_.set(key, std::move(records));
   if (complete_ && key == kOwnService) choose_address(service);
 }
