@@ -8,6 +8,9 @@ file(GLOB verbs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/verbs ${C
 list(TRANSFORM verbs REPLACE "(.*)\\.cc" "KUBUS_VERB(verb_\\1)\n")
 list(JOIN verbs "" verbs)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/cli/verbs.inc CONTENT "${verbs}")
-component(cli PROGRAM kubus SEPARATE EXCEPT cluster supervisor
-  DEPS kubus_schema_machines kubus_schema_members kubus_token kubus_http kubus_history_fetch kubus_history_file kubus_cloudevents kubus_cli_cluster kubus_image kubus_bus_host kubus_bus_kit kubus_usage kubus_replay kubus_bytestream kubus_table kubus_codec kubus_versions kubus_options kubus_quantity PkgConfig::YAML_CPP Boost::json)
+# These form the last batch: in the order of names, they would move all later files to other batches.
+set(last compose/build_field.cc compose/building.cc compose/extends.cc compose/networks.cc compose/shape.cc importing.cc)
+component(cli PROGRAM kubus SEPARATE EXCEPT cluster supervisor ${last}
+  DEPS kubus_schema_machines kubus_schema_members kubus_token kubus_http kubus_history_fetch kubus_history_file kubus_cloudevents kubus_cli_cluster kubus_image kubus_bus_host kubus_bus_kit kubus_usage kubus_replay kubus_bytestream kubus_table kubus_codec kubus_versions kubus_validation kubus_options kubus_quantity PkgConfig::YAML_CPP Boost::json)
+target_sources(kubus_cli PRIVATE ${last})
 target_compile_definitions(kubus_cli_test PRIVATE "KUBUS_SOURCE=\"${CMAKE_SOURCE_DIR}\"")

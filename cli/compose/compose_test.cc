@@ -1,4 +1,5 @@
 // Tests Compose files from their text to manifests.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>
@@ -13,6 +14,8 @@ namespace kubus::cli::compose {
 namespace {
 
 namespace json = boost::json;
+using testing::Contains;
+using testing::HasSubstr;
 
 class ComposeTest : public testing::Test {
  protected:
@@ -24,6 +27,7 @@ class ComposeTest : public testing::Test {
 
   std::string write(const std::string& name, const std::string& text) {
     std::string path = directory_ / name;
+    std::filesystem::create_directories(std::filesystem::path(path).parent_path());
     std::ofstream(path) << text;
     return path;
   }
@@ -54,6 +58,24 @@ class ComposeTest : public testing::Test {
     for (const std::string& e : report_.errors())
       out.push_back(e.substr(directory_.string().size() + 1));
     return out;
+  }
+
+  // Returns the errors of a service with these fields, each on a line.
+  std::string errors_of(const std::string& service) {
+    translate_text("name: p\nservices:\n  a:\n    image: i\n" + service);
+    std::string out;
+    for (const std::string& error : errors()) out += error + "\n";
+    return out;
+  }
+
+  // Returns a part of the Pod template of a service with these fields, as JSON.
+  std::string part_of(const std::string& service, std::string_view pointer) {
+    return part_of(only_workload(service), pointer);
+  }
+  static std::string part_of(const json::object& workload, std::string_view pointer) {
+    json::error_code code;
+    const json::value* found = workload.at("spec").at("template").find_pointer(pointer, code);
+    return found == nullptr ? "missing" : json::serialize(*found);
   }
 
   std::filesystem::path directory_;
@@ -92,6 +114,45 @@ TEST(ComposeVariables, EnvFiles) {
   EXPECT_EQ(*got, expected);
   auto bad = parse_env_file("A=1\nB C\n", lookup);
   EXPECT_EQ(bad.error().message, "line 2: expected NAME=value");
+}
+
+TEST(ComposeVariables, ADollarWithoutANameStays) {
+  EXPECT_EQ(interpolated("^a.*$ $(date) $2a$14$"), "^a.*$ $(date) $2a$14$");
+  EXPECT_EQ(interpolated("${NONE:-{a}}x ${NONE:-a{b}"), "{a}x a{b");
+}
+
+TEST(ComposeVariables, EnvFilesAreReadAsDockerReadsThem) {
+  const char* cases[][2] = {{"\xEF\xBB\xBFX=1\r\n", "1"},
+                            {"X=\"a\\$b\"", "a$b"},
+                            {"X=\"C:\\dir\\d+\"", "C:\\dir\\d+"},
+                            {"X=\"\\\\n\\0101\\\"\"", "\\nA\""},
+                            {"X='a\\'b\\n'", "a'b\\n"},
+                            {"X: 1", "1"},
+                            {"X= # none", "# none"},
+                            {"X=pass$", "pass$"},
+                            {"# caf\xE9\nX=1", "1"},
+                            {"Y=\"a\" X=$Y", "a"},
+                            {"OUTER=in\nX=$OUTER", "out"}};
+  auto lookup = [](std::string_view name) {
+    return name == "OUTER" ? std::optional<std::string>("out") : std::nullopt;
+  };
+  for (const auto& [text, value] : cases) {
+    auto got = parse_env_file(text, lookup);
+    ASSERT_TRUE(got.ok()) << text;
+    EXPECT_EQ(got->back(), Variables::value_type("X", value)) << text;
+  }
+  EXPECT_EQ(*parse_raw_env_file("X=\"a$b\" # c\n", lookup), (Variables{{"X", "\"a$b\" # c"}}));
+}
+
+TEST(ComposeVariables, SizeAndDepthAreBounded) {
+  std::string doubling = "X=x\n", nested;
+  for (int i = 0; i < 60; ++i) doubling += "X=$X$X\n";
+  auto got =
+      parse_env_file(doubling, [](std::string_view) { return std::optional<std::string>(); });
+  EXPECT_EQ(got.error().message, "line 22: a value exceeds 1 MiB");
+  for (int i = 0; i < 10'000; ++i) nested += "${N:-";
+  EXPECT_EQ(interpolated(nested + std::string(10'000, '}')),
+            "error: variables are nested too deeply");
 }
 
 TEST_F(ComposeTest, AServerBecomesADeployment) {
@@ -184,15 +245,163 @@ TEST_F(ComposeTest, FilesAreMergedAndServicesExtended) {
   EXPECT_FALSE(c.as_object().contains("args"));
 }
 
+TEST_F(ComposeTest, FindsTheFilesThatDockerFinds) {
+  write("compose.yaml", "name: My_App\nservices: {a: {image: i, command: $COMPOSE_PROJECT_NAME}}");
+  write("compose.override.yml", "services: {a: {image: override}}");
+  write("sub/prod.yaml", "services: {a: {image: prod}}");
+  auto read_in = [&](const std::string& folder) {
+    std::filesystem::path before = std::filesystem::current_path();
+    std::filesystem::current_path(directory_ / folder);
+    auto project = read_project({});
+    std::filesystem::current_path(before);
+    if (!project) return project.error().message;
+    const Node& a = *project->services().find("a");
+    return std::string(a.text_of("image")) + " " + std::string(a.text_of("command"));
+  };
+  EXPECT_EQ(read_in("."), "override my_app");
+  EXPECT_EQ(read_in("sub"), "override my_app");
+  write(".env", "COMPOSE_FILE=compose.yaml:sub/prod.yaml\n");
+  EXPECT_EQ(read_in("."), "prod my_app");
+}
+
+TEST_F(ComposeTest, PathsOfAnExtendedServiceReferToItsFile) {
+  write("sub/b.yaml", "services: {b: {env_file: e, volumes: [./d:/d]}}");
+  write("sub/e", "X=1");
+  json::object w = only_workload("    extends: {file: sub/b.yaml, service: b}\n");
+  EXPECT_EQ(pod_of(w).at("volumes").at(0).at("hostPath").at("path"),
+            (directory_ / "sub/d").c_str());
+  EXPECT_EQ(part_of(w, "/spec/containers/0/env/0/value"), "\"1\"");
+}
+
+TEST_F(ComposeTest, ShortAndLongFormsAreMerged) {
+  write("e", "E=1");
+  write("f", "F=$E");
+  Translation t = translate_text(
+      "services:\n  b: {image: i}\n  c: {image: i}\n"
+      "  a: {image: i, env_file: e, environment: {dns: x}, extra_hosts: [\"h:10.0.0.1\"], "
+      "depends_on: [b]}\n"
+      "---\nservices:\n"
+      "  a: {env_file: f, environment: {dns: 1.10}, extra_hosts: {g: 10.0.0.1}, depends_on: {c: "
+      "}}\n");
+  ASSERT_EQ(errors(), std::vector<std::string>());
+  const Workload& a = t.workloads.back();
+  EXPECT_EQ(a.after.size(), 2U);
+  EXPECT_EQ(part_of(a.object, "/spec/hostAliases"), R"([{"ip":"10.0.0.1","hostnames":["h","g"]}])");
+  EXPECT_EQ(part_of(a.object, "/spec/containers/0/env"),
+            R"([{"name":"E","value":"1"},{"name":"F","value":"1"},{"name":"dns","value":"1.1"}])");
+  EXPECT_THAT(report_.notes(), Contains(HasSubstr("1.10 is read as 1.1")));
+}
+
+TEST_F(ComposeTest, RefusesWhatWouldBeLostOrFailLater) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"    volumes: ./db:/db\n", "5: services.a.volumes must be a list"},
+      {"    volumes:\n      ./db: /db\n", "5: services.a.volumes must be a list"},
+      {"    ports: \"80:80\"\n", "5: services.a.ports must be a list"},
+      {"    environment:\n      X=1\n", "5: services.a.environment must be a mapping or a list"},
+      {"    environment:\n      - X: 1\n",
+       "6: an entry of services.a.environment must be a single"},
+      {"    deploy: {replica: 3}\n", "5: unknown field services.a.deploy.replica"},
+      {"db:\n  image: i\n", "5: unknown field db"},
+      {"    restart: sometimes\n", "5: expected one of no, always"},
+      {"    networks: [nowhere]\n", "5: the network nowhere isn't listed"},
+      {"    sysctls: {net.ipv4.ip_forward: 1}\n", "5: nodes don't let Pods set"},
+      {"    entrypoint: []\n", "5: an empty entrypoint needs `command`"},
+      {"    labels: [" + std::string(64, 'l') + "=1]\n", "5: the label lll"},
+      {"    ports: [\"80:1\", \"80:2\"]\n", "5: the port of the node is published twice"},
+      {"    mem_limit: 1m\n    mem_reservation: 2m\n", "3: the reservation of memory exceeds"},
+      {"volumes: {v: {driver_opts: {type: cifs, device: //nas/x}}}\n", "5: driver_opts can name"},
+      {"volumes: {a_b: , a-b: }\n", "5: the name becomes \"a-b\""},
+      {"  A: {image: i}\n", "5: the objects of two services would be called a"}};
+  for (const auto& [fields, error] : cases)
+    EXPECT_THAT(errors_of(fields), HasSubstr(std::string("compose.yaml:") + error));
+}
+
+TEST_F(ComposeTest, ContainersRunAsInDocker) {
+  const char* cases[][3] = {
+      {"", "/spec/containers/0/imagePullPolicy", R"("IfNotPresent")"},
+      {"", "/spec/automountServiceAccountToken", "false"},
+      {"", "/spec/securityContext/seccompProfile/type", R"("RuntimeDefault")"},
+      {"", "/metadata/annotations", R"({"kubus.io/keep-completed":"true"})"},
+      {"    restart: always\n", "/metadata/annotations", "missing"},
+      {"    cpus: 0\n", "/spec/containers/0/resources", "missing"},
+      {"    cpus: 2\n", "/spec/containers/0/resources",
+       R"({"limits":{"cpu":"2"},"requests":{"cpu":"0"}})"},
+      {"    init: true\n", "/spec/shareProcessNamespace", "true"},
+      {"    entrypoint: []\n    command: [a]\n", "/spec/containers/0/command", R"(["a"])"},
+      {"    command: a 2>&1\n", "/spec/containers/0/args", R"(["a"])"},
+      {"    user: root\n", "/spec/containers/0/securityContext", R"({"runAsUser":0})"},
+      {"    user: www:www\n", "/metadata/annotations/kubus.io~1user-name", R"("www")"},
+      {"    devices: [/dev/dri]\n", "/metadata/annotations/kubus.io~1device-volumes",
+       R"("volume-0")"},
+      {"    extra_hosts: [\"h:host-gateway\"]\n", "/metadata/annotations/kubus.io~1node-host-names",
+       R"("h")"},
+      {"    healthcheck: {interval: 5s}\n", "/spec/containers/0/readinessProbe", "missing"},
+      {"    volumes: [v:/v, w:/w:nocopy]\nvolumes: {v: , w: }\n",
+       "/metadata/annotations/kubus.io~1fill-from-image", R"("v")"},
+      {"    volumes: [v:/v]\nvolumes: {v: {driver_opts: {type: none, o: bind, device: /media}}}\n",
+       "/spec/volumes/0/hostPath", R"({"path":"/media","type":"Directory"})"},
+      {"    volumes: [v:/v]\nvolumes: {v: {driver_opts: {type: nfs, o: \"addr=nas,rw\", device: "
+       "\":/x\"}}}\n",
+       "/spec/volumes/0/nfs", R"({"server":"nas","path":"/x"})"},
+      {"    volumes: [shm:/v]\n    shm_size: 1g\nvolumes: {shm: }\n", "/spec/volumes/1/name",
+       R"("volume-1")"},
+      {"    volumes: [./docker.sock:/s]\n", "/spec/volumes", "missing"}};
+  for (const auto& [fields, pointer, value] : cases)
+    EXPECT_EQ(part_of(fields, pointer), value) << fields;
+  EXPECT_THAT(report_.notes(), Contains(HasSubstr("compose.yaml:5: Docker's socket")));
+}
+
+TEST_F(ComposeTest, AllNamesOfAServiceResolve) {
+  Translation t = translate_text(
+      "services:\n  my_db: {image: i, container_name: db.example, hostname: redis}\n");
+  std::vector<std::string> names;
+  for (const json::value& object : t.shared)
+    names.emplace_back(object.at("metadata").at("name").as_string().c_str());
+  EXPECT_EQ(names, (std::vector<std::string>{"db-example", "redis", "my-db"}));
+  EXPECT_EQ(t.shared.back().at_pointer("/metadata/annotations/kubus.io~1dns-names"),
+            "db.example,my_db");
+}
+
+TEST_F(ComposeTest, NetworksSeparateServices) {
+  Translation t = translate_text(
+      "services:\n  web: {image: i, ports: [\"80:81\"]}\n  app: {image: i, networks: [default, "
+      "back]}\n"
+      "  db: {image: i, networks: [back]}\nnetworks: {back: {internal: true}}\n");
+  std::map<std::string, json::value> policies;
+  for (const json::value& object : t.shared) {
+    if (object.at("kind") == "NetworkPolicy")
+      policies[object.at("metadata").at("name").as_string().c_str()] = object.at("spec");
+  }
+  ASSERT_EQ(policies.size(), 2U);
+  const json::value &web = policies.at("web"), &db = policies.at("db");
+  std::string peers = "/0/podSelector/matchExpressions/1/values";
+  EXPECT_EQ(json::serialize(web.at_pointer("/ingress/0/from" + peers)), R"(["app","web"])");
+  EXPECT_EQ(web.at_pointer("/ingress/2/ports/0/port"), 81);
+  EXPECT_EQ(json::serialize(web.at("policyTypes")), R"(["Ingress"])");
+  EXPECT_EQ(db.at("ingress").as_array().size(), 1U);
+  EXPECT_EQ(json::serialize(db.at_pointer("/egress/0/to" + peers)), R"(["app","db"])");
+}
+
+TEST_F(ComposeTest, BuildBecomesOptionsOfABuilder) {
+  Translation t = translate_text(
+      "name: p\nservices:\n  a:\n    build: {context: app, dockerfile: D, target: t, args: "
+      "[A=1]}\n");
+  ASSERT_EQ(t.builds.size(), 1U);
+  std::string context = directory_ / "app";
+  EXPECT_EQ(t.builds[0].arguments,
+            (std::vector<std::string>{"--file=" + context + "/D", "--target=t", "--build-arg=A=1",
+                                      context}));
+  EXPECT_EQ(part_of(t.workloads[0].object, "/spec/containers/0/image"),
+            R"("kubus.local/p-a:latest")");
+}
+
 TEST_F(ComposeTest, NamesTheLineOfEverythingThatIsWrong) {
   translate_text(
-      "services:\n  a:\n    build: .\n    imag: x\n  b:\n    image: i\n    user: node\n"
+      "services:\n  a:\n    build: .\n    imag: x\n  b:\n    image: i\n    user: node:staff\n"
       "    volumes: [\"data:/x\"]\n    depends_on: [nobody]\n    mem_limit: many\n");
   std::vector<std::string> expected{
-      "compose.yaml:3: Kubus builds no images: build it, load it with `kubus image import`, and "
-      "name it with `image`",
       "compose.yaml:4: services can't have the field imag here",
-      "compose.yaml:7: the node can't look up \"node\" in the image; use its number",
+      "compose.yaml:7: the node can't look up the group \"staff\" in the image; use its number",
       "compose.yaml:10: expected a size such as 512m or 2g, not \"many\"",
       "compose.yaml:8: the volume data isn't listed in `volumes`",
       "compose.yaml:9: there is no active service nobody"};

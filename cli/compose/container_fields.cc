@@ -7,6 +7,9 @@
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/validation/validation.h"
+#include "services/common/image/name.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -24,33 +27,49 @@ json::object& pod_security(Service& s) {
 }
 
 void set_image(Service& s, const Node& v) {
+  auto name = agents::parse_image(v.text);
+  if (!name) s.report.error(v, name.error().message);
   s.container["image"] = v.text;
 }
 
-void set_build(Service& s, const Node& v) {
-  if (s.node.find("image") == nullptr) {
-    s.report.error(v,
-                   "Kubus builds no images: build it, load it with `kubus image import`, and "
-                   "name it with `image`");
+void set_pull_policy(Service& s, const Node& v) {
+  if (v.text == "always") {
+    s.container["imagePullPolicy"] = "Always";
+  } else if (v.text == "never" || v.text == "build") {
+    s.container["imagePullPolicy"] = "Never";
+  } else if (v.text == "daily" || v.text == "weekly" || v.text == "refresh" ||
+             v.text.starts_with("every_")) {
+    s.report.note(v,
+                  "pull_policy " + v.text + " has no effect: the image is pulled if it is missing");
   } else {
-    s.report.note(v, "the image isn't built; load it with `kubus image import`");
+    is_one_of(v, {"always", "never", "build", "missing", "if_not_present"}, &s.report);
   }
 }
 
-void set_pull_policy(Service& s, const Node& v) {
-  std::string policy = to_lower(v.text);
-  s.container["imagePullPolicy"] = policy == "always"                       ? "Always"
-                                   : policy == "never" || policy == "build" ? "Never"
-                                                                            : "IfNotPresent";
+void set_command(Service& s, const Node& v) {
+  auto words = words_of(v, &s.report);
+  if (words && !words->empty()) s.container["args"] = *std::move(words);
 }
 
+// Kubernetes ignores an empty `command`. To drop the image's entrypoint, the arguments take its
+// place.
 void set_entrypoint(Service& s, const Node& v) {
-  if (auto words = words_of(v, &s.report)) s.container["command"] = *std::move(words);
-}
-void set_command(Service& s, const Node& v) {
-  if (auto words = words_of(v, &s.report)) s.container["args"] = *std::move(words);
+  auto words = v.is_null() ? std::nullopt : words_of(v, &s.report);
+  if (!words) return;
+  if (!words->empty() && !(words->size() == 1 && words->front().as_string().empty())) {
+    s.container["command"] = *std::move(words);
+  } else if (const json::value* arguments = s.container.if_contains("args")) {
+    json::value command = *arguments;
+    s.container.erase("args");
+    s.container["command"] = std::move(command);
+  } else {
+    s.report.error(
+        v, "an empty entrypoint needs `command`: the image's can't run without its entrypoint");
+  }
 }
 void set_working_dir(Service& s, const Node& v) {
+  if (!v.text.empty() && v.text[0] != '/')
+    s.report.error(v, "working_dir must be an absolute path");
   s.container["workingDir"] = v.text;
 }
 void set_tty(Service& s, const Node& v) {
@@ -62,14 +81,34 @@ void set_stdin_open(Service& s, const Node& v) {
 
 // ---- environment ----
 
+void set_variable(Service& s, const Node& at, const std::string& name, const std::string& value) {
+  bool blank = name.find_first_of(" \t") != std::string::npos;
+  if (s.check(at, "the variable \"" + name + "\"",
+              blank ? "its name contains a space" : validation::check_env_name(name)))
+    s.environment.insert_or_assign(name, value);
+}
+
+// The values may refer to the project's variables, to `environment` and to earlier files.
 void read_env_file(Service& s, const Node& entry) {
   std::string path = s.project.path_of(entry.is_map() ? entry.text_of("path") : entry.text);
-  if (entry.text_of("required") == "false" && !exists(path)) return;
+  const Node *required = entry.find("required"), *format = entry.find("format");
+  if (required != nullptr && !bool_of(*required, &s.report).value_or(true) && !exists(path)) return;
+  if (format != nullptr && !is_one_of(*format, {"raw"}, &s.report)) return;
   auto text = read_file(path);
   if (!text) return s.report.error(entry, text.error().message);
-  auto variables = parse_env_file(*text, s.project.lookup());
+  Node own = s.node.find("environment") != nullptr ? as_map(*s.node.find("environment")) : Node();
+  Lookup lookup = [&](std::string_view name) -> std::optional<std::string> {
+    if (auto value = s.project.lookup()(name)) return value;
+    if (const Node* value = own.find(name); value != nullptr && value->is_scalar())
+      return value->text;
+    return std::nullopt;
+  };
+  std::set<std::string> unset;
+  auto variables = format != nullptr ? parse_raw_env_file(*text, lookup)
+                                     : parse_env_file(*text, lookup, &unset, s.environment);
   if (!variables) return s.report.error(entry, path + ": " + variables.error().message);
-  for (auto& [name, value] : *variables) s.environment.insert_or_assign(name, value);
+  s.report.note_unset(path, unset);
+  for (const auto& [name, value] : *variables) set_variable(s, entry, name, value);
 }
 
 void set_env_file(Service& s, const Node& v) {
@@ -80,30 +119,42 @@ void set_env_file(Service& s, const Node& v) {
 // A variable without a value is passed on from the environment of the command.
 void set_environment(Service& s, const Node& v) {
   for (const auto& [name, value] : as_map(v).members) {
-    if (!value.is_null()) {
-      s.environment.insert_or_assign(name, value.text);
-    } else if (auto passed = s.project.lookup()(name)) {
-      s.environment.insert_or_assign(name, *passed);
-    }
+    auto text = value.is_null() ? s.project.lookup()(name) : variable_text(value, &s.report);
+    if (text) set_variable(s, value, name, *text);
+    if (!text) s.environment.erase(name);
   }
 }
 
 void set_annotations(Service& s, const Node& v) {
-  for (const auto& [name, value] : as_map(v).members) s.annotations[name] = value.text;
+  for (const auto& [name, value] : as_map(v).members) {
+    if (s.check(value, "the label " + name, validation::check_qualified_name(to_lower(name))))
+      s.annotations[name] = value.text;
+  }
 }
 
 // ---- permissions ----
+
+bool is_number(const std::string& text) {
+  return text.find_first_not_of("0123456789") == std::string::npos;
+}
 
 void set_user(Service& s, const Node& v) {
   size_t colon = v.text.find(':');
   std::string user = v.text.substr(0, colon);
   std::string group = colon == std::string::npos ? "" : v.text.substr(colon + 1);
+  if (user != "root" && !is_number(user)) {
+    s.annotate(agents::kUserName, user);
+    // The runtime takes the user's primary group, which has the same name by convention.
+    if (group == user) group.clear();
+    user.clear();
+  }
   for (const auto& [id, field] : {std::pair(user, "runAsUser"), std::pair(group, "runAsGroup")}) {
     if (id.empty()) continue;
     Node number = v;
-    number.text = id;
-    if (id.find_first_not_of("0123456789") != std::string::npos) {
-      s.report.error(v, "the node can't look up \"" + id + "\" in the image; use its number");
+    number.text = id == "root" ? "0" : id;
+    if (!is_number(number.text)) {
+      s.report.error(
+          v, "the node can't look up the group \"" + id + "\" in the image; use its number");
     } else if (auto n = integer_of(number, &s.report)) {
       security(s)[field] = *n;
     }
@@ -121,6 +172,7 @@ void set_group_add(Service& s, const Node& v) {
 void set_capabilities(Service& s, const Node& v, const char* list) {
   json::array names;
   for (std::string name : texts_of(v)) {
+    std::transform(name.begin(), name.end(), name.begin(), ::toupper);
     if (name.starts_with("CAP_")) name = name.substr(4);
     names.emplace_back(name);
   }
@@ -145,6 +197,8 @@ void set_security_opt(Service& s, const Node& v) {
     std::string option = item.text;
     std::replace(option.begin(), option.end(), '=', ':');
     if (option == "no-new-privileges" || option == "no-new-privileges:true") {
+      if (is_true(s.node.find("privileged")))
+        s.report.error(item, "no-new-privileges can't be combined with privileged");
       security(s)["allowPrivilegeEscalation"] = false;
     } else if (option == "seccomp:unconfined") {
       Service::part(security(s), "seccompProfile")["type"] = "Unconfined";
@@ -156,8 +210,16 @@ void set_security_opt(Service& s, const Node& v) {
 
 void set_sysctls(Service& s, const Node& v) {
   json::array list;
-  for (const auto& [name, value] : as_map(v).members)
+  for (const auto& [name, value] : as_map(v).members) {
+    const auto& safe = agents::kSafeSysctls;
+    if (std::find(safe.begin(), safe.end(), name) == safe.end()) {
+      s.report.error(value, "nodes don't let Pods set the sysctl " + name +
+                                "; set it in the command of a privileged service");
+    } else if (s.node.text_of(name.starts_with("net.") ? "network_mode" : "ipc") == "host") {
+      s.report.error(value, "the sysctl " + name + " would change the node");
+    }
     list.push_back({{"name", name}, {"value", value.text}});
+  }
   pod_security(s)["sysctls"] = std::move(list);
 }
 
@@ -165,7 +227,11 @@ void set_sysctls(Service& s, const Node& v) {
 
 void set_quantity(Service& s, const char* kind, const char* resource,
                   const std::optional<std::string>& quantity) {
-  if (quantity) Service::part(Service::part(s.container, "resources"), kind)[resource] = *quantity;
+  if (!quantity) return;
+  json::object& resources = Service::part(s.container, "resources");
+  Service::part(resources, kind)[resource] = *quantity;
+  // Without a request, Kubernetes reserves the entire limit. Docker reserves nothing.
+  Service::part(resources, "requests").emplace(resource, "0");
 }
 void set_mem_limit(Service& s, const Node& v) {
   set_quantity(s, "limits", "memory", bytes_of(v, &s.report));
@@ -184,9 +250,17 @@ void set_stop_grace_period(Service& s, const Node& v) {
     s.pod["terminationGracePeriodSeconds"] = std::chrono::ceil<seconds>(*time).count();
 }
 
+// The sandbox's process becomes PID 1, and reaps orphans.
+void set_init(Service& s, const Node& v) {
+  if (bool_of(v, &s.report).value_or(false) && s.node.text_of("pid") != "host")
+    s.pod["shareProcessNamespace"] = true;
+}
+
 void set_stop_signal(Service& s, const Node& v) {
+  std::string name = v.text;
+  std::transform(name.begin(), name.end(), name.begin(), ::toupper);
   Service::part(s.container, "lifecycle")["stopSignal"] =
-      v.text.starts_with("SIG") ? v.text : "SIG" + v.text;
+      name.starts_with("SIG") ? name : "SIG" + name;
   Service::part(s.pod, "os")["name"] = "linux";
 }
 
@@ -195,7 +269,8 @@ void set_seconds(Service& s, const Node& v, const char* from, int64_t fallback, 
   const Node* given = v.find(from);
   auto time = given == nullptr ? std::optional<std::chrono::nanoseconds>(seconds(fallback))
                                : duration_of(*given, &s.report);
-  if (time) (*probe)[to] = std::max<int64_t>(1, std::chrono::ceil<seconds>(*time).count());
+  if (time)
+    (*probe)[to] = time->count() == 0 ? fallback : std::chrono::ceil<seconds>(*time).count();
 }
 
 // An unhealthy container gets no traffic and holds up those that depend on it. It isn't restarted.
@@ -204,14 +279,15 @@ void set_healthcheck(Service& s, const Node& v) {
   const Node* disable = v.find("disable");
   if (disable != nullptr && bool_of(*disable, &s.report).value_or(false)) return;
   if (test == nullptr)
-    return s.report.error(v, "the node can't read the image's health check: `test` is needed");
+    return s.report.note(v,
+                         "healthcheck has no effect without `test`: nodes don't run the image's");
   json::array command;
   std::string form = test->items.empty() ? "" : test->items[0].text;
   if (form == "NONE") return;
   if (test->is_scalar() || form == "CMD-SHELL") {
     std::string script = test->is_scalar() ? test->text : test->items.back().text;
     command = {"/bin/sh", "-c", script};
-  } else if (form == "CMD") {
+  } else if (form == "CMD" && test->items.size() > 1) {
     for (size_t i = 1; i < test->items.size(); ++i) command.emplace_back(test->items[i].text);
   } else {
     return s.report.error(*test, "`test` must be a string, or begin with CMD, CMD-SHELL or NONE");
@@ -220,8 +296,8 @@ void set_healthcheck(Service& s, const Node& v) {
   set_seconds(s, v, "interval", kDefaultInterval, "periodSeconds", &probe);
   set_seconds(s, v, "timeout", kDefaultTimeout, "timeoutSeconds", &probe);
   const Node* retries = v.find("retries");
-  probe["failureThreshold"] =
-      retries == nullptr ? kDefaultRetries : integer_of(*retries, &s.report).value_or(1);
+  int64_t count = retries == nullptr ? 0 : integer_of(*retries, &s.report).value_or(0);
+  probe["failureThreshold"] = count == 0 ? kDefaultRetries : count;
   s.container["readinessProbe"] = std::move(probe);
 }
 
@@ -250,8 +326,8 @@ const std::vector<Field>& container_fields() {
       {"image", set_image},
       {"build", set_build},
       {"pull_policy", set_pull_policy},
-      {"entrypoint", set_entrypoint},
       {"command", set_command},
+      {"entrypoint", set_entrypoint},
       {"working_dir", set_working_dir},
       {"tty", set_tty},
       {"stdin_open", set_stdin_open},
@@ -273,7 +349,7 @@ const std::vector<Field>& container_fields() {
       {"stop_grace_period", set_stop_grace_period},
       {"stop_signal", set_stop_signal},
       {"healthcheck", set_healthcheck},
-      {"init"},
+      {"init", set_init},
       {"logging", nullptr, "nodes keep and rotate the logs"},
       {"platform", nullptr, "the image decides"},
       {"attach"},

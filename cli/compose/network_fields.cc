@@ -1,9 +1,12 @@
 // Ports, names and addresses.
 #include <algorithm>
 
+#include "cli/compose/merge.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/validation/validation.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -59,7 +62,7 @@ std::optional<Port> short_port(const Node& v, Report* report) {
   std::string published = before == std::string::npos ? text : text.substr(before + 1);
   if (before != std::string::npos) out.address = text.substr(0, before);
   std::erase_if(out.address, [](char c) { return c == '[' || c == ']'; });
-  if (published.empty()) return out;
+  if (published.empty() || published == "0") return out;
   out.published = range_of(v, published, report);
   return out.published ? std::optional(out) : std::nullopt;
 }
@@ -71,7 +74,7 @@ std::optional<Port> long_port(const Node& v, Report* report) {
   out.target = *target;
   out.address = v.text_of("host_ip");
   if (auto protocol = v.text_of("protocol"); !protocol.empty()) out.protocol = protocol;
-  if (auto published = v.text_of("published"); !published.empty()) {
+  if (auto published = v.text_of("published"); !published.empty() && published != "0") {
     out.published = range_of(v, published, report);
     if (!out.published) return std::nullopt;
   }
@@ -84,11 +87,15 @@ void add_port(Service& s, const Node& v) {
   std::string protocol = to_lower(port->protocol);
   if (protocol != "tcp" && protocol != "udp" && protocol != "sctp")
     return s.report.error(v, "unknown protocol \"" + port->protocol + "\"");
-  if (port->published && port->published->size() != port->target.size())
+  // Of a range for one port, the first is used.
+  if (port->published && port->target.size() > 1 && port->published->size() != port->target.size())
     return s.report.error(v, "both ranges of ports must have the same length");
   std::transform(protocol.begin(), protocol.end(), protocol.begin(), ::toupper);
-  json::value& list = s.container["ports"];
-  if (!list.is_array()) list.emplace_array();
+  if (!port->address.empty() &&
+      !s.check(v, "the address " + port->address, validation::check_ip(port->address)))
+    return;
+  if (!port->published)
+    s.report.note(v, "the port is open in the cluster only; name a port of the node to publish it");
   for (int64_t i = 0; i < port->target.size(); ++i) {
     json::object one{{"containerPort", port->target.first + i}, {"protocol", protocol}};
     if (port->published) {
@@ -96,26 +103,46 @@ void add_port(Service& s, const Node& v) {
       if (!port->address.empty()) one["hostIP"] = port->address;
       s.publishes = true;
     }
-    list.as_array().emplace_back(std::move(one));
+    auto same = std::find_if(s.ports.begin(), s.ports.end(), [&](const json::value& other) {
+      json::object moved = other.as_object();
+      if (port->published) moved["containerPort"] = one["containerPort"];
+      return moved == one;
+    });
+    if (same == s.ports.end()) {
+      s.ports.emplace_back(std::move(one));
+    } else if (same->as_object() != one) {
+      return s.report.error(v, "the port of the node is published twice");
+    }
   }
 }
 
 void set_ports(Service& s, const Node& v) {
+  if (v.items.empty()) return;
+  if (s.node.text_of("network_mode") == "host")
+    return s.report.note(v, "ports has no effect: the service uses the node's network");
+  if (is_internal(s.project, s.node))
+    return s.report.note(v, "ports has no effect: the service has only internal networks");
   for (const Node& entry : v.items) add_port(s, entry);
 }
 
 void set_hostname(Service& s, const Node& v) {
-  s.pod["hostname"] = v.text;
+  if (v.text.empty()) return;
+  s.add_alias(v, v.text);
+  std::string label = object_name(v.text.substr(0, v.text.find('.')));
+  if (label != v.text) s.report.note(v, "the container's own host name is " + label);
+  s.pod["hostname"] = label;
 }
 
 // NAME:ADDRESS, NAME=ADDRESS, or a map.
 void set_extra_hosts(Service& s, const Node& v) {
   json::array list;
-  auto add = [&](const Node& at, std::string name, std::string address) {
+  auto add = [&](const Node& at, const std::string& name, std::string address) {
     std::erase_if(address, [](char c) { return c == '[' || c == ']'; });
-    if (address == "host-gateway")
-      return s.report.error(at, "host-gateway isn't supported; name the node's address");
-    list.push_back({{"ip", address}, {"hostnames", json::array{name}}});
+    if (!s.check(at, "the host name " + name, validation::check_dns1123_subdomain(to_lower(name))))
+      return;
+    if (address == "host-gateway") return s.annotate(agents::kNodeHostNames, name);
+    if (s.check(at, "the address " + address, validation::check_ip(address)))
+      list.push_back({{"ip", address}, {"hostnames", json::array{json::value(to_lower(name))}}});
   };
   for (const auto& [name, address] : v.members) {
     for (const std::string& text : texts_of(address)) add(address, name, text);
@@ -128,34 +155,75 @@ void set_extra_hosts(Service& s, const Node& v) {
       add(item, item.text.substr(0, end), item.text.substr(end + 1));
     }
   }
-  s.pod["hostAliases"] = std::move(list);
+  // Server-side apply needs one entry for each address.
+  json::array merged;
+  for (json::value& entry : list) {
+    auto same = std::find_if(merged.begin(), merged.end(), [&](const json::value& other) {
+      return other.at("ip") == entry.at("ip");
+    });
+    if (same == merged.end()) {
+      merged.push_back(std::move(entry));
+    } else {
+      same->at("hostnames").as_array().push_back(entry.at("hostnames").at(0));
+    }
+  }
+  if (!merged.empty()) s.pod["hostAliases"] = std::move(merged);
 }
 
-void set_dns_list(Service& s, const Node& v, const char* list) {
-  json::array out;
-  for (const std::string& text : texts_of(v)) out.emplace_back(text);
-  Service::part(s.pod, "dnsConfig")[list] = std::move(out);
-}
 void set_dns(Service& s, const Node& v) {
-  set_dns_list(s, v, "nameservers");
+  constexpr size_t kMaxServers = 3;
+  json::array servers;
+  for (const std::string& text : texts_of(v)) {
+    if (s.check(v, "the address " + text, validation::check_ip(text)) &&
+        servers.size() < kMaxServers)
+      servers.emplace_back(text);
+  }
+  s.report.note(v, "these DNS servers are asked only if the cluster's doesn't answer");
+  Service::part(s.pod, "dnsConfig")["nameservers"] = std::move(servers);
 }
+
 void set_dns_search(Service& s, const Node& v) {
-  set_dns_list(s, v, "searches");
+  json::array domains;
+  for (std::string text : texts_of(v)) {
+    if (text.ends_with('.')) text.pop_back();
+    if (!text.empty() &&
+        s.check(v, "the domain " + text, validation::check_dns1123_subdomain(to_lower(text))))
+      domains.emplace_back(to_lower(text));
+  }
+  Service::part(s.pod, "dnsConfig")["searches"] = std::move(domains);
 }
 
 void set_network_mode(Service& s, const Node& v) {
+  if (s.node.find("networks") != nullptr)
+    s.report.error(v, "network_mode can't be combined with networks");
   if (v.text == "host") {
     s.pod["hostNetwork"] = true;
     s.pod["dnsPolicy"] = "ClusterFirstWithHostNet";
-  } else if (v.text != "bridge") {
+  } else if (v.text != "bridge" && v.text != "default" && v.text != "none") {
     s.report.error(v, "network_mode " + v.text + " isn't supported");
   }
 }
 
-void set_aliases(Service& s, const Node& v) {
-  for (const auto& [network, settings] : v.members) {
+void check_network(Service& s, const Node& at, const std::string& name) {
+  const Node* network = member(s.project.root.find("networks"), name);
+  if (network == nullptr) {
+    if (name != "default")
+      s.report.error(at, "the network " + name + " isn't listed in `networks`");
+    return;
+  }
+  if (const Node* internal = network->find("internal")) bool_of(*internal, &s.report);
+  if (const Node* driver = network->find("driver"))
+    is_one_of(*driver, {"bridge", "overlay"}, &s.report);
+  if (is_external(*network))
+    s.report.note(*network, "in the external network " + name +
+                                ", services of other projects have the name SERVICE.PROJECT");
+}
+
+void set_networks(Service& s, const Node& v) {
+  for (const auto& [network, settings] : as_map(v).members) {
+    check_network(s, settings, network);
     if (const Node* aliases = settings.find("aliases")) {
-      for (const std::string& alias : texts_of(*aliases)) s.aliases.push_back(alias);
+      for (const Node& alias : aliases->items) s.add_alias(alias, alias.text);
     }
     for (const char* fixed : {"ipv4_address", "ipv6_address", "mac_address"}) {
       if (const Node* address = settings.find(fixed))
@@ -165,12 +233,12 @@ void set_aliases(Service& s, const Node& v) {
 }
 
 void set_container_name(Service& s, const Node& v) {
-  s.aliases.push_back(v.text);
+  if (!v.text.empty()) s.add_alias(v, v.text);
 }
 
 void set_pid(Service& s, const Node& v) {
   if (v.text == "host") s.pod["hostPID"] = true;
-  if (v.text != "host") s.report.error(v, "pid: " + v.text + " isn't supported");
+  if (v.text != "host" && !v.text.empty()) s.report.error(v, "pid: " + v.text + " isn't supported");
 }
 void set_ipc(Service& s, const Node& v) {
   if (v.text == "host") s.pod["hostIPC"] = true;
@@ -189,7 +257,7 @@ const std::vector<Field>& network_fields() {
       {"dns", set_dns},
       {"dns_search", set_dns_search},
       {"network_mode", set_network_mode},
-      {"networks", set_aliases},
+      {"networks", set_networks},
       {"container_name", set_container_name},
       {"pid", set_pid},
       {"ipc", set_ipc},

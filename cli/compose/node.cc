@@ -3,6 +3,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
+#include <set>
 
 #include "schemas/lib/codec/text_file.h"
 
@@ -10,7 +11,7 @@ namespace kubus::cli::compose {
 namespace {
 
 // Aliases may name the same node again and again.
-constexpr size_t kMaxNodes = 100'000;
+constexpr size_t kMaxNodes = 100'000, kMaxTextBytes = 16 << 20;
 constexpr int kMaxDepth = 100;
 
 class NodeReader {
@@ -18,8 +19,9 @@ class NodeReader {
   explicit NodeReader(const std::string& file) : file_(std::make_shared<const std::string>(file)) {}
 
   Node read(const YAML::Node& from, int depth = 0) {
-    if (++count_ > kMaxNodes || depth > kMaxDepth)
-      throw YAML::Exception(from.Mark(), "the file is too large or too deep");
+    bytes_ += from.IsScalar() ? from.Scalar().size() : 0;
+    if (++count_ > kMaxNodes || bytes_ > kMaxTextBytes || depth > kMaxDepth)
+      throw YAML::Exception(from.Mark(), "the file exceeds 100,000 values, 16 MiB or 100 levels");
     Node out;
     out.file = file_;
     out.line = from.Mark().line + 1;
@@ -27,8 +29,8 @@ class NodeReader {
     if (from.IsScalar()) {
       out.type = Node::Type::kScalar;
       out.text = from.Scalar();
-      bool plain = from.Tag() != "!";
-      if (plain && (out.text.empty() || out.text == "~" || out.text == "null"))
+      out.plain = from.Tag() == "?" || !out.tag.empty();
+      if (out.plain && (out.text.empty() || out.text == "~" || out.text == "null"))
         out.type = Node::Type::kNull;
     } else if (from.IsSequence()) {
       out.type = Node::Type::kList;
@@ -43,33 +45,37 @@ class NodeReader {
  private:
   void read_members(const YAML::Node& from, int depth, Node* out) {
     std::vector<Node> merged;
+    std::set<std::string> keys;
     for (const auto& member : from) {
       if (!member.first.IsScalar())
         throw YAML::Exception(member.first.Mark(), "a key must be a scalar");
       const std::string& key = member.first.Scalar();
+      bytes_ += key.size();
       Node value = read(member.second, depth + 1);
       value.line = member.first.Mark().line + 1;
       if (key == "<<") {
+        if (!value.is_map() && !value.is_list())
+          throw YAML::Exception(member.first.Mark(), "<< needs a mapping, as in <<: *name");
         merged.push_back(std::move(value));
-      } else if (out->find(key) != nullptr) {
+      } else if (!keys.insert(key).second) {
         throw YAML::Exception(member.first.Mark(), "the key " + key + " exists already");
       } else {
         out->members.emplace_back(key, std::move(value));
       }
     }
-    for (const Node& node : merged) merge(node, out);
+    for (const Node& node : merged) merge(node, &keys, out);
   }
 
   // The map's own members take precedence.
-  static void merge(const Node& from, Node* into) {
-    for (const Node& item : from.items) merge(item, into);
+  static void merge(const Node& from, std::set<std::string>* keys, Node* into) {
+    for (const Node& item : from.items) merge(item, keys, into);
     for (const auto& [key, value] : from.members) {
-      if (into->find(key) == nullptr) into->members.emplace_back(key, value);
+      if (keys->insert(key).second) into->members.emplace_back(key, value);
     }
   }
 
   std::shared_ptr<const std::string> file_;
-  size_t count_ = 0;
+  size_t count_ = 0, bytes_ = 0;
 };
 
 }  // namespace
@@ -94,14 +100,18 @@ std::string Node::place() const {
   return (file ? *file : "") + ":" + std::to_string(line);
 }
 
-Result<Node> parse_node(std::string_view bytes, const std::string& file) {
+Result<std::vector<Node>> parse_nodes(std::string_view bytes, const std::string& file) {
   auto text = codec::decode_text(bytes);
   if (!text) return Error(Code::kBadRequest, file + ": " + text.error().message);
   try {
-    std::vector<YAML::Node> documents = YAML::LoadAll(*text);
-    if (documents.size() != 1 || !documents[0].IsMap())
-      return Error(Code::kBadRequest, file + ": a Compose file is one mapping");
-    return NodeReader(file).read(documents[0]);
+    NodeReader reader(file);
+    std::vector<Node> out;
+    for (const YAML::Node& document : YAML::LoadAll(*text)) {
+      if (document.IsNull()) continue;
+      if (!document.IsMap()) throw YAML::Exception(document.Mark(), "a Compose file is a mapping");
+      out.push_back(reader.read(document));
+    }
+    return out;
   } catch (const YAML::Exception& e) {
     return Error(Code::kBadRequest, file + ":" + std::to_string(e.mark.line + 1) + ": " + e.msg);
   }

@@ -23,6 +23,7 @@ struct Node {
   std::string tag;                                    // "!reset", "!override"; "" : none
   std::shared_ptr<const std::string> file;
   int line = 0;
+  bool plain = false;  // a scalar without quotes or variables, which YAML may read as a number
 
   bool is_null() const { return type == Type::kNull; }
   bool is_scalar() const { return type == Type::kScalar; }
@@ -37,8 +38,13 @@ struct Node {
   std::string place() const;
 };
 
-// Parses a file with one document. Resolves aliases and merge keys. kBadRequest names file and
-// line.
-Result<Node> parse_node(std::string_view bytes, const std::string& file);
+// Returns nullptr if there is no node or no such member.
+inline const Node* member(const Node* node, std::string_view name) {
+  return node == nullptr ? nullptr : node->find(name);
+}
+
+// Returns the documents of a file that aren't empty. Resolves aliases and merge keys. kBadRequest
+// names file and line.
+Result<std::vector<Node>> parse_nodes(std::string_view bytes, const std::string& file);
 
 }  // namespace kubus::cli::compose

@@ -6,15 +6,16 @@
 #include <filesystem>
 
 #include "cli/cluster/files.h"
+#include "cli/compose/extends.h"
 #include "cli/compose/merge.h"
 #include "cli/resources.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::cli::compose {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kMaxExtends = 20;
 constexpr size_t kMaxName = 63;
 
 std::optional<std::string> environment(std::string_view name) {
@@ -22,94 +23,67 @@ std::optional<std::string> environment(std::string_view name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
-Result<std::vector<std::string>> files_of(const ProjectOptions& options) {
+// Returns the first of these files that the folder has; "": none.
+std::string first_file(const fs::path& folder, std::initializer_list<const char*> names) {
+  for (const char* name : names) {
+    if (exists((folder / name).string())) return (folder / name).string();
+  }
+  return "";
+}
+
+Result<std::vector<std::string>> files_of(const ProjectOptions& options, const Lookup& lookup) {
   if (!options.files.empty()) return options.files;
-  if (auto listed = environment("COMPOSE_FILE"); listed && !listed->empty())
-    return split(*listed, ':');
-  for (const char* stem : {"compose", "docker-compose"}) {
-    for (const char* end : {".yaml", ".yml"}) {
-      std::string file = std::string(stem) + end, more = std::string(stem) + ".override" + end;
-      if (!exists(file)) continue;
-      return exists(more) ? std::vector{file, more} : std::vector{file};
-    }
+  std::string listed = lookup("COMPOSE_FILE").value_or("");
+  std::string separator = lookup("COMPOSE_PATH_SEPARATOR").value_or("") + ":";
+  if (auto files = split(listed, separator[0]); !listed.empty() && !files.empty()) return files;
+  std::error_code code;
+  fs::path folder;
+  for (fs::path at = fs::current_path(code);; at = at.parent_path(), folder /= "..") {
+    std::string file = first_file(
+        folder, {"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"});
+    std::string more =
+        first_file(folder, {"compose.override.yml", "compose.override.yaml",
+                            "docker-compose.override.yml", "docker-compose.override.yaml"});
+    if (!file.empty()) return more.empty() ? std::vector{file} : std::vector{file, more};
+    if (at == at.parent_path())
+      return Error(Code::kNotFound, "there is no compose.yaml here; name a file with -f");
   }
-  return Error(Code::kNotFound, "there is no compose.yaml here; name a file with -f");
-}
-
-Status replace_variables(Node* node, const Lookup& lookup) {
-  if (node->is_scalar()) {
-    auto text = interpolate(node->text, lookup);
-    if (!text) return Error(Code::kBadRequest, node->place() + ": " + text.error().message);
-    node->text = *std::move(text);
-  }
-  for (Node& item : node->items) {
-    if (Status s = replace_variables(&item, lookup); !s) return s;
-  }
-  for (auto& [name, member] : node->members) {
-    if (Status s = replace_variables(&member, lookup); !s) return s;
-  }
-  return {};
-}
-
-Result<Node> read_file_of(const std::string& file, const Lookup& lookup) {
-  auto bytes = read_file(file);
-  if (!bytes) return bytes.error();
-  auto node = parse_node(*bytes, file);
-  if (!node) return node;
-  if (Status s = replace_variables(&*node, lookup); !s) return s.error();
-  return node;
 }
 
 Error at(const Node& node, const std::string& text) {
   return {Code::kBadRequest, node.place() + ": " + text};
 }
 
-// Returns a service with all that it extends.
-class Extender {
- public:
-  Extender(const Node& services, std::string directory, Lookup lookup)
-      : services_(services), directory_(std::move(directory)), lookup_(std::move(lookup)) {}
-
-  Result<Node> complete(const Node& service, const Node& among, int depth = 0) {
-    const Node* extends = service.find("extends");
-    if (extends == nullptr) return service;
-    if (depth > kMaxExtends) return at(*extends, "services extend each other in a circle");
-    std::string name(extends->is_map() ? extends->text_of("service") : extends->text);
-    std::string file(extends->text_of("file"));
-    Node other;
-    const Node* siblings = &among;
-    if (!file.empty()) {
-      auto read = read_file_of((fs::path(directory_) / file).string(), lookup_);
-      if (!read) return read;
-      other = *std::move(read);
-      siblings = other.find("services");
-    }
-    const Node* base = siblings == nullptr ? nullptr : siblings->find(name);
-    if (base == nullptr) return at(*extends, "there is no service " + name + " to extend");
-    auto whole = complete(*base, *siblings, depth + 1);
-    if (!whole) return whole;
-    std::erase_if(whole->members, [](const auto& m) { return m.first == "depends_on"; });
-    merge_into(&*whole, service);
-    std::erase_if(whole->members, [](const auto& m) { return m.first == "extends"; });
-    whole->line = service.line;
-    whole->file = service.file;
-    return whole;
+Status replace_variables(Node* node, Project* project) {
+  if (node->is_scalar() && node->text.find('$') != std::string::npos) {
+    std::set<std::string> unset;
+    auto text = interpolate(node->text, project->lookup(), &unset);
+    if (!text) return at(*node, text.error().message);
+    project->report.note_unset(node->place(), unset);
+    node->text = *std::move(text);
+    node->plain = false;
   }
-
-  Status complete_all(Node* services) {
-    for (auto& [name, service] : services->members) {
-      auto whole = complete(service, services_);
-      if (!whole) return whole.error();
-      service = *std::move(whole);
-    }
-    return {};
+  for (Node& item : node->items) {
+    if (Status s = replace_variables(&item, project); !s) return s;
   }
+  for (auto& [name, value] : node->members) {
+    if (Status s = replace_variables(&value, project); !s) return s;
+  }
+  return {};
+}
 
- private:
-  Node services_;
-  std::string directory_;
-  Lookup lookup_;
-};
+Result<std::vector<Node>> documents_of(const std::vector<std::string>& files) {
+  std::vector<Node> out;
+  for (const std::string& file : files) {
+    auto bytes = read_file(file);
+    if (!bytes) return bytes.error();
+    auto documents = parse_nodes(*bytes, file);
+    if (!documents) return documents;
+    std::move(documents->begin(), documents->end(), std::back_inserter(out));
+  }
+  if (out.empty()) return Error(Code::kBadRequest, files[0] + ": the file is empty");
+  return out;
+}
 
 bool is_active(const Node& service, const std::vector<std::string>& profiles) {
   const Node* wanted = service.find("profiles");
@@ -122,39 +96,78 @@ bool is_active(const Node& service, const std::vector<std::string>& profiles) {
 
 std::vector<std::string> profiles_of(const ProjectOptions& options, const Lookup& lookup) {
   if (!options.profiles.empty()) return options.profiles;
-  auto listed = lookup("COMPOSE_PROFILES");
-  return listed && !listed->empty() ? split(*listed, ',') : std::vector<std::string>();
+  std::string listed = lookup("COMPOSE_PROFILES").value_or("");
+  std::erase(listed, ' ');
+  return listed.empty() ? std::vector<std::string>() : split(listed, ',');
 }
 
-std::string name_of(const ProjectOptions& options, const Project& project) {
-  if (!options.name.empty()) return options.name;
-  if (auto name = project.lookup()("COMPOSE_PROJECT_NAME"); name && !name->empty()) return *name;
-  std::string_view name = project.root.text_of("name");
-  return name.empty() ? fs::path(project.directory).filename().string() : std::string(name);
-}
-
-Status read_variables(const ProjectOptions& options, Project* project) {
-  std::string file = options.env_file.empty() ? project->directory + "/.env" : options.env_file;
-  if (options.env_file.empty() && !exists(file)) return {};
-  auto text = read_file(file);
-  if (!text) return text.error();
-  auto variables = parse_env_file(*text, environment);
-  if (!variables) return Error(Code::kBadRequest, file + ": " + variables.error().message);
-  for (auto& [name, value] : *variables) project->variables.insert_or_assign(name, value);
+Status set_name(const ProjectOptions& options, const std::vector<Node>& documents,
+                Project* project) {
+  std::string name = options.name;
+  if (name.empty()) name = project->lookup()("COMPOSE_PROJECT_NAME").value_or("");
+  for (auto file = documents.rbegin(); name.empty() && file != documents.rend(); ++file) {
+    // An error is reported with those of the other values.
+    if (auto given = interpolate(file->text_of("name"), project->lookup())) name = *given;
+  }
+  if (name.empty()) name = fs::path(project->directory).filename().string();
+  project->name = object_name(name);
+  if (project->name.empty())
+    return Error(Code::kBadRequest, "the project has no name; add --project-name");
+  name = to_lower(name);
+  std::erase_if(name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '_' && c != '-'; });
+  project->docker_name = name.erase(0, name.find_first_not_of("_-"));
   return {};
 }
 
-Status read_files(const std::vector<std::string>& files, Project* project) {
-  for (const std::string& file : files) {
-    auto node = read_file_of(file, project->lookup());
-    if (!node) return node.error();
-    if (const Node* include = node->find("include"))
+// Variables that are known already keep their values.
+Status read_variables(const std::string& file, bool required, Project* project) {
+  std::error_code code;
+  if (!required && (!exists(file) || fs::is_directory(file, code))) return {};
+  auto text = read_file(file);
+  if (!text) return text.error();
+  std::set<std::string> unset;
+  auto variables = parse_env_file(*text, project->lookup(), &unset);
+  if (!variables) return Error(Code::kBadRequest, file + ": " + variables.error().message);
+  project->report.note_unset(file, unset);
+  project->variables.insert(variables->rbegin(), variables->rend());
+  return {};
+}
+
+// Returns the Compose files. The env file of the current directory may name them.
+Result<std::vector<std::string>> find_files(const ProjectOptions& options, Project* project) {
+  bool named = !options.env_file.empty(), here = !named && options.files.empty();
+  if (named || here) {
+    if (Status s = read_variables(named ? options.env_file : ".env", named, project); !s)
+      return s.error();
+  }
+  auto files = files_of(options, project->lookup());
+  if (!files) return files;
+  std::error_code code;
+  project->directory = fs::absolute((*files)[0], code).lexically_normal().parent_path().string();
+  if (named || (here && project->directory == fs::current_path(code))) return files;
+  if (Status s = read_variables(project->directory + "/.env", false, project); !s) return s.error();
+  return files;
+}
+
+Status merge_documents(std::vector<Node> documents, Project* project) {
+  auto read = [&](const std::string& file) -> Result<Node> {
+    auto all = documents_of({file});
+    if (!all) return all.error();
+    if (Status s = replace_variables(&all->front(), project); !s) return s.error();
+    return std::move(all->front());
+  };
+  for (Node& document : documents) {
+    if (Status s = replace_variables(&document, project); !s) return s;
+    if (const Node* include = document.find("include"))
       return at(*include, "include isn't supported; name all files with -f");
+    if (Status s = extend_services(&document, project->root, project->directory, read); !s)
+      return s;
     if (project->root.is_null()) {
-      project->root = *std::move(node);
+      project->root = std::move(document);
     } else {
-      merge_into(&project->root, *node);
+      merge_file(&project->root, document);
     }
+    drop_resets(&project->root);
   }
   const Node* services = project->root.find("services");
   if (services == nullptr || services->members.empty())
@@ -169,6 +182,7 @@ Status read_files(const std::vector<std::string>& files, Project* project) {
 
 Lookup Project::lookup() const {
   return [this](std::string_view name) -> std::optional<std::string> {
+    if (name == "COMPOSE_PROJECT_NAME" && !docker_name.empty()) return docker_name;
     if (auto value = environment(name)) return value;
     auto found = variables.find(name);
     return found == variables.end() ? std::nullopt : std::optional(found->second);
@@ -185,21 +199,24 @@ std::string Project::path_of(std::string_view path) const {
 }
 
 Result<Project> read_project(const ProjectOptions& options) {
-  auto files = files_of(options);
-  if (!files) return files.error();
   Project out;
-  out.directory = fs::absolute((*files)[0]).parent_path().string();
-  if (Status s = read_variables(options, &out); !s) return s.error();
-  if (Status s = read_files(*files, &out); !s) return s.error();
-  Node* services = out.root.find("services");
-  Extender extender(*services, out.directory, out.lookup());
-  if (Status s = extender.complete_all(services); !s) return s.error();
+  auto files = find_files(options, &out);
+  if (!files) return files.error();
+  auto documents = documents_of(*files);
+  if (!documents) return documents.error();
+  if (Status s = set_name(options, *documents, &out); !s) return s.error();
+  if (Status s = merge_documents(*std::move(documents), &out); !s) return s.error();
   std::vector<std::string> profiles = profiles_of(options, out.lookup());
-  std::erase_if(services->members, [&](const auto& m) { return !is_active(m.second, profiles); });
-  out.name = object_name(name_of(options, out));
-  if (out.name.empty())
-    return Error(Code::kBadRequest, "the project has no name; add --project-name");
+  auto& services = out.root.find("services")->members;
+  for (auto& service : std::exchange(services, {}))
+    (is_active(service.second, profiles) ? services : out.inactive.members)
+        .push_back(std::move(service));
   return out;
+}
+
+std::string service_name(std::string_view name) {
+  std::string out = object_name(name);
+  return !out.empty() && out[0] >= 'a' ? out : object_name("s-" + out);
 }
 
 std::string object_name(std::string_view name) {

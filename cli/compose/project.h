@@ -6,13 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "cli/compose/node.h"
+#include "cli/compose/report.h"
 #include "cli/compose/variables.h"
 
 namespace kubus::cli::compose {
 
 struct ProjectOptions {
-  std::vector<std::string> files;  // empty: compose.yaml and the like in the current directory
+  std::vector<std::string>
+      files;  // empty: compose.yaml and the like in the current directory or above
   std::vector<std::string> profiles;
   std::string name, env_file;
 };
@@ -21,7 +22,10 @@ struct Project {
   std::string name;       // a valid name of a Namespace
   std::string directory;  // to which relative paths refer
   Node root;              // without services of other profiles, and with extended ones complete
+  Node inactive;          // the services of other profiles
   std::map<std::string, std::string, std::less<>> variables;  // of the env file
+  std::string docker_name;  // the value of COMPOSE_PROJECT_NAME, which may contain '_'
+  Report report;            // notes about variables
 
   const Node& services() const { return *root.find("services"); }
   // Variables of the environment take precedence over those of the env file.
@@ -35,5 +39,7 @@ Result<Project> read_project(const ProjectOptions& options);
 
 // Returns the name of a Kubernetes object for one of a Compose file: "my_db" becomes "my-db".
 std::string object_name(std::string_view name);
+// The same for a service, whose name must also begin with a letter: "2fa" becomes "s-2fa".
+std::string service_name(std::string_view name);
 
 }  // namespace kubus::cli::compose

@@ -4,12 +4,16 @@
 #include <boost/json/value.hpp>
 #include <cstdio>
 
+#include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
 #include "cli/applying.h"
+#include "cli/compose/building.h"
+#include "cli/compose/service.h"
 #include "cli/resources.h"
 #include "cli/rollouts.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -19,7 +23,12 @@ using Condition = Dependency::Condition;
 
 constexpr const char* kWorkloads[][2] = {
     {"apps", "deployments"}, {"apps", "daemonsets"}, {"batch", "jobs"}};
-constexpr const char* kOthers[] = {"services", "configmaps", "secrets"};
+// They belong to one service each.
+constexpr const char* kNamesAndPolicies[][2] = {{"", "services"},
+                                                {"networking.k8s.io", "networkpolicies"}};
+constexpr const char* kFiles[] = {"configmaps", "secrets"};
+// Of a Pod template: the versions of its image and files, so that a change replaces the Pods.
+constexpr const char* kInputsAnnotation = "kubus.io/compose-inputs";
 
 std::string selector_of(const Place& place, const std::string& service = "") {
   std::string out = std::string(kProjectLabel) + "=" + place.project;
@@ -60,21 +69,50 @@ State state_of(const Object& object, Condition wanted) {
   return {progress.complete, progress.failed ? progress.message : ""};
 }
 
+// Returns the value at a JSON pointer, or null.
+json::value value_at(const json::value& in, std::string_view pointer) {
+  json::error_code code;
+  const json::value* found = in.find_pointer(pointer, code);
+  return found == nullptr ? json::value() : *found;
+}
+
+// Whether the command of a service without `restart` has ended successfully.
+bool has_completed(const Object& pod) {
+  if (pod.terminating() || !pod.annotation(agents::kKeepCompleted)) return false;
+  json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
+  return value_at(status, "/containerStatuses/0/state/terminated/exitCode") == 0;
+}
+
 // Returns why the first Pod that isn't ready waits.
 std::string reason_of(Session& session, const Place& place, const std::string& service) {
   auto pods = pods_of(session, place, {service});
   if (!pods) return "";
   for (const Object& pod : *pods) {
-    json::value whole = codec::to_value(pod.kind(), pod.bytes());
-    const json::value* status = whole.as_object().if_contains("status");
-    const json::value* list =
-        status ? status->as_object().if_contains("containerStatuses") : nullptr;
-    if (!list || list->as_array().empty()) continue;
-    const json::value* waiting = list->at(0).at("state").as_object().if_contains("waiting");
-    const json::value* message = waiting ? waiting->as_object().if_contains("message") : nullptr;
-    if (message) return ": " + std::string(message->as_string());
+    json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
+    json::value message = value_at(status, "/containerStatuses/0/state/waiting/message");
+    if (value_at(status, "/conditions/0/reason") == "Unschedulable")
+      message = value_at(status, "/conditions/0/message");
+    if (message.is_string()) return ": " + std::string(message.get_string());
   }
   return "; `kubus compose logs " + service + "` may say why";
+}
+
+// Returns the claims, ConfigMaps and Secrets that a workload mounts.
+std::set<ObjectName> sources_of(const json::object& workload) {
+  constexpr const char* kSources[][2] = {
+      {"PersistentVolumeClaim", "/persistentVolumeClaim/claimName"},
+      {"ConfigMap", "/configMap/name"},
+      {"Secret", "/secret/secretName"}};
+  std::set<ObjectName> out;
+  json::value volumes = value_at(workload.at("spec"), "/template/spec/volumes");
+  if (!volumes.is_array()) return out;
+  for (const json::value& volume : volumes.get_array()) {
+    for (const auto& [kind, pointer] : kSources) {
+      json::value name = value_at(volume, pointer);
+      if (name.is_string()) out.emplace(kind, name.get_string().c_str());
+    }
+  }
+  return out;
 }
 
 const Workload* find_workload(const Translation& translation, std::string_view service) {
@@ -186,14 +224,16 @@ class Starter {
     return apply(namespace_of(place_));
   }
 
-  // Refuses to take over an object of somebody else. A claim of that name is used as it is, as
-  // Docker does with a volume.
+  // Finds out whether the object can be applied. An object of somebody else isn't taken over, but
+  // a claim is used as it is, as Docker does with a volume.
   Status check(const json::object& object) {
     ObjectKey key = key_of(object);
     auto there = session_.get(key);
-    if (!there) return there.error().code == Code::kNotFound ? Status() : Status(there.error());
-    if (is_ours(*there, place_))
-      return there->terminating() ? await_end(session_, *there, deadline_) : Status();
+    if (!there && there.error().code != Code::kNotFound) return there.error();
+    if (there && is_ours(*there, place_) && there->terminating()) {
+      if (Status s = await_end(session_, *there, deadline_); !s) return s;
+    }
+    if (!there || is_ours(*there, place_)) return try_out(object);
     std::string name = display_name(*key.kind, key.name);
     if (key.kind->kind != "PersistentVolumeClaim")
       return Error(Code::kConflict, name + " exists in the namespace " + place_.ns +
@@ -206,16 +246,14 @@ class Starter {
   }
 
   Status apply(const json::object& object) {
-    Manifest manifest{"", key_of(object), object};
-    const ObjectKey& key = manifest.key;
+    ObjectKey key = key_of(object);
     if (borrowed_.count(key) != 0) return {};
-    ApplyOptions options{.field_manager = "kubus-compose", .force = true};
-    auto done = apply_manifest(session_, manifest, options);
+    auto done = send(object, false);
     // The command of a Job can't change: another Job replaces it.
     if (!done && done.error().code == Code::kInvalid && key.kind->resource == "jobs") {
       auto old = session_.get(key);
       if (Status s = old ? retire(*old) : Status(); !s) return s;
-      done = apply_manifest(session_, manifest, options);
+      done = send(object, false);
     }
     if (!done) return Error(done.error().code, key.name + ": " + done.error().message);
     std::printf("%s %s\n", display_name(*key.kind, key.name).c_str(), *done);
@@ -223,28 +261,87 @@ class Starter {
     return {};
   }
 
+  // Returns the workload with the versions of its imported image, configs and secrets.
+  json::object with_inputs(json::object workload) {
+    json::object& pod = Service::part(Service::part(workload, "spec"), "template");
+    std::string inputs = imported_digest(
+        session_, pod.at("spec").at("containers").at(0).at("image").as_string().c_str());
+    for (const auto& [kind_name, name] : sources_of(workload)) {
+      const schema::KindInfo& kind = schema::builtin_kind("", kind_name);
+      auto source = session_.get({&kind, place_.ns, name});
+      if (!source) {
+        std::fprintf(stderr, "%s doesn't exist in the namespace %s; Pods wait for it\n",
+                     display_name(kind, name).c_str(), place_.ns.c_str());
+      } else if (kind_name != "PersistentVolumeClaim") {
+        inputs +=
+            (inputs.empty() ? "" : ",") + name + "@" + std::to_string(source->revision().value());
+      }
+    }
+    if (!inputs.empty())
+      Service::part(Service::part(pod, "metadata"), "annotations")[kInputsAnnotation] = inputs;
+    return workload;
+  }
+
   Status await(const Workload& workload, Condition wanted) {
+    ObjectKey key = key_of(workload.object);
+    kit::Informer own(
+        session_.host().ports(), session_.client(),
+        {.kind = key.kind, .ns = key.ns, .field_selector = "metadata.name=" + key.name});
+    kit::Informer pods(session_.host().ports(), session_.client(),
+                       {.kind = &schema::builtin_kind("", "pods"),
+                        .ns = key.ns,
+                        .label_selector = selector_of(place_, workload.service)});
     State state;
-    Status waited =
-        await_object(session_, key_of(workload.object), deadline_, [&](const Object& now) {
-          if (now) state = state_of(now, wanted);
-          return state.reached || !state.failure.empty();
-        });
-    if (waited && state.failure.empty()) return {};
+    bool completed = false;
+    own.on_change([&](const kit::Informer::Change& change) {
+      if (change.now && !state.reached) state = state_of(change.now, wanted);
+    });
+    pods.on_change([&](const kit::Informer::Change&) {
+      completed = !pods.all().empty() &&
+                  std::all_of(pods.all().begin(), pods.all().end(),
+                              [](const auto& pod) { return has_completed(pod.second); });
+    });
+    own.start();
+    pods.start();
+    if (!session_.run_until([&] {
+          return state.reached || completed || !state.failure.empty() || deadline_.passed();
+        }))
+      return Error(Code::kTimeout, "interrupted");
+    if (state.reached || completed) return {};
     std::string why = state.failure.empty() ? reason_of(session_, place_, workload.service)
                                             : ": " + state.failure;
     return Error(Code::kTimeout, "the service " + workload.service + " isn't ready" + why);
   }
 
-  // Deletes the workloads of services that have another kind now, and reports or deletes those of
-  // services that the files no longer have. Their successors may use the same volumes.
+  // Deletes the names and policies that the files no longer have, except those of services that
+  // keep running.
+  Status prune(const Translation& translation, bool remove_orphans) {
+    std::set<ObjectKey> wanted;
+    for (const json::value& object : translation.shared) wanted.insert(key_of(object.as_object()));
+    for (const auto& [group, resource] : kNamesAndPolicies) {
+      auto objects = objects_of(session_, schema::builtin_kind(group, resource), place_);
+      if (!objects) return objects.error();
+      for (const Object& object : *objects) {
+        std::string service(object.label(kServiceLabel).value_or(""));
+        if (wanted.count(object.key()) != 0 || translation.inactive.count(service) != 0) continue;
+        if (!remove_orphans && find_workload(translation, service) == nullptr) continue;
+        if (Status s = remove(session_, object); !s) return s;
+      }
+    }
+    return {};
+  }
+
+  // Deletes the workloads that have ended, so that they run again, and those of services that have
+  // another kind now. Reports or deletes those of services that the files no longer have. All that
+  // comes first, because their successors may use the same volumes.
   Status retire_old(const Translation& translation, bool remove_orphans) {
     for (const auto& [group, resource] : kWorkloads) {
       auto objects = objects_of(session_, schema::builtin_kind(group, resource), place_);
       if (!objects) return objects.error();
       for (const Object& object : *objects) {
         const Workload* now = find_workload(translation, object.name());
-        if (now != nullptr && key_of(now->object) == object.key()) continue;
+        if (now != nullptr && key_of(now->object) == object.key() && !has_ended(object)) continue;
+        if (translation.inactive.count(std::string(object.name())) != 0) continue;
         if (now == nullptr && !remove_orphans) {
           std::fprintf(stderr, "%s is no longer in the file; --remove-orphans deletes it\n",
                        display_name(object.kind(), object.name()).c_str());
@@ -262,6 +359,33 @@ class Starter {
         kinds_.by_api_version(object.at("apiVersion").as_string(), object.at("kind").as_string());
     return {kind, kind->namespaced ? place_.ns : "",
             std::string(object.at("metadata").at("name").as_string())};
+  }
+
+  Result<const char*> send(const json::object& object, bool dry_run) {
+    return apply_manifest(session_, {"", key_of(object), object},
+                          {.field_manager = "kubus-compose", .force = true, .dry_run = dry_run});
+  }
+
+  Status try_out(json::object object) {
+    ObjectKey key = key_of(object);
+    auto done = send(object, true);
+    // A changed Job will be a new one.
+    if (!done && done.error().code == Code::kInvalid && key.kind->resource == "jobs") {
+      Service::part(object, "metadata")["name"] = object_name("new-" + key.name);
+      done = send(object, true);
+    }
+    if (done) return {};
+    return Error(done.error().code,
+                 key.name + ": " + done.error().message + "; nothing was changed");
+  }
+
+  bool has_ended(const Object& workload) {
+    if (workload.kind().resource == "jobs") {
+      State state = state_of(workload, Condition::kCompleted);
+      return state.reached || !state.failure.empty();
+    }
+    auto pods = pods_of(session_, place_, {std::string(workload.name())});
+    return pods && !pods->empty() && std::all_of(pods->begin(), pods->end(), has_completed);
   }
 
   // Deletes a workload, and returns when its containers have ended.
@@ -291,6 +415,7 @@ Status start(Session& session, const Place& place, const Translation& translatio
     if (Status s = starter.check(workload.object); !s) return s;
   }
   if (Status s = starter.retire_old(translation, options.remove_orphans); !s) return s;
+  if (Status s = starter.prune(translation, options.remove_orphans); !s) return s;
   for (const json::value& object : translation.shared) {
     if (Status s = starter.apply(object.as_object()); !s) return s;
   }
@@ -299,7 +424,7 @@ Status start(Session& session, const Place& place, const Translation& translatio
       if (Status s = starter.await(*find_workload(translation, d.service), d.condition); !s)
         return s;
     }
-    if (Status s = starter.apply(workload.object); !s) return s;
+    if (Status s = starter.apply(starter.with_inputs(workload.object)); !s) return s;
   }
   for (const Workload& workload : translation.workloads) {
     if (!options.wait) break;
@@ -314,7 +439,10 @@ Status stop(Session& session, const Place& place, bool volumes, const Deadline& 
     if (Status s = remove_all(session, schema::builtin_kind(group, resource), place); !s) return s;
   }
   if (Status s = await_pods_end(session, place, {}, deadline); !s) return s;
-  for (const char* resource : kOthers) {
+  for (const auto& [group, resource] : kNamesAndPolicies) {
+    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place); !s) return s;
+  }
+  for (const char* resource : kFiles) {
     if (Status s = remove_all(session, schema::builtin_kind("", resource), place); !s) return s;
   }
   if (volumes) {

@@ -21,9 +21,9 @@ struct StartOptions {
   bool remove_orphans = false;  // services that the files no longer have
 };
 
-// Applies everything, each workload once those that it depends on are far enough. Prints a line for
-// each object. kConflict, and nothing is changed: an object of somebody else has one of the names.
-// kTimeout names the service that isn't ready, and why.
+// Applies everything if the API accepts all of it, each workload once those that it depends on are
+// far enough. Prints a line for each object. kConflict, and nothing is changed: an object of
+// somebody else has one of the names. kTimeout names the service that isn't ready, and why.
 Status start(Session& session, const Place& place, const Translation& translation,
              const StartOptions& options, const Deadline& deadline, const schema::Registry& kinds);
 

@@ -3,12 +3,15 @@
 
 #include <algorithm>
 #include <boost/json/value.hpp>
-#include <iterator>
+#include <filesystem>
 
 #include "cli/cluster/files.h"
 #include "cli/compose/service.h"
-#include "cli/compose/translate.h"
 #include "cli/compose/values.h"
+#include "cli/resources.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/text_file.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -16,29 +19,36 @@ namespace {
 namespace json = boost::json;
 
 constexpr const char* kClaimSize = "10Gi";
-constexpr int kFileMode = 0444;
+constexpr int kFileMode = 0444, kMaxFileMode = 0777;
+constexpr size_t kMaxFileBytes = 1 << 20;
 
 // A volume entry in its long form.
 struct Mount {
   std::string type, source, target, subpath;
   bool read_only = false;
   std::string size;  // of a tmpfs
+  std::string propagation;
+  bool copy = true;  // an empty volume gets the image's files
 };
 
-// SOURCE:TARGET[:MODE], TARGET. A source that begins like a path is a folder of the node.
-Mount short_mount(const std::string& text) {
-  Mount out;
-  size_t colon = text.find(':');
-  out.target = text.substr(colon == std::string::npos ? 0 : colon + 1);
-  if (colon != std::string::npos) out.source = text.substr(0, colon);
-  if (size_t mode = out.target.find(':'); mode != std::string::npos) {
-    std::string flags = "," + out.target.substr(mode + 1) + ",";
-    out.read_only = flags.find(",ro,") != std::string::npos;
-    out.target.resize(mode);
+// SOURCE:TARGET[:FLAGS], TARGET. A source that begins like a path is a folder of the node.
+std::optional<Mount> short_mount(const Node& v, Report* report) {
+  std::vector<std::string> parts = split(v.text, ':');
+  bool gap =
+      v.text.starts_with(':') || v.text.ends_with(':') || v.text.find("::") != std::string::npos;
+  if (gap || parts.empty() || parts.size() > 3) {
+    report->error(v, "expected SOURCE:TARGET or SOURCE:TARGET:FLAGS, not \"" + v.text + "\"");
+    return std::nullopt;
   }
-  bool path =
-      !out.source.empty() && std::string_view("./~").find(out.source[0]) != std::string::npos;
-  out.type = path ? "bind" : "volume";
+  Mount out;
+  out.target = parts[parts.size() == 1 ? 0 : 1];
+  if (parts.size() > 1) out.source = parts[0];
+  for (const std::string& flag : split(parts.size() == 3 ? parts[2] : "", ',')) {
+    out.read_only |= flag == "ro";
+    out.copy &= flag != "nocopy";
+    if (flag.ends_with("shared") || flag.ends_with("slave")) out.propagation = flag;
+  }
+  out.type = out.source.find_first_of("./~") == 0 ? "bind" : "volume";
   return out;
 }
 
@@ -47,9 +57,16 @@ Mount long_mount(const Node& v, Report* report) {
             std::string(v.text_of("target"))};
   if (const Node* on = v.find("read_only")) out.read_only = bool_of(*on, report).value_or(false);
   if (const Node* volume = v.find("volume")) out.subpath = volume->text_of("subpath");
-  const Node* tmpfs = v.find("tmpfs");
-  const Node* size = tmpfs == nullptr ? nullptr : tmpfs->find("size");
-  if (size != nullptr) out.size = bytes_of(*size, report).value_or("");
+  if (const Node* bind = v.find("bind")) out.propagation = bind->text_of("propagation");
+  if (const Node* size = member(v.find("tmpfs"), "size"))
+    out.size = bytes_of(*size, report).value_or("");
+  out.copy = out.subpath.empty() && !is_true(member(v.find("volume"), "nocopy"));
+  return out;
+}
+
+std::string normal_path(const std::string& path) {
+  std::string out = std::filesystem::path(path).lexically_normal().string();
+  if (out.size() > 1 && out.ends_with('/')) out.pop_back();
   return out;
 }
 
@@ -59,32 +76,68 @@ json::object memory_volume(const std::string& size) {
   return {{"emptyDir", std::move(volume)}};
 }
 
-json::object directory_of(const Service& s, const Mount& m) {
-  std::string path = s.project.path_of(m.source);
-  struct stat file {};
-  bool is_file = ::stat(path.c_str(), &file) == 0 && !S_ISDIR(file.st_mode);
-  return {{"hostPath", json::object{{"path", path}, {"type", is_file ? "" : "DirectoryOrCreate"}}}};
+json::object node_path(const std::string& path, const char* type) {
+  return {{"hostPath", json::object{{"path", path}, {"type", type}}}};
 }
 
-// Adds a volume and mounts it. Several mounts may share a claim.
-void mount(Service& s, std::string name, json::object volume, const Mount& m) {
-  bool known = std::any_of(s.volumes.begin(), s.volumes.end(), [&](const json::value& v) {
-    return v.at("name") == json::string_view(name);
-  });
-  volume["name"] = name;
-  if (!known) s.volumes.emplace_back(std::move(volume));
-  json::object place{{"name", std::move(name)}, {"mountPath", m.target}};
+bool is_mounted(const Service& s, const std::string& target) {
+  return std::any_of(s.mounts.begin(), s.mounts.end(),
+                     [&](const json::value& m) { return m.at("mountPath").as_string() == target; });
+}
+
+// Adds a volume unless the Pod has it already, and returns its name. `wish` "": any name.
+std::string add_volume(Service& s, const std::string& wish, json::object volume) {
+  size_t number = s.mounts.size();
+  for (std::string name = object_name(wish);; name = "volume-" + std::to_string(number++)) {
+    if (name.empty()) continue;
+    volume["name"] = name;
+    auto known = std::find_if(s.volumes.begin(), s.volumes.end(), [&](const json::value& v) {
+      return v.at("name").as_string() == name;
+    });
+    if (known == s.volumes.end()) {
+      s.volumes.emplace_back(std::move(volume));
+      return name;
+    }
+    if (!wish.empty() && known->as_object() == volume) return name;
+  }
+}
+
+// Mounts a volume and returns its name.
+std::string mount(Service& s, const Node& at, const std::string& wish, json::object volume,
+                  const Mount& m) {
+  std::string name = add_volume(s, wish, std::move(volume)), target = normal_path(m.target);
+  if (!target.starts_with('/'))
+    s.report.error(at, "the path in the container must be absolute, not \"" + m.target + "\"");
+  if (is_mounted(s, target)) s.report.error(at, target + " is mounted twice");
+  if (m.subpath.starts_with('/') || ("/" + m.subpath + "/").find("/../") != std::string::npos)
+    s.report.error(at, "subpath must stay inside the volume");
+  json::object place{{"name", name}, {"mountPath", target}};
   if (m.read_only) place["readOnly"] = true;
   if (!m.subpath.empty()) place["subPath"] = m.subpath;
+  if (m.propagation.ends_with("slave")) place["mountPropagation"] = "HostToContainer";
+  if (m.propagation.ends_with("shared")) {
+    place["mountPropagation"] = "Bidirectional";
+    if (!is_true(s.node.find("privileged")))
+      s.report.error(at, m.propagation + " needs `privileged: true`");
+  }
   s.mounts.emplace_back(std::move(place));
+  return name;
 }
 
-// `external: true`, or the older `external: {name: …}`.
-bool is_external(const Node& definition) {
-  const Node* external = definition.find("external");
-  if (external == nullptr) return false;
-  Report ignored;
-  return external->is_map() || bool_of(*external, &ignored).value_or(false);
+void add_bind(Service& s, const Node& v, const Mount& m) {
+  if (m.source.empty()) return s.report.error(v, "a volume of type bind needs `source`");
+  std::string path = s.project.path_of(m.source);
+  struct stat file {};
+  bool found = ::stat(path.c_str(), &file) == 0;
+  if (path.ends_with("/docker.sock")) {
+    s.report.note(v, "Docker's socket doesn't show or control the containers of Kubus" +
+                         std::string(found ? "" : "; it doesn't exist here, and isn't mounted"));
+    // A directory in its place would keep Docker from starting.
+    if (!found) return;
+  }
+  const Node* create = member(v.find("bind"), "create_host_path");
+  const char* folder = create == nullptr || is_true(create) ? "DirectoryOrCreate" : "Directory";
+  mount(s, v, "", node_path(path, found && !S_ISDIR(file.st_mode) ? "" : folder), m);
 }
 
 // Returns the name that the definition of a volume, config or secret gives its object.
@@ -95,32 +148,105 @@ std::string defined_name(const Node& definition, std::string_view key) {
   return object_name(given.empty() ? key : given);
 }
 
-void add_mount(Service& s, const Node& v) {
-  Mount m = v.is_map() ? long_mount(v, &s.report) : short_mount(v.text);
-  if (!m.target.starts_with("/"))
-    return s.report.error(v,
-                          "the path in the container must be absolute, not \"" + m.target + "\"");
-  std::string own = "volume-" + std::to_string(s.mounts.size());
+// ---- driver_opts ----
+
+// Whether the volume is a claim, and not what its `driver_opts` name.
+bool is_claim(const Node& definition) {
+  const Node* options = definition.find("driver_opts");
+  return is_external(definition) || options == nullptr ||
+         std::all_of(options->members.begin(), options->members.end(),
+                     [](const auto& option) { return option.first == "size"; });
+}
+
+// `device` is [SERVER]:PATH.
+json::object nfs_volume(const Node& options, Report* report) {
+  std::string device(options.text_of("device"));
+  size_t colon = device.find(":/");
+  json::object nfs{{"server", colon == std::string::npos ? "" : device.substr(0, colon)},
+                   {"path", device.substr(colon == std::string::npos ? 0 : colon + 1)}};
+  for (const std::string& option : split(std::string(options.text_of("o")), ',')) {
+    std::string name = option.substr(0, option.find('='));
+    if (name == "addr") {
+      nfs["server"] = option.substr(std::min(option.size(), name.size() + 1));
+    } else if (name == "ro") {
+      nfs["readOnly"] = true;
+    } else if (name == "port" || name == "mountport" || name == "sec" || name == "xprtsec") {
+      report->error(options, "the NFS option " + name +
+                                 " needs a PersistentVolume with mountOptions; "
+                                 "name its claim as an external volume");
+    } else if (name != "rw" && !name.empty()) {
+      report->note(options, "the NFS option " + name + " has no effect");
+    }
+  }
+  if (nfs["server"].as_string().empty() || !nfs["path"].as_string().starts_with('/'))
+    report->error(options, "an NFS volume needs `o: addr=SERVER` and `device: \":/PATH\"`");
+  return {{"nfs", std::move(nfs)}};
+}
+
+// Returns the source of a volume that is no claim.
+json::object driver_volume(const Project& project, const Node& options, Report* report) {
+  std::string_view type = options.text_of("type"), device = options.text_of("device");
+  std::string flags = "," + std::string(options.text_of("o")) + ",";
+  if (type == "nfs" || type == "nfs4") return nfs_volume(options, report);
+  bool bind =
+      flags.find(",bind,") != std::string::npos || flags.find(",rbind,") != std::string::npos;
+  if (!bind || device.empty())
+    report->error(options,
+                  "driver_opts can name a folder (`o: bind` and `device`), an NFS export or a "
+                  "`size`; mount anything else on the node, and bind its folder");
+  return node_path(project.path_of(device), "Directory");
+}
+
+void add_named_volume(Service& s, const Node& v, Mount m) {
+  const Node* definition = member(s.project.root.find("volumes"), m.source);
+  if (definition == nullptr)
+    return s.report.error(v, "the volume " + m.source + " isn't listed in `volumes`");
+  std::string name = defined_name(*definition, m.source);
+  json::object volume{{"persistentVolumeClaim", json::object{{"claimName", name}}}};
+  if (!is_claim(*definition)) {
+    const Node& options = *definition->find("driver_opts");
+    Report ignored;  // storage_objects() reports each definition once
+    volume = driver_volume(s.project, options, &ignored);
+    m.read_only |=
+        ("," + std::string(options.text_of("o")) + ",").find(",ro,") != std::string::npos;
+    m.copy &= !m.read_only;
+  }
+  name = mount(s, v, name, std::move(volume), m);
+  if (m.copy) s.annotate(agents::kFillFromImage, name);
+}
+
+// ---- the fields ----
+
+void add_mount(Service& s, const Node& v, const Mount& m) {
   s.writes |= !m.read_only && !m.source.empty();
   if (m.type == "tmpfs") {
-    mount(s, own, memory_volume(m.size), m);
+    mount(s, v, "", memory_volume(m.size), m);
   } else if (m.type == "bind") {
-    mount(s, own, directory_of(s, m), m);
+    add_bind(s, v, m);
   } else if (m.type != "volume") {
-    s.report.error(v, "volumes of type \"" + m.type + "\" aren't supported");
+    s.report.error(v, "`type` must be volume, bind or tmpfs, not \"" + m.type + "\"");
   } else if (m.source.empty()) {
-    mount(s, own, {{"emptyDir", json::object()}}, m);
+    s.report.note(
+        v, m.target + " is emptied when the Pod is replaced; name the volume to keep its files");
+    std::string name = mount(s, v, "", {{"emptyDir", json::object()}}, m);
+    if (m.copy) s.annotate(agents::kFillFromImage, name);
   } else {
-    const Node* all = s.project.root.find("volumes");
-    if (all == nullptr || all->find(m.source) == nullptr)
-      return s.report.error(v, "the volume " + m.source + " isn't listed in `volumes`");
-    std::string claim = defined_name(*all->find(m.source), m.source);
-    mount(s, claim, {{"persistentVolumeClaim", json::object{{"claimName", claim}}}}, m);
+    add_named_volume(s, v, m);
   }
 }
 
+// Of several entries for one path, the last counts.
 void set_volumes(Service& s, const Node& v) {
-  for (const Node& entry : v.items) add_mount(s, entry);
+  std::vector<std::pair<const Node*, Mount>> all;
+  for (const Node& entry : v.items) {
+    auto m = entry.is_map() ? long_mount(entry, &s.report) : short_mount(entry, &s.report);
+    if (!m) continue;
+    std::erase_if(all, [&](const auto& old) {
+      return normal_path(old.second.target) == normal_path(m->target);
+    });
+    all.emplace_back(&entry, *std::move(m));
+  }
+  for (const auto& [entry, m] : all) add_mount(s, *entry, m);
 }
 
 // PATH[:OPTIONS], with size=… among the options.
@@ -134,14 +260,37 @@ void set_tmpfs(Service& s, const Node& v) {
       number.text = text.substr(size + 5, text.find(',', size) - size - 5);
       m.size = bytes_of(number, &s.report).value_or("");
     }
-    mount(s, "volume-" + std::to_string(s.mounts.size()), memory_volume(m.size), m);
+    mount(s, v, "", memory_volume(m.size), m);
   }
 }
 
 void set_shm_size(Service& s, const Node& v) {
   Mount m;
   m.target = "/dev/shm";
-  mount(s, "shm", memory_volume(bytes_of(v, &s.report).value_or("")), m);
+  auto size = bytes_of(v, &s.report);
+  if (size && !is_mounted(s, m.target)) mount(s, v, "shm", memory_volume(*size), m);
+}
+
+// SOURCE[:TARGET][:PERMISSIONS]
+void set_devices(Service& s, const Node& v) {
+  for (const Node& entry : v.items) {
+    std::vector<std::string> parts = split(entry.text, ':');
+    if (entry.is_map())
+      parts = {std::string(entry.text_of("source")), std::string(entry.text_of("target")),
+               std::string(entry.text_of("permissions"))};
+    if (parts.size() == 2 && !parts[1].starts_with('/')) parts.insert(parts.begin() + 1, "");
+    parts.resize(3);
+    if (!parts[0].starts_with('/')) {
+      s.report.error(entry, "expected the path of a device, not \"" + parts[0] + "\"");
+      continue;
+    }
+    Mount m;
+    m.target = parts[1].empty() ? parts[0] : parts[1];
+    m.read_only = !parts[2].empty() && parts[2].find('w') == std::string::npos;
+    s.annotate(agents::kDeviceVolumes,
+               mount(s, entry, "", node_path(normal_path(parts[0]), ""), m));
+    s.writes = true;
+  }
 }
 
 // ---- configs and secrets ----
@@ -157,10 +306,17 @@ std::string file_object_name(const FileKind& kind, const Node* definition, std::
   return kind.prefix + object_name(name);
 }
 
-int mode_of(const Node& v) {
-  std::string_view text = v.text_of("mode");
-  return text.empty() ? kFileMode
-                      : static_cast<int>(std::strtol(std::string(text).c_str(), nullptr, 8));
+// Octal, but a number without quotes and a leading 0 is decimal.
+int mode_of(const Node& entry, Report* report) {
+  const Node* mode = entry.find("mode");
+  if (mode == nullptr) return kFileMode;
+  Report ignored;
+  std::string text = variable_text(*mode, &ignored);
+  char* end = nullptr;
+  long number = std::strtol(text.c_str(), &end, mode->plain ? 10 : 8);
+  if (text.empty() || *end != '\0' || number < 0 || number > kMaxFileMode)
+    report->error(*mode, "expected a mode such as 0440, not \"" + mode->text + "\"");
+  return static_cast<int>(number);
 }
 
 void set_files(Service& s, const Node& v, const FileKind& kind) {
@@ -180,8 +336,9 @@ void set_files(Service& s, const Node& v, const FileKind& kind) {
     m.read_only = true;
     std::string object = file_object_name(kind, definition, source);
     bool secret = kind.list == kSecrets.list;
-    json::object from{{secret ? "secretName" : "name", object}, {"defaultMode", mode_of(entry)}};
-    mount(s, object, {{secret ? "secret" : "configMap", std::move(from)}}, m);
+    json::object from{{secret ? "secretName" : "name", object},
+                      {"defaultMode", mode_of(entry, &s.report)}};
+    mount(s, entry, object, {{secret ? "secret" : "configMap", std::move(from)}}, m);
   }
 }
 void set_configs(Service& s, const Node& v) {
@@ -215,18 +372,49 @@ std::optional<std::string> content_of(const Project& project, const Node& v, Rep
   return text ? std::optional(*text) : std::nullopt;
 }
 
+bool is_used(const Project& project, const FileKind& kind, const std::string& name) {
+  for (const auto& [service, fields] : project.services().members) {
+    const Node* entries = fields.find(kind.list);
+    if (entries != nullptr &&
+        std::any_of(entries->items.begin(), entries->items.end(), [&](const Node& entry) {
+          return entry.text == name || entry.text_of("source") == name;
+        }))
+      return true;
+  }
+  return false;
+}
+
+// Adds the object unless another definition has its name.
+void add_object(json::object object, const Node& at, Report* report, json::array* out) {
+  const json::string& name = object.at("metadata").at("name").as_string();
+  bool taken = std::any_of(out->begin(), out->end(), [&](const json::value& other) {
+    return other.at("kind") == object.at("kind") && other.at("metadata") == object.at("metadata");
+  });
+  if (name.empty() || taken)
+    return report->error(at, "the name becomes \"" + std::string(name) +
+                                 "\", which is empty or in use; choose another");
+  out->emplace_back(std::move(object));
+}
+
 void add_files(const Project& project, const FileKind& kind, Report* report, json::array* out) {
   const Node* all = project.root.find(kind.list);
   if (all == nullptr) return;
   for (const auto& [name, definition] : all->members) {
-    if (is_external(definition)) continue;
+    if (is_external(definition) || !is_used(project, kind, name)) continue;
     auto content = content_of(project, definition, report);
     if (!content) continue;
+    if (content->size() > kMaxFileBytes)
+      report->error(definition, name + " exceeds 1 MiB; mount it as a volume");
     bool secret = kind.list == kSecrets.list;
     json::object o =
         object(secret ? "Secret" : "ConfigMap", file_object_name(kind, &definition, name));
-    o[secret ? "stringData" : "data"] = json::object{{"content", *content}};
-    out->emplace_back(std::move(o));
+    if (auto text = codec::decode_text(*content); text && *text == *content) {
+      o[secret ? "stringData" : "data"] = json::object{{"content", *content}};
+    } else {
+      o[secret ? "data" : "binaryData"] =
+          json::object{{"content", codec::base64(as_bytes(*content))}};
+    }
+    add_object(std::move(o), definition, report, out);
   }
 }
 
@@ -237,6 +425,11 @@ std::string claim_size(const Node& definition, Report* report) {
 }
 
 }  // namespace
+
+bool is_external(const Node& definition) {
+  const Node* external = definition.find("external");
+  return external != nullptr && (external->is_map() || is_true(external));
+}
 
 std::set<ObjectName> external_objects(const Project& project) {
   std::set<ObjectName> out;
@@ -258,10 +451,15 @@ json::array storage_objects(const Project& project, Report* report) {
   for (size_t i = 0; volumes != nullptr && i < volumes->members.size(); ++i) {
     const auto& [name, definition] = volumes->members[i];
     if (is_external(definition)) continue;
+    if (const Node* driver = definition.find("driver")) is_one_of(*driver, {"local"}, report);
+    if (!is_claim(definition)) {
+      driver_volume(project, *definition.find("driver_opts"), report);
+      continue;
+    }
     json::object claim = object("PersistentVolumeClaim", defined_name(definition, name));
     claim["spec"] = {{"accessModes", json::array{"ReadWriteOnce"}},
                      {"resources", {{"requests", {{"storage", claim_size(definition, report)}}}}}};
-    out.emplace_back(std::move(claim));
+    add_object(std::move(claim), definition, report, &out);
   }
   add_files(project, kConfigs, report, &out);
   add_files(project, kSecrets, report, &out);
@@ -270,8 +468,13 @@ json::array storage_objects(const Project& project, Report* report) {
 
 const std::vector<Field>& storage_fields() {
   static const std::vector<Field> kFields{
-      {"volumes", set_volumes}, {"tmpfs", set_tmpfs},     {"shm_size", set_shm_size},
-      {"configs", set_configs}, {"secrets", set_secrets}, {"storage_opt", nullptr, "use a volume"},
+      {"volumes", set_volumes},
+      {"tmpfs", set_tmpfs},
+      {"shm_size", set_shm_size},
+      {"configs", set_configs},
+      {"secrets", set_secrets},
+      {"devices", set_devices},
+      {"storage_opt", nullptr, "use a volume"},
   };
   return kFields;
 }

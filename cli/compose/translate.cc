@@ -5,7 +5,13 @@
 #include <set>
 
 #include "cli/compose/service.h"
+#include "cli/compose/shape.h"
 #include "cli/compose/values.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/quantity.h"
+#include "schemas/lib/validation/validation.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -19,14 +25,6 @@ constexpr int64_t kForever = INT32_MAX;  // attempts of a Job
 constexpr std::string_view kOwnFields[] = {"depends_on", "deploy", "links",  "profiles",
                                            "restart",    "scale",  "extends"};
 
-json::object labels_of(const Project& project, const std::string& service) {
-  return {{kServiceLabel, service}, {kProjectLabel, project.name}};
-}
-
-const Node* member(const Node* node, std::string_view name) {
-  return node == nullptr ? nullptr : node->find(name);
-}
-
 // ---- dependencies ----
 
 std::vector<Dependency> dependencies_of(const Project& project, const Node& service,
@@ -38,15 +36,20 @@ std::vector<Dependency> dependencies_of(const Project& project, const Node& serv
       if (required) report->error(at, "there is no active service " + name);
       return;
     }
-    Dependency one{object_name(name)};
+    Dependency one{service_name(name)};
     if (condition == "service_healthy") one.condition = Condition::kHealthy;
     if (condition == "service_completed_successfully") one.condition = Condition::kCompleted;
     out.push_back(std::move(one));
   };
   if (const Node* names = service.find("depends_on")) {
     for (const Node& item : names->items) add(item, item.text, "", true);
-    for (const auto& [name, how] : names->members)
-      add(how, name, how.text_of("condition"), how.text_of("required") != "false");
+    for (const auto& [name, how] : names->members) {
+      if (const Node* condition = how.find("condition"))
+        is_one_of(*condition,
+                  {"service_started", "service_healthy", "service_completed_successfully"}, report);
+      const Node* required = how.find("required");
+      add(how, name, how.text_of("condition"), required == nullptr || is_true(required));
+    }
   }
   if (const Node* links = service.find("links")) {
     for (const Node& item : links->items)
@@ -100,6 +103,8 @@ Restart restart_of(const Service& s) {
   const Node* policy = member(s.node.find("deploy"), "restart_policy");
   if (policy != nullptr) {
     std::string_view condition = policy->text_of("condition");
+    if (const Node* given = policy->find("condition"))
+      is_one_of(*given, {"none", "on-failure", "any"}, &s.report);
     out.policy = condition == "none" ? "no" : condition == "on-failure" ? condition : "always";
     if (const Node* n = policy->find("max_attempts"))
       out.attempts = integer_of(*n, &s.report).value_or(0);
@@ -112,9 +117,22 @@ Restart restart_of(const Service& s) {
       out.attempts = integer_of(attempts, &s.report).value_or(0);
     }
     if (out.policy == "false") out.policy = "no";
-    if (out.policy != "no" && out.policy != "on-failure") out.policy = "always";
+    if (out.policy == "unless-stopped") out.policy = "always";
+    if (!out.policy.empty() && out.policy != "no" && out.policy != "on-failure" &&
+        out.policy != "always")
+      is_one_of(*restart, {"no", "always", "on-failure", "unless-stopped"}, &s.report);
   }
+  if (out.attempts == 0) out.attempts = kForever;
   return out;
+}
+
+// Where Docker's defaults differ from those of Kubernetes.
+void set_defaults(Service& s) {
+  s.container["imagePullPolicy"] = "IfNotPresent";
+  s.pod["automountServiceAccountToken"] = false;
+  s.pod["enableServiceLinks"] = false;
+  Service::part(Service::part(s.pod, "securityContext"), "seccompProfile")["type"] =
+      "RuntimeDefault";
 }
 
 void translate_fields(Service& s) {
@@ -153,9 +171,12 @@ void set_placement(Service& s, const Node& deploy) {
     if (name.starts_with("node.labels.")) name = name.substr(12);
     if (equals == std::string::npos || name.starts_with("node.")) {
       s.report.error(item, "only node.hostname and node.labels.NAME with == are supported");
-    } else {
-      Service::part(s.pod, "nodeSelector")[name] = trim(item.text.substr(equals + 2));
+      continue;
     }
+    std::string value = trim(item.text.substr(equals + 2));
+    if (s.check(item, "the label " + name, validation::check_qualified_name(name)) &&
+        s.check(item, "the value " + value, validation::check_label_value(value)))
+      Service::part(s.pod, "nodeSelector")[name] = value;
   }
 }
 
@@ -165,6 +186,7 @@ json::object pod_template(Service& s) {
   for (const auto& [name, value] : s.environment)
     environment.push_back({{"name", name}, {"value", without_references(value)}});
   if (!environment.empty()) s.container["env"] = std::move(environment);
+  if (!s.ports.empty()) s.container["ports"] = s.ports;
   if (!s.mounts.empty()) s.container["volumeMounts"] = s.mounts;
   if (!s.volumes.empty()) s.pod["volumes"] = s.volumes;
   s.pod["containers"] = json::array{s.container};
@@ -173,12 +195,24 @@ json::object pod_template(Service& s) {
   return {{"metadata", std::move(meta)}, {"spec", s.pod}};
 }
 
+// Returns nullptr if the file doesn't say how many there are.
+const Node* replicas_of(const Service& s) {
+  const Node* replicas = member(s.node.find("deploy"), "replicas");
+  return replicas != nullptr ? replicas : s.node.find("scale");
+}
+
 json::object job_spec(Service& s, const Restart& restart) {
   bool again = restart.policy == "on-failure";
   s.pod["restartPolicy"] = again ? "OnFailure" : "Never";
-  return {{"backoffLimit", again ? restart.attempts : 0},
-          {"podReplacementPolicy", "Failed"},
-          {"template", pod_template(s)}};
+  json::object spec{{"backoffLimit", again ? restart.attempts : 0},
+                    {"podReplacementPolicy", "Failed"}};
+  if (const Node* replicas = replicas_of(s)) {
+    int64_t count = integer_of(*replicas, &s.report).value_or(1);
+    spec["completions"] = count;
+    spec["parallelism"] = count;
+  }
+  spec["template"] = pod_template(s);
+  return spec;
 }
 
 // Docker stops a container before it starts the next one. Several replicas are replaced one by one
@@ -192,8 +226,7 @@ bool stops_first(const Service& s, int64_t replicas) {
 
 json::object server_spec(Service& s, bool global) {
   json::object spec{{"selector", {{"matchLabels", labels_of(s.project, s.name)}}}};
-  const Node* replicas = member(s.node.find("deploy"), "replicas");
-  if (replicas == nullptr) replicas = s.node.find("scale");
+  const Node* replicas = replicas_of(s);
   int64_t count = replicas == nullptr ? 1 : integer_of(*replicas, &s.report).value_or(1);
   if (replicas != nullptr && !global) spec["replicas"] = count;
   if (!global && stops_first(s, count)) spec["strategy"] = {{"type", "Recreate"}};
@@ -209,15 +242,52 @@ json::object workload_of(Service& s, bool must_complete) {
   if (deploy != nullptr) {
     if (const Node* resources = deploy->find("resources")) set_resources(s, *resources);
     set_placement(s, *deploy);
+    if (const Node* mode = deploy->find("mode"))
+      is_one_of(*mode, {"replicated", "global"}, &s.report);
+    if (const Node* order = member(deploy->find("update_config"), "order"))
+      is_one_of(*order, {"stop-first", "start-first"}, &s.report);
   }
   Restart restart = restart_of(s);
   bool ends = must_complete || restart.policy == "no" || restart.policy == "on-failure";
+  if (!ends && restart.policy.empty()) s.annotations[agents::kKeepCompleted] = "true";
   bool global = deploy != nullptr && deploy->text_of("mode") == "global";
   const char* kind = ends ? "Job" : global ? "DaemonSet" : "Deployment";
   return {{"apiVersion", ends ? "batch/v1" : "apps/v1"},
           {"kind", kind},
           {"metadata", {{"name", s.name}, {"labels", labels_of(s.project, s.name)}}},
           {"spec", ends ? job_spec(s, restart) : server_spec(s, global)}};
+}
+
+// ---- the API's rules ----
+
+void check_resources(Service& s) {
+  json::value* resources = s.container.if_contains("resources");
+  const json::value* limits = resources ? resources->as_object().if_contains("limits") : nullptr;
+  if (limits == nullptr) return;
+  for (const auto& limit : limits->as_object()) {
+    auto most = Quantity::parse(limit.value().as_string());
+    auto least = Quantity::parse(resources->at("requests").at(limit.key()).as_string());
+    if (most && least && *least > *most)
+      s.report.error(s.node,
+                     "the reservation of " + std::string(limit.key()) + " exceeds its limit");
+  }
+}
+
+// Checks what no single field shows, and the rules of the schema.
+void check_workload(Service& s, const json::object& workload) {
+  constexpr size_t kMaxAnnotationBytes = 256 << 10;
+  size_t bytes = 0;
+  for (const auto& one : s.annotations) bytes += one.key().size() + one.value().as_string().size();
+  if (bytes > kMaxAnnotationBytes) s.report.error(s.node, "the labels exceed 256 KiB");
+  check_resources(s);
+  const schema::KindInfo& kind = *schema::builtin_registry().by_api_version(
+      workload.at("apiVersion").as_string(), workload.at("kind").as_string());
+  std::vector<codec::Problem> problems;
+  auto encoded = codec::from_value(kind, workload, &problems);
+  if (!encoded) return s.report.error(s.node, encoded.error().message);
+  validation::FieldErrors errors;
+  validation::check(*kind.type, workload, "", &errors);
+  if (!errors.empty()) s.report.error(s.node, errors.error(kind.kind, s.name).message);
 }
 
 // ---- names ----
@@ -234,19 +304,30 @@ json::object name_service(const Project& project, const std::string& name,
             {"selector", labels_of(project, service)}}}};
 }
 
-// Returns the DNS names of each service: its own, aliases, and names in links to it.
-std::map<std::string, std::string> link_names(const Project& project) {
-  std::map<std::string, std::string> out;
-  for (const auto& [name, service] : project.services().members) {
+// Adds the names that links of other services give to this one.
+void add_link_names(Service& s, const std::string& given) {
+  for (const auto& [name, service] : s.project.services().members) {
     const Node* links = service.find("links");
     for (size_t i = 0; links != nullptr && i < links->items.size(); ++i) {
-      const std::string& link = links->items[i].text;
-      size_t colon = link.find(':');
-      if (colon != std::string::npos)
-        out[object_name(link.substr(colon + 1))] = object_name(link.substr(0, colon));
+      const Node& link = links->items[i];
+      if (link.text.starts_with(given + ":")) s.add_alias(link, link.text.substr(given.size() + 1));
     }
   }
-  return out;
+}
+
+// Adds a Service for each name of the service. Names that no Service can have, or that another
+// service has too, are listed in an annotation. `owners`: the service of each Service.
+void add_names(const Service& s, std::map<std::string, std::string>* owners, json::array* out) {
+  std::string more;
+  for (const std::string& alias : std::set(s.aliases.begin(), s.aliases.end())) {
+    auto [owner, fresh] = owners->emplace(service_name(alias), s.name);
+    if (fresh) out->emplace_back(name_service(s.project, owner->first, s.name));
+    if (owner->first != alias || owner->second != s.name) more += (more.empty() ? "" : ",") + alias;
+  }
+  json::object own = name_service(s.project, s.name, s.name);
+  if (!more.empty())
+    Service::part(Service::part(own, "metadata"), "annotations")[agents::kDnsNames] = more;
+  out->emplace_back(std::move(own));
 }
 
 // Returns the services that others wait for until they have ended.
@@ -263,24 +344,58 @@ std::set<std::string> completing_services(const Project& project) {
 
 }  // namespace
 
+json::object labels_of(const Project& project, const std::string& service) {
+  return {{kServiceLabel, service}, {kProjectLabel, project.name}};
+}
+
+void Service::add_alias(const Node& at, const std::string& alias) {
+  if (agents::is_host_name(alias)) return aliases.push_back(to_lower(alias));
+  report.error(
+      at, "\"" + alias + "\" is no host name: use up to 63 letters, digits, - and _ between dots");
+}
+
+void Service::annotate(const char* key, const std::string& value) {
+  const json::value* earlier = annotations.if_contains(key);
+  std::string all = earlier == nullptr ? value : std::string(earlier->as_string()) + "," + value;
+  annotations[key] = all;
+}
+
+bool Service::check(const Node& at, const std::string& what, const std::string& broken_rule) {
+  if (!broken_rule.empty()) report.error(at, what + " is invalid: " + broken_rule);
+  return broken_rule.empty();
+}
+
 Translation translate(const Project& project, Report* report) {
   Translation out;
-  out.shared = storage_objects(project, report);
+  for (const std::string& note : project.report.notes()) report->note(note);
+  if (check_file_shape(project.root, report)) out.shared = storage_objects(project, report);
+  for (const auto& [given, node] : project.inactive.members) {
+    check_service_shape(node, given, report);
+    out.inactive.insert(service_name(given));
+  }
   std::set<std::string> completing = completing_services(project);
-  std::map<std::string, std::string> names = link_names(project);
+  std::map<std::string, std::string> owners;
+  for (const auto& [given, node] : project.services().members) {
+    std::string name = service_name(given);
+    if (!owners.emplace(name, name).second || out.inactive.count(name) != 0)
+      report->error(node, "the objects of two services would be called " + name + "; rename one");
+  }
   std::vector<Workload> workloads;
   for (const auto& [given, node] : project.services().members) {
-    Service s{project, *report, node, object_name(given)};
-    if (s.name != given)
-      report->note(node, "the service " + given + " is called " + s.name + ", also in the DNS");
+    if (!check_service_shape(node, given, report)) continue;
+    Service s{project, *report, node, service_name(given)};
+    size_t errors = report->errors().size();
+    s.add_alias(node, given);
+    add_link_names(s, given);
+    set_defaults(s);
     translate_fields(s);
-    names[s.name] = s.name;
-    for (const std::string& alias : s.aliases) names.emplace(object_name(alias), s.name);
-    workloads.push_back({s.name, workload_of(s, completing.count(s.name) != 0),
-                         dependencies_of(project, node, report)});
+    json::object workload = workload_of(s, completing.count(s.name) != 0);
+    if (report->errors().size() == errors) check_workload(s, workload);
+    workloads.push_back({s.name, std::move(workload), dependencies_of(project, node, report)});
+    add_names(s, &owners, &out.shared);
+    if (auto policy = network_policy(s)) out.shared.emplace_back(*std::move(policy));
+    if (s.build) out.builds.push_back(*s.build);
   }
-  for (const auto& [name, service] : names)
-    out.shared.emplace_back(name_service(project, name, service));
   for (json::value& object : out.shared)
     Service::part(Service::part(object.as_object(), "metadata"), "labels")[kProjectLabel] =
         project.name;

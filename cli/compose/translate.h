@@ -29,9 +29,20 @@ struct Workload {
   std::vector<Dependency> after;
 };
 
+struct Build {
+  std::string place;  // "compose.yaml:3"
+  std::string image;
+  std::vector<std::string> arguments;  // of `docker build`; the context is the last
+  std::string dockerfile_text;         // "": the Dockerfile is a file
+  bool always = false;                 // also if the image was imported already
+  bool may_be_pulled = false;          // the file names the image
+};
+
 struct Translation {
-  boost::json::array shared;        // volumes, configs, secrets, and a Service for each DNS name
+  boost::json::array shared;        // volumes, configs, secrets, Services and NetworkPolicies
   std::vector<Workload> workloads;  // each behind those that it depends on
+  std::vector<Build> builds;
+  std::set<std::string> inactive;  // services of other profiles
 };
 
 // Reports all that has no equivalent. If there are errors, the result is incomplete.

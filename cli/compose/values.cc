@@ -1,5 +1,7 @@
 #include "cli/compose/values.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 
@@ -30,7 +32,8 @@ std::optional<int64_t> factor_of(std::string_view unit) {
 }
 
 // Splits a command as a shell does, without expanding anything.
-std::optional<json::array> split_words(std::string_view text) {
+std::optional<json::array> split_words(const Node& node, Report* report) {
+  const std::string& text = node.text;
   json::array out;
   std::string word;
   bool in_word = false;
@@ -39,19 +42,24 @@ std::optional<json::array> split_words(std::string_view text) {
     char c = text[i];
     if (quote != '\0' && c == quote) {
       quote = '\0';
-    } else if (c == '\\' && quote != '\'' && i + 1 < text.size()) {
-      char next = text[++i];
-      if (quote == '"' && next != '"' && next != '\\' && next != '$' && next != '`') word += c;
-      word += next;
+    } else if (c == '\\' && quote != '\'') {
+      if (++i == text.size()) return std::nullopt;
+      word += text[i] == 'n' ? '\n' : text[i] == 't' ? '\t' : text[i];
       in_word = true;
     } else if (quote != '\0') {
       word += c;
     } else if (c == '\'' || c == '"') {
       quote = c;
       in_word = true;
-    } else if (c == ' ' || c == '\t' || c == '\n') {
+    } else if (c == ' ' || c == '\t' || c == '\n' || c == '\r') {
       if (in_word) out.emplace_back(without_references(std::exchange(word, "")));
       in_word = false;
+    } else if (std::string_view(";&|<>").find(c) != std::string_view::npos) {
+      report->note(node, std::string("as in Docker, the command ends before \"") + c +
+                             "\": no shell runs it; use sh -c");
+      // The 2 of "2>&1".
+      if (c == '>' && number_in<int>(word)) in_word = false;
+      break;
     } else {
       word += c;
       in_word = true;
@@ -62,54 +70,108 @@ std::optional<json::array> split_words(std::string_view text) {
   return out;
 }
 
+// Returns a number of YAML in its usual form; nullopt: the text is none.
+std::optional<std::string> number_text(std::string text) {
+  if (text.empty() || text.find_first_of("0123456789+-.") != 0) return std::nullopt;
+  std::erase(text, '_');
+  std::string sign = text[0] == '-' ? "-" : "";
+  if (text[0] == '-' || text[0] == '+') text.erase(0, 1);
+  for (const auto& [prefix, base] :
+       {std::pair<std::string_view, int>("0x", 16), {"0o", 8}, {"0b", 2}, {"0", 8}, {"", 10}}) {
+    if (!text.starts_with(prefix)) continue;
+    uint64_t whole = 0;
+    const char* last = text.data() + text.size();
+    auto [end, code] = std::from_chars(text.data() + prefix.size(), last, whole, base);
+    if (code == std::errc() && end == last) return (whole == 0 ? "" : sign) + std::to_string(whole);
+  }
+  auto real = text.find_first_of("0123456789.") == 0 ? number_in<double>(text) : std::nullopt;
+  if (!real) return std::nullopt;
+  constexpr double kFirstFixed = 1e-4, kFirstScientific = 1e6;
+  bool fixed = *real == 0 || (*real >= kFirstFixed && *real < kFirstScientific);
+  std::array<char, 32> out{};
+  std::to_chars(out.data(), out.data() + out.size() - 1, *real,
+                fixed ? std::chars_format::fixed : std::chars_format::scientific);
+  return sign + out.data();
+}
+
 }  // namespace
 
 std::optional<bool> bool_of(const Node& node, Report* report) {
   std::string text = to_lower(node.text);
-  for (const char* yes : {"true", "yes", "on", "1"}) {
+  for (const char* yes : {"true", "yes", "y", "on", "1"}) {
     if (text == yes) return true;
   }
-  for (const char* no : {"false", "no", "off", "0"}) {
+  for (const char* no : {"false", "no", "n", "off", "0"}) {
     if (text == no) return false;
   }
   report->error(node, "expected true or false");
   return std::nullopt;
 }
 
+bool is_true(const Node* node) {
+  Report ignored;
+  return node != nullptr && bool_of(*node, &ignored).value_or(false);
+}
+
 std::optional<int64_t> integer_of(const Node& node, Report* report) {
-  auto number = number_in<int64_t>(node.text);
-  if (!number) report->error(node, "expected a whole number, not \"" + node.text + "\"");
-  return number;
+  auto number = number_in<int32_t>(node.text);
+  if (number && *number >= 0) return *number;
+  report->error(node, "expected a whole number from 0 to 2147483647, not \"" + node.text + "\"");
+  return std::nullopt;
+}
+
+bool is_one_of(const Node& node, std::initializer_list<std::string_view> choices, Report* report) {
+  if (std::find(choices.begin(), choices.end(), node.text) != choices.end()) return true;
+  std::string all;
+  for (std::string_view choice : choices) all += (all.empty() ? "" : ", ") + std::string(choice);
+  report->error(node, "expected one of " + all + ", not \"" + node.text + "\"");
+  return false;
+}
+
+std::string variable_text(const Node& node, Report* report) {
+  const std::string& text = node.text;
+  if (!node.plain) return text;
+  bool truth = text == "True" || text == "TRUE" || text == "False" || text == "FALSE";
+  std::string out = truth ? to_lower(text) : number_text(text).value_or(text);
+  if (out != text)
+    report->note(node,
+                 "as in Docker, " + text + " is read as " + out + "; quotes keep it as it is");
+  return out;
 }
 
 std::optional<std::chrono::nanoseconds> duration_of(const Node& node, Report* report) {
   bool bare = number_in<int64_t>(node.text).has_value();
   auto duration = parse_duration(bare ? node.text + "s" : node.text);
-  if (!duration)
-    report->error(node, "expected a duration such as 1m30s, not \"" + node.text + "\"");
-  return duration;
+  if (duration && duration->count() >= 0) return duration;
+  report->error(node, "expected a duration such as 1m30s, not \"" + node.text + "\"");
+  return std::nullopt;
 }
 
 std::optional<std::string> bytes_of(const Node& node, Report* report) {
   std::string text = to_lower(node.text);
+  std::erase(text, ' ');
   size_t unit = text.find_first_not_of("0123456789.");
   auto number = number_in<double>(std::string_view(text).substr(0, unit));
   auto factor = factor_of(unit == std::string::npos ? "" : std::string_view(text).substr(unit));
-  if (!number || !factor) {
+  constexpr double kMaxBytes = 1e18;
+  if (!number || !factor || *number * static_cast<double>(*factor) > kMaxBytes) {
     report->error(node, "expected a size such as 512m or 2g, not \"" + node.text + "\"");
     return std::nullopt;
   }
   auto bytes = static_cast<int64_t>(std::llround(*number * static_cast<double>(*factor)));
+  if (bytes == 0) return std::nullopt;
   constexpr int64_t kMebi = 1 << 20;
   return bytes % kMebi == 0 ? std::to_string(bytes / kMebi) + "Mi" : std::to_string(bytes);
 }
 
 std::optional<std::string> processors_of(const Node& node, Report* report) {
   auto number = number_in<double>(node.text);
-  if (!number || *number <= 0) {
+  constexpr double kMaxProcessors = 1e6;
+  if (!number || !(*number >= 0 && *number <= kMaxProcessors)) {
     report->error(node, "expected a number of processors such as 0.5, not \"" + node.text + "\"");
     return std::nullopt;
   }
+  if (*number == 0) return std::nullopt;
   return Quantity::of_milli(std::llround(*number * 1000)).str();
 }
 
@@ -120,8 +182,8 @@ std::optional<json::array> words_of(const Node& node, Report* report) {
     for (const Node& item : node.items) out.emplace_back(without_references(item.text));
     return out;
   }
-  auto words = split_words(node.text);
-  if (!words) report->error(node, "a quote isn't closed");
+  auto words = split_words(node, report);
+  if (!words) report->error(node, "a quote isn't closed, or the text ends with a backslash");
   return words;
 }
 

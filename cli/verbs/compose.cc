@@ -1,6 +1,7 @@
 #include <cstdio>
 #include <iostream>
 
+#include "cli/compose/building.h"
 #include "cli/compose/logs.h"
 #include "cli/compose/running.h"
 #include "cli/output/printer.h"
@@ -18,6 +19,9 @@ void declare(Options* options) {
   options->list("profile", "NAME", "Also start services with this profile");
   options->text("env-file", "FILE", "File with variables (default: .env beside the Compose file)");
   options->on_by_default("wait", "up: wait until all services are healthy");
+  options->flag("build", "up: also build images that were imported already");
+  options->text("builder", "NAME",
+                "up, build: docker, podman or buildah (default: the first that works)");
   options->flag("remove-orphans", "up: delete services that the file no longer has");
   options->flag("volumes,v", "down: delete the data too");
   options->flag("follow", "logs: print new lines until Ctrl-C");
@@ -63,6 +67,22 @@ Status config(const Invocation&, const compose::Project& project) {
   return {};
 }
 
+Status build_images(const Invocation& call, Session& session,
+                    const compose::Translation& translation, bool always) {
+  std::string builder = call.options.text("builder");
+  if (!builder.empty() && builder != "docker" && builder != "podman" && builder != "buildah")
+    return Error(Code::kBadRequest, "--builder takes docker, podman or buildah");
+  return compose::build_images(session, translation.builds, {builder, always});
+}
+
+Status build(const Invocation& call, const compose::Project& project) {
+  auto translation = translation_of(project);
+  if (!translation) return translation.error();
+  auto session = Session::open(call);
+  if (!session) return session.error();
+  return build_images(call, **session, *translation, true);
+}
+
 Status up(const Invocation& call, const compose::Project& project) {
   auto translation = translation_of(project);
   if (!translation) return translation.error();
@@ -70,6 +90,8 @@ Status up(const Invocation& call, const compose::Project& project) {
   if (!timeout) return timeout.error();
   auto session = Session::open(call);
   if (!session) return session.error();
+  if (Status s = build_images(call, **session, *translation, call.options.flag("build")); !s)
+    return s;
   Deadline deadline(**session, *timeout);
   compose::StartOptions options{.wait = call.options.flag("wait"),
                                 .remove_orphans = call.options.flag("remove-orphans")};
@@ -90,7 +112,8 @@ Status down(const Invocation& call, const compose::Project& project) {
 // The services that are named after the subcommand.
 std::vector<std::string> services_of(const Invocation& call) {
   std::vector<std::string> out;
-  for (size_t i = 1; i < call.words.size(); ++i) out.push_back(compose::object_name(call.words[i]));
+  for (size_t i = 1; i < call.words.size(); ++i)
+    out.push_back(compose::service_name(call.words[i]));
   return out;
 }
 
@@ -118,8 +141,8 @@ struct Subcommand {
   std::string_view name;
   Status (*run)(const Invocation&, const compose::Project&);
 };
-constexpr Subcommand kSubcommands[] = {
-    {"up", up}, {"down", down}, {"ps", ps}, {"logs", logs}, {"config", config}};
+constexpr Subcommand kSubcommands[] = {{"up", up},     {"down", down},     {"ps", ps},
+                                       {"logs", logs}, {"config", config}, {"build", build}};
 
 Status run(const Invocation& call) {
   std::string word = call.words.empty() ? "" : call.words[0];
@@ -128,7 +151,7 @@ Status run(const Invocation& call) {
     auto project = project_of(call.options);
     return project ? sub.run(call, *project) : Status(project.error());
   }
-  return Error(Code::kBadRequest, "usage: kubus compose up, down, ps, logs or config");
+  return Error(Code::kBadRequest, "usage: kubus compose up, down, ps, logs, config or build");
 }
 
 }  // namespace
@@ -137,7 +160,8 @@ extern const Verb kVerb{
     .name = "compose",
     .group = VerbGroup::kObjects,
     .summary = "Run applications from Docker Compose files",
-    .usage = {"compose up|down|config [-f FILE] [options]", "compose ps|logs [SERVICE…] [options]"},
+    .usage = {"compose up|down|config|build [-f FILE] [options]",
+              "compose ps|logs [SERVICE…] [options]"},
     .details =
         "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each "
         "volume a claim. `compose config` prints them. What can't be translated is reported "

@@ -6,13 +6,13 @@
 #include "bus/kit/requests.h"
 #include "cli/changes.h"
 #include "cli/cluster/files.h"
+#include "cli/importing.h"
 #include "cli/output/printer.h"
 #include "cli/waiting.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/containerd/containerd.h"
-#include "services/common/image/content.h"
 #include "services/common/image/image.h"
 #include "services/common/image/name.h"
 
@@ -22,7 +22,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr const char* kUsage = "usage: kubus image import FILE…, list, or remove NAME…";
-constexpr auto kOfferTimeout = std::chrono::seconds(10);
 
 void declare(Options* options) {
   options->flag("force", "With remove: also images that Pods use");
@@ -33,73 +32,11 @@ const schema::KindInfo& images() {
   return schema::builtin_kind("kubus.io", "images");
 }
 
-ObjectKey key_of(const std::string& name) {
-  return {&images(), "", agents::image_object_name(name)};
-}
-
 const images::v1::ImageSpec* spec_of(const Object& image) {
   return image.as<images::v1::Image>()->spec();
 }
 
-// Empty: the image is on no node.
-std::vector<std::string> nodes_of(const Object& image) {
-  std::vector<std::string> out;
-  const auto* spec = spec_of(image);
-  if (!spec || !spec->nodes()) return out;
-  for (const auto* entry : *spec->nodes()) out.push_back(string_of(entry->key()));
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
 // ---- import ----
-
-Status create(Session& session, const agents::NamedImage& image, int64_t bytes) {
-  json::value object{{"metadata",
-                      {{"name", agents::image_object_name(image.name)},
-                       {"finalizers", json::array{agents::kImageFinalizer}}}},
-                     {"spec", {{"image", image.name}, {"digest", image.digest}, {"size", bytes}}}};
-  auto request = kit::create_request(images(), "", object, {});
-  if (!request) return request.error();
-  auto answer = session.call(*std::move(request));
-  return answer ? Status() : Status(answer.error());
-}
-
-// Registers the image. The nodes replace an earlier one of this name.
-Status offer(Session& session, const agents::NamedImage& image, int64_t bytes) {
-  ObjectKey key = key_of(image.name);
-  auto change = [&](const Object& known) -> Result<std::string> {
-    // Some node hasn't removed the earlier image yet. It will replace it instead.
-    if (known.terminating()) return std::string(R"({"metadata":{"finalizers":null}})");
-    if (text_of(spec_of(known)->digest()) == image.digest) return std::string();
-    return json::serialize(
-        json::object{{"spec", {{"digest", image.digest}, {"size", bytes}, {"nodes", nullptr}}}});
-  };
-  auto known = session.get(key);
-  if (known) {
-    auto changed = change_object(session, key, change);
-    if (!changed) return changed.error();
-    if (!known->terminating()) return {};
-  } else if (known.error().code != Code::kNotFound) {
-    return known.error();
-  }
-  return create(session, image, bytes);
-}
-
-// Returns when this machine offers the image to the other nodes.
-Status offer_here(Session& session, const agents::NamedImage& image, const std::string& node) {
-  agents::ContentStore content(session.layout().containerd() + "/root");
-  Status s = offer(session, image, content.contents_of(image.digest).bytes);
-  if (!s) return s;
-  Deadline deadline(session, kOfferTimeout);
-  s = await_object(session, key_of(image.name), deadline, [&](const Object& now) {
-    auto nodes = now ? nodes_of(now) : std::vector<std::string>();
-    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-  });
-  if (!s)
-    std::fprintf(stderr, "other nodes can't fetch %s yet; see %s/images.log\n", image.name.c_str(),
-                 session.layout().logs().c_str());
-  return {};
-}
 
 // On a machine that joined, whose agents may not register images.
 Status import_here(const Invocation& call, const Layout& layout) {
@@ -118,19 +55,14 @@ Status import(const Invocation& call) {
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
-  if (config->node.empty() || !config->runtime_endpoint.empty())
-    return Error(Code::kBadRequest, "this cluster has no containerd of its own");
+  if (Status s = check_can_import(layout); !s) return s;
   if (config->joined()) return import_here(call, layout);
   auto session = Session::open(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     const std::string& file = call.words[i];
     if (!exists(file)) return Error(Code::kBadRequest, "there is no file " + file);
-    auto imported = agents::import_image(agents::containerd_socket(layout.containerd()), file);
-    if (!imported) return imported.error();
-    for (const agents::NamedImage& image : *imported) {
-      if (Status s = offer_here(**session, image, config->node); !s) return s;
-    }
+    if (Status s = import_archive(**session, file); !s) return s;
     std::printf("imported %s\n", file.c_str());
   }
   return {};
@@ -165,7 +97,7 @@ Status list(const Invocation& call) {
     const auto* spec = spec_of(image);
     rows.push_back({string_of(spec->image()), string_of(spec->digest()).substr(0, kShownDigest),
                     size_text(spec->size().value_or(0)),
-                    joined(nodes_of(image)) + (image.terminating() ? " (removing)" : "")});
+                    joined(nodes_with(image)) + (image.terminating() ? " (removing)" : "")});
   }
   std::sort(rows.begin() + 1, rows.end());
   std::fputs(align(rows).c_str(), stdout);
@@ -211,7 +143,7 @@ Status drop_deleted_nodes(Session& session, const ObjectKey& key) {
   for (const Object& node : nodes->items) known.insert(std::string(node.name()));
   auto changed = change_object(session, key, [&](const Object& image) -> Result<std::string> {
     json::object gone;
-    for (const std::string& node : nodes_of(image)) {
+    for (const std::string& node : nodes_with(image)) {
       if (known.count(node) == 0) gone[node] = nullptr;
     }
     if (gone.empty()) return std::string();
@@ -222,7 +154,7 @@ Status drop_deleted_nodes(Session& session, const ObjectKey& key) {
 
 Status remove_one(Session& session, const Invocation& call, const std::string& given) {
   std::string name = agents::full_name(given);
-  ObjectKey key = key_of(name);
+  ObjectKey key = image_key(name);
   auto image = session.get(key);
   if (!image && image.error().code == Code::kNotFound)
     return Error(Code::kNotFound,
@@ -239,7 +171,7 @@ Status remove_one(Session& session, const Invocation& call, const std::string& g
   Deadline deadline(session, *timeout);
   std::vector<std::string> left;
   Status done = await_object(session, key, deadline, [&](const Object& now) {
-    if (now) left = nodes_of(now);
+    if (now) left = nodes_with(now);
     return !now || now.uid() != image->uid();
   });
   if (!done)

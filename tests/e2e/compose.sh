@@ -2,10 +2,10 @@
 # Compose projects on a real node: an update never has two writers, and `down` deletes only what the project created. Needs root.
 web=${KUBUS_BIN:?}/../images/web.tar
 [[ $EUID == 0 && -e $web ]] || exit 77
-if [[ -z ${OWN_NETWORK:-} ]]; then OWN_NETWORK=1 exec unshare --net --mount "$0"; fi
+[[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside
 source "$(dirname "$0")/lib.sh"
 make_own_network
-start_node
+start_node --name compose
 kubus image import "$web" >/dev/null
 mkdir "$work/shop"
 cd "$work/shop"
