@@ -37,6 +37,7 @@ void Proxy::mark(const std::string& service) {
 
 // Without the Node object, Services are served without regard to zones.
 void Proxy::on_node(const kit::Informer::Change& change) {
+  if (!change.before && !change.now) return;  // a notice
   std::string zone(change.now ? change.now.label("topology.kubernetes.io/zone").value_or("") : "");
   if (zone == here_.zone) return;
   here_.zone = std::move(zone);
