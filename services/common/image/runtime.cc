@@ -2,7 +2,9 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
+#include "services/common/image/extract.h"
 #include "services/common/image/image.h"
 #include "services/common/image/output.h"
 #include "services/common/image/run_program.h"
@@ -47,6 +49,28 @@ Status remove_image(const std::string& socket, const std::string& name) {
   names.insert(names.begin(), "remove");
   auto output = ctr_images(socket, std::move(names));
   return output ? Status() : Status(output.error());
+}
+
+Status extract_image(const std::string& socket, const std::string& image, const std::string& dir) {
+  namespace fs = std::filesystem;
+  std::error_code code;
+  if (fs::exists(dir, code)) return {};
+  std::string view = dir + ".image", part = dir + ".part";
+  auto unmount = [&] {
+    (void)ctr_images(socket, {"unmount", "--rm", view});
+    fs::remove(view, code);
+  };
+  if (fs::exists(view, code)) unmount();  // of an interrupted attempt
+  fs::remove_all(part, code);
+  fs::create_directories(view, code);
+  auto mounted = ctr_images(socket, {"mount", image, view});
+  Result<Ended> copied = mounted ? run_program({"cp", "-a", "--reflink=auto", "-T", view, part})
+                                 : Result<Ended>(mounted.error());
+  unmount();
+  if (copied && copied->succeeded() && ::rename(part.c_str(), dir.c_str()) == 0) return {};
+  fs::remove_all(part, code);
+  if (!copied) return copied.error();
+  return Error(Code::kInternal, "can't copy the image's files to " + dir + ": " + copied->output);
 }
 
 }  // namespace kubus::agents

@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/node_selector.h"
 
 namespace kubus::storage {
 namespace {
@@ -230,9 +231,12 @@ bool is_reserved_for(const Object& volume, const Object& claim) {
 bool is_reachable(const Object& volume, const NodeView& node) {
   const auto* spec = spec_of_volume(volume);
   const auto* affinity = spec ? spec->node_affinity() : nullptr;
-  const auto* required = affinity ? affinity->required() : nullptr;
-  if (!required) return true;
-  const auto* terms = required->node_selector_terms();
+  return selects(affinity ? affinity->required() : nullptr, node);
+}
+
+bool selects(const core::v1::NodeSelector* selector, const NodeView& node) {
+  if (!selector) return true;
+  const auto* terms = selector->node_selector_terms();
   return terms && std::any_of(terms->begin(), terms->end(),
                               [&](const auto* term) { return meets_term(*term, node); });
 }
