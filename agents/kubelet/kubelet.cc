@@ -2,6 +2,7 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
+#include "agents/kubelet/volumes/ownership.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/image/image.h"
@@ -27,6 +28,8 @@ Identity identity_of(const KubeletOptions& o) {
   out.allocatable_cpu_milli = allocatable_cpu_milli(o.node.machine);
   out.allocatable_memory_bytes = allocatable_memory_bytes(o.node.machine);
   out.huge_pages = o.node.machine.huge_pages;
+  out.secrets_in_memory = o.secrets_in_memory;
+  out.runtime_socket = o.runtime_socket;
   return out;
 }
 
@@ -47,21 +50,26 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       usage_(ports, client_, runtime, options_.node.name, identity_of(options_).labels()),
       reconciler_(ports, client_, {.name = "kubelet"}, {&pods_},
                   [this](kit::Pass& pass) { reconcile(pass); }),
-      known_(ports, options_.state_dir.empty() ? "" : options_.state_dir + "/known"),
+      known_(ports, options_.state_dir.empty() ? "" : options_.state_dir + "/known",
+             options_.key_file),
       devices_(make_devices()),
       workers_(
           ports,
           {runtime, network, client_, known_, devices_.get(),
-           [this](const Object& pod) { return rejection_of(pod); }},
+           [this](const Object& pod) { return rejection_of(pod); },
+           [this](Revision seen) { return node_.view(seen); }},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir),
-      logs_(ports, runtime, [this] { return workers_.logs(); }),
+      logs_(
+          ports, runtime, [this] { return workers_.logs(); }, options_.logs),
       disk_(
           ports, runtime, identity_of(options_), [this] { return workers_.with_disk_limits(); },
           [this](const std::string& uid, const std::string& why) { workers_.evict(uid, {why}); }) {
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
   pods_.on_synced([this] { on_pods_synced(); });
+  node_.on_progress([this] { workers_.retry_admissions(); });
+  protect_state();
   recall();
   pods_.start();
   volumes_.start();
@@ -102,6 +110,16 @@ void Kubelet::start_reclaimer() {
   reclaimer_->start();
 }
 
+// The files of volumes have the modes that containers expect, so the directories above them keep
+// the machine's other users out.
+void Kubelet::protect_state() {
+  if (options_.state_dir.empty()) return;
+  for (const char* name : {"/pods", "/volumes", "/mounts"}) {
+    if (Status s = create_directory(options_.state_dir + name, 0700); !s)
+      ports_.log.error(s.error().message);
+  }
+}
+
 // ---- Pods ----
 
 std::optional<Eviction> Kubelet::rejection_of(const Object& pod) const {
@@ -111,7 +129,7 @@ std::optional<Eviction> Kubelet::rejection_of(const Object& pod) const {
 }
 
 void Kubelet::on_pod(const kit::Informer::Change& change) {
-  if (!change.before && !change.now) return on_notice(*change.event);
+  if (!change.before && !change.now) return on_notice(change.event);
   bool replaced = change.before && change.now && change.before.uid() != change.now.uid();
   if (change.before && (!change.now || replaced)) {
     std::string uid(change.before.uid());
@@ -129,7 +147,10 @@ void Kubelet::on_pod(const kit::Informer::Change& change) {
   reconciler_.add(key, change.event ? change.event->revision() : Revision());
 }
 
-void Kubelet::on_notice(const kit::EventView& event) {
+// `notice` null: the Pods were listed again, and notices are lost.
+void Kubelet::on_notice(const kit::EventView* notice) {
+  if (!notice) return workers_.drop_references();
+  const kit::EventView& event = *notice;
   workers_.drop_reference(text_of(event->resource()), text_of(event->namespace_()),
                           text_of(event->name()));
 }
@@ -192,9 +213,8 @@ void Kubelet::reconcile(kit::Pass& pass) {
   PodWorkers::View view = workers_.view(pod);
   if (!view.known) return;
   if (view.desired.terminating && view.gone) return pass.remove(pod.key(), pod.uid(), 0);
-  // The status of a Pod that is over stays as it is once the runtime has removed its containers.
-  bool over = view.desired.terminating || view.desired.finished;
-  if (!over || !view.observed.containers.empty()) report(pass, pod, view);
+  // The status of a finished Pod stays as it is once the runtime has removed its containers.
+  if (!view.desired.finished || !view.observed.containers.empty()) report(pass, pod, view);
 }
 
 void Kubelet::report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view) {

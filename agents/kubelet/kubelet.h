@@ -29,10 +29,14 @@ struct KubeletOptions {
   std::string state_dir;                               // "" : no files at all: no volumes, no logs
   bus::Duration list_every = std::chrono::seconds(1);  // interval of listing the runtime
   ClusterDns dns = {};
-  std::string pause_image, pause_archive, runtime_socket;  // empty: no import
-  std::shared_ptr<Gauges> gauges;  // null: no image is removed and no Pod evicted
+  std::string pause_image, pause_archive;  // empty: no import
+  std::string runtime_socket;              // of containerd, for imports and image volumes
+  std::shared_ptr<Gauges> gauges;          // null: no image is removed and no Pod evicted
   ReclaimOptions reclaim = {};
   std::shared_ptr<DevicePlugins> device_plugins;  // null: none
+  LogLimits logs = {};
+  bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs; needs root
+  std::string key_file;            // encrypts the copies of Secrets and tokens; "" : in state_dir
 };
 
 class Kubelet {
@@ -44,8 +48,9 @@ class Kubelet {
 
  private:
   void on_pod(const kit::Informer::Change& change);
-  void on_notice(const kit::EventView& event);
+  void on_notice(const kit::EventView* event);
   void on_pods_synced();
+  void protect_state();
   void recall();
   void drop_unreferenced();
   std::optional<Eviction> rejection_of(const Object& pod) const;

@@ -24,7 +24,8 @@ class KubeletVolumes : public KubeletTest {
                            R"({"pv.kubernetes.io/provisioned-by":"kubus.io/local"},"finalizers":)"
                            R"(["kubus.io/directory"])" +
                            meta + R"(},"spec":{"persistentVolumeReclaimPolicy":")" + policy +
-                           R"(","capacity":{"storage":"1Gi"},"local":{"path":"/x"}}})"));
+                           R"(","capacity":{"storage":"1Gi"},"local":{"path":"/old/volumes/)" +
+                           name + "\"}}}"));
   }
   void pod_using(const std::string& name, const std::string& claim) {
     create(name, R"({"containers":[{"name":"c","image":"web:1","volumeMounts":[{"name":"v",)"
@@ -111,6 +112,38 @@ TEST_F(KubeletVolumes, DeletesTheDirectoryWithTheVolume) {
   EXPECT_FALSE(has_finalizer("kept"));
   EXPECT_FALSE(std::filesystem::exists(dir_ + "/volumes/pv"));
   EXPECT_TRUE(std::filesystem::exists(dir_ + "/volumes/kept"));
+}
+
+TEST_F(KubeletVolumes, TheNextPodGetsTheClaimThatExistsThen) {
+  for (const char* name : {"first", "second"}) {
+    volume(name);
+    claim("data", name);
+    pod_using("a", "data");
+    ASSERT_TRUE(becomes("a", "Running"));
+    EXPECT_EQ(runtime_.configs().at("c").mounts.at(0).host_path, dir_ + "/volumes/" + name);
+    mark_deleted("a", 1);
+    ASSERT_TRUE(goes("a"));
+    store_.erase({&kind("persistentvolumes"), "", name});
+  }
+}
+
+TEST_F(KubeletVolumes, OtherUsersCannotEnterTheVolumesOfAnEarlierRelease) {
+  namespace fs = std::filesystem;
+  kubelet_.reset();
+  for (const char* name : {"/pods", "/volumes"}) fs::permissions(dir_ + name, fs::perms(0755));
+  start();
+  for (const char* name : {"/pods", "/volumes", "/mounts"})
+    EXPECT_EQ(fs::status(dir_ + name).permissions(), fs::perms(0700)) << name;
+}
+
+TEST_F(KubeletVolumes, AnImageVolumeWaitsForItsImage) {
+  create("a", R"({"containers":[{"name":"c","image":"web:1"}],
+                  "volumes":[{"name":"v","image":{"reference":"data:1","pullPolicy":"Always"}}]})");
+  ASSERT_TRUE(waits_for("a", "ErrImagePull"));
+  runtime_.add_to_registry("data:1");
+  EXPECT_TRUE(waits_for("a", "no containerd is listening"));
+  EXPECT_TRUE(runtime_.images().count("data:1"));
+  EXPECT_EQ(runtime_.running(), 0u);
 }
 
 }  // namespace

@@ -1,3 +1,5 @@
+#include <filesystem>
+
 #include "agents/kubelet/cri/cri_runtime.h"
 #include "agents/kubelet/hollow/hollow_nodes.h"
 #include "agents/kubelet/kubelet.h"
@@ -42,6 +44,10 @@ int main(int argc, char** argv) {
   auto post = [&host](auto f) { host.post(std::move(f)); };
   // Ends before the host, whose loop the device plugins use.
   kubelet::KubeletOptions settings = std::move(options->kubelet);
+  if (settings.key_file.empty()) {
+    std::filesystem::path credentials = program.values().text("credentials");
+    settings.key_file = credentials.replace_filename("kubelet.key").string();
+  }
   auto runtime = kubelet::make_cri_runtime(host.loop(), options->endpoint, post);
   auto streams = stream::StreamServer::open(
       host.loop(), host.ports(),

@@ -4,6 +4,7 @@
 
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/quantity.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -74,6 +75,14 @@ Result<ReclaimOptions> read_reclaim_options(const OptionValues& given) {
   return out;
 }
 
+Result<LogLimits> read_log_limits(const OptionValues& given) {
+  auto size = Quantity::parse(given.text("container-log-max-size"));
+  if (!size || size->units() <= 0)
+    return Error(Code::kBadRequest, "--container-log-max-size must be a size such as 10Mi");
+  return LogLimits{static_cast<uint64_t>(size->units()),
+                   static_cast<size_t>(given.number("container-log-max-files"))};
+}
+
 }  // namespace
 
 void declare_options(kubus::Options* options) {
@@ -105,6 +114,15 @@ void declare_options(kubus::Options* options) {
   options->text("pause-archive", "FILE",
                 "Archive of the sandbox image, imported if containerd lacks it; \"\": never import",
                 default_archive());
+  options->text("container-log-max-size", "SIZE", "Rotate the log of a container at this size",
+                "10Mi");
+  options
+      ->number("container-log-max-files", "N", "Log files to keep for each run of a container", 5)
+      .range(2, INT32_MAX);
+  options->text("key-file", "FILE",
+                "Key that encrypts the node's copies of Secrets and tokens, created if missing "
+                "(default: kubelet.key beside the credentials)",
+                "");
   declare_reclaim_options(options);
 }
 
@@ -133,6 +151,12 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   auto reclaim = read_reclaim_options(given);
   if (!reclaim) return reclaim.error();
   out.kubelet.reclaim = *std::move(reclaim);
+  auto logs = read_log_limits(given);
+  if (!logs) return logs.error();
+  out.kubelet.logs = *logs;
+  out.kubelet.secrets_in_memory = true;
+  out.kubelet.key_file = given.text("key-file");
+  out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());
   out.kubelet.state_dir = std::filesystem::absolute(state).string();
   out.kubelet.gauges = make_gauges(out.kubelet.state_dir);
   out.kubelet.node.machine = read_machine(out.kubelet.state_dir);
@@ -140,7 +164,6 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   if (!archive.empty()) {
     out.kubelet.pause_image = kPauseImage;
     out.kubelet.pause_archive = archive;
-    out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());
   }
   return out;
 }

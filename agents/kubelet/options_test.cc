@@ -49,5 +49,16 @@ TEST(KubeletOptions, ErrorsNameTheOption) {
   EXPECT_NE(message("--image-gc-high-threshold=80").find("must be below"), std::string::npos);
 }
 
+TEST(KubeletOptions, LogLimits) {
+  EXPECT_EQ(read({})->kubelet.logs.file_bytes, LogLimits().file_bytes);
+  auto options = read({"--container-log-max-size=1Mi", "--container-log-max-files=3"});
+  ASSERT_TRUE(options) << options.error().message;
+  EXPECT_EQ(options->kubelet.logs.file_bytes, 1u << 20);
+  EXPECT_EQ(options->kubelet.logs.files, 3u);
+  for (const char* bad : {"--container-log-max-size=big", "--container-log-max-size=0",
+                          "--container-log-max-files=1"})
+    EXPECT_NE(read({bad}).error().message.find("container-log-max"), std::string::npos) << bad;
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -59,7 +59,9 @@ struct Informer::Impl {
     failures = 0;
     listed = page->revision;
     std::weak_ptr<bool> weak = alive;
-    if (!replace(page->items)) return;
+    // The notices since the feed's position are lost: one without an event stands for them.
+    if (synced && !options.node.empty()) tell({});
+    if (weak.expired() || !replace(page->items)) return;
     if (feed) {
       feed->restart(listed);
     } else {

@@ -140,6 +140,13 @@ run file '{"volumes":[{"name":"v","emptyDir":{}}],"initContainers":[{"name":"i",
   'echo $A' '{"env":[{"name":"A","valueFrom":{"fileKeyRef":{"volumeName":"v","path":"env","key":"A"}}}]}'
 ends file "from a file"
 
+say "an image volume; a mount below a generated volume; a subPath for another user; the token in memory"
+run mounts '{"securityContext":{"runAsUser":1001},"volumes":[{"name":"image","image":{"reference":"kubus.local/web:1"}},{"name":"e","emptyDir":{}},
+    {"name":"d","downwardAPI":{"items":[{"path":"name","fieldRef":{"fieldPath":"metadata.name"}}]}}]}' \
+  'ls /image/bin/busybox; echo x > /image/x; echo written > /d/inner/x; cat /d/inner/x; busybox grep serviceaccount /proc/mounts' \
+  '{"volumeMounts":[{"name":"image","mountPath":"/image"},{"name":"d","mountPath":"/d"},{"name":"e","mountPath":"/d/inner","subPath":"new"}]}'
+ends mounts /image/bin/busybox "Read-only file system" written "serviceaccount tmpfs"
+
 say "mounts that are read-only with what is below them; a restart after an exit code"
 mkdir -p "$work/outer/inner"
 mount -t tmpfs inner "$work/outer/inner"

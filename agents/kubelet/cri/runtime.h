@@ -23,6 +23,9 @@ namespace kubus::kubelet {
 // Flat: every status of a container has two of them, and a tree needs an allocation for each entry.
 using Labels = boost::container::flat_map<std::string, std::string>;
 
+// An annotation of containers: "init", "sidecar", or "job" for the others of a Job's Pod.
+constexpr const char* kRole = "io.kubus.role";
+
 struct PortMapping {
   std::string protocol = "TCP";  // TCP, UDP, SCTP
   int container_port = 0, host_port = 0;

@@ -6,6 +6,10 @@ void FakeNetwork::later(const std::string& to, std::function<void(Result<HttpAns
   auto found = answers_.find(to);
   if (found != answers_.end() && found->second.status == kHangs) return;
   Result<HttpAnswer> answer = Error(Code::kUnavailable, "connect: Connection refused");
+  if (accepts_all_) {
+    answer = HttpAnswer{200, ""};
+    seen_.clear();
+  }
   if (found != answers_.end()) answer = found->second;
   int number = next_++;
   timers_[number] = clock_.after(std::chrono::milliseconds(1), [this, number, answer, done] {

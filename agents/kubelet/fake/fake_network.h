@@ -19,6 +19,8 @@ class FakeNetwork final : public Network {
   void answer(const std::string& to, int status, const std::string& location = "") {
     answers_[to] = {status, location};
   }
+  // Accepts all others instead, with status 200; seen() stays empty.
+  void accept_all() { accepts_all_ = true; }
   void refuse(const std::string& to) { answers_.erase(to); }
   void hang(const std::string& to) { answers_[to] = {kHangs, ""}; }
 
@@ -39,6 +41,7 @@ class FakeNetwork final : public Network {
   bus::Clock& clock_;
   std::map<std::string, HttpAnswer> answers_;
   std::vector<std::string> seen_;
+  bool accepts_all_ = false;
   int next_ = 1;
   std::map<int, std::unique_ptr<bus::Timer>> timers_;
 };

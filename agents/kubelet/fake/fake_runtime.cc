@@ -10,6 +10,7 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr int kKilled = 137;
+constexpr int64_t kAnyUser = 65532;
 
 bool has_process(const ContainerStatus& c) {
   return c.state == ContainerState::kRunning || c.state == ContainerState::kUnknown;
@@ -90,7 +91,14 @@ void FakeRuntime::finish(ContainerStatus& c, int exit_code, const char* reason) 
 std::string FakeRuntime::next_ip() const {
   size_t dot = pod_cidr_.rfind('.');
   std::string network = dot == std::string::npos ? "10.0.0" : pod_cidr_.substr(0, dot);
-  return network + "." + std::to_string(next_ % 250 + 2);
+  constexpr int kAddresses = 250;
+  std::string ip;
+  for (int i = 0; i < kAddresses; ++i) {
+    ip = network + "." + std::to_string((next_ + i) % kAddresses + 2);
+    auto has_it = [&](const auto& s) { return s.second.ready && s.second.ips.front() == ip; };
+    if (std::none_of(sandboxes_.begin(), sandboxes_.end(), has_it)) break;
+  }
+  return ip;
 }
 
 void FakeRuntime::end(const std::string& container, int exit_code) {
@@ -219,6 +227,7 @@ void FakeRuntime::create_container(const std::string& sandbox_id, const Containe
     c.annotations = config.annotations;
     c.image = c.image_ref = config.image;
     containers_[id] = c;
+    if (auto exit = exit_of(config, sandboxes_[sandbox_id].annotations)) planned_exits_[id] = *exit;
     if (remembers_) configs_[config.name] = config;
     note("create " + config.name + " " + std::to_string(config.attempt));
     return id;
@@ -242,13 +251,24 @@ void FakeRuntime::start_container(const std::string& id, Done<void> done) {
       times_.start);
 }
 
+std::optional<FakeExit> FakeRuntime::exit_of(const ContainerConfig& config,
+                                             const Labels& of_pod) const {
+  if (auto said = of_pod.find(kFakeExit); said != of_pod.end())
+    return parse_fake_exit(said->second);
+  auto noted = config.annotations.find(kRole);
+  std::string role = noted == config.annotations.end() ? "" : noted->second;
+  bool task = role.empty() ? of_pod.count("helm.sh/hook") > 0 : role != "sidecar";
+  if (!completes_tasks_ || !task) return std::nullopt;
+  std::vector<std::string> words = config.command;
+  words.insert(words.end(), config.args.begin(), config.args.end());
+  if (words.size() == 2 && words[0] == "sleep") return parse_fake_exit("0 after " + words[1] + "s");
+  return FakeExit{0, std::chrono::seconds(role == "init" ? 0 : words.empty() ? 30 : 1)};
+}
+
 void FakeRuntime::end_by_itself(const ContainerStatus& c) {
-  auto sandbox = sandboxes_.find(c.sandbox_id);
-  if (sandbox == sandboxes_.end()) return;
-  auto said = sandbox->second.annotations.find(kFakeExit);
-  if (said == sandbox->second.annotations.end()) return;
-  auto exit = parse_fake_exit(said->second);
-  if (!exit) return;
+  auto planned = planned_exits_.extract(c.id);
+  if (!planned) return;
+  const FakeExit* exit = &planned.mapped();
   exits_[c.id] = clock_.after(exit->after, [this, id = c.id, code = exit->code] {
     auto keep = exits_.extract(id);
     auto now = find(id);
@@ -277,6 +297,7 @@ void FakeRuntime::remove_container(const std::string& id, Done<void> done) {
     note("remove " + (*c)->name + " " + std::to_string((*c)->attempt));
     containers_.erase(id);
     exits_.erase(id);
+    planned_exits_.erase(id);
     return Status();
   });
 }
@@ -398,7 +419,9 @@ void FakeRuntime::usage(const Labels& labels, Done<std::vector<Usage>> done) {
 
 void FakeRuntime::image_status(const std::string& image, Done<std::optional<Image>> done) {
   answer<std::optional<Image>>("image status", std::move(done), [&] {
-    return images_.count(image) ? std::optional(image_of(image, pulled_)) : std::nullopt;
+    auto found = images_.count(image) ? std::optional(image_of(image, pulled_)) : std::nullopt;
+    if (found && any_image_) found->uid = kAnyUser;
+    return found;
   });
 }
 

@@ -36,8 +36,12 @@ class FakeRuntime final : public Runtime {
 
   // ---- configuration ----
   void set_times(const FakeTimes& times) { times_ = times; }
-  // The registry has every image.
+  // The registry has every image, and none runs as root.
   void has_any_image(bool on) { any_image_ = on; }
+  // Containers that are meant to end do so without the annotation, with exit code 0: init
+  // containers at once; those of Jobs and Helm hooks after a second, or after 30 s if they name
+  // neither command nor arguments. The command `sleep N` takes N seconds.
+  void completes_tasks(bool on) { completes_tasks_ = on; }
   // False: it drops what has ended, and done(), configs() and execs() stay empty.
   void remembers(bool on) { remembers_ = on; }
 
@@ -134,6 +138,7 @@ class FakeRuntime final : public Runtime {
               bus::Duration besides = {});
   void note(std::string what);
   std::string next_ip() const;
+  std::optional<FakeExit> exit_of(const ContainerConfig& config, const Labels& of_pod) const;
   void end_by_itself(const ContainerStatus& c);
   void open_stream(const std::string& what, Done<std::unique_ptr<stream::Stream>> done);
   ContainerStatus* newest(const std::string& container);
@@ -142,7 +147,7 @@ class FakeRuntime final : public Runtime {
 
   bus::Clock& clock_;
   FakeTimes times_;
-  bool any_image_ = false, remembers_ = true;
+  bool any_image_ = false, remembers_ = true, completes_tasks_ = false;
   std::map<std::string, SandboxStatus> sandboxes_;
   std::map<std::string, SandboxConfig> sandbox_configs_;
   std::map<std::string, ContainerStatus> containers_;
@@ -162,6 +167,7 @@ class FakeRuntime final : public Runtime {
   int next_ = 1;
   std::map<int, std::unique_ptr<bus::Timer>> answers_;
   std::map<std::string, std::unique_ptr<bus::Timer>> exits_;  // by container
+  std::map<std::string, FakeExit> planned_exits_;             // by container, until it starts
 };
 
 }  // namespace kubus::kubelet

@@ -22,6 +22,8 @@ HollowMachine::HollowMachine(bus::Clock& clock) : runtime(clock), network(clock)
   runtime.set_times(kTimes);
   runtime.has_any_image(true);
   runtime.remembers(false);
+  runtime.completes_tasks(true);
+  network.accept_all();
 }
 
 Machine HollowOptions::hollow_machine() {

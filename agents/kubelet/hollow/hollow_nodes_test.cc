@@ -3,8 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "bus/kit/testing/cluster.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/codec/codec.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -94,6 +97,28 @@ TEST_F(HollowTest, ARestartedProcessAdoptsRunningPods) {
   EXPECT_EQ(after, containers);
   EXPECT_EQ(in_phase("Running"), static_cast<size_t>(kNodes * kPodsEach));
   EXPECT_EQ(c.store.find(key("pods", "d", name(3))).uid(), before);
+}
+
+TEST_F(HollowTest, ThePodsOfAChartGetReadyAndItsJobsEnd) {
+  std::string spec = R"("spec":{"nodeName":"hollow-0","restartPolicy":"OnFailure",
+      "securityContext":{"runAsNonRoot":true,"appArmorProfile":{"type":"Localhost"}},
+      "volumes":[{"name":"v","csi":{"driver":"d"}}],
+      "initContainers":[{"name":"i","image":"i"},{"name":"s","image":"i","restartPolicy":"Always"}],
+      "containers":[{"name":"c","image":"i","command":["migrate"],
+        "volumeMounts":[{"name":"v","mountPath":"/v","subPath":"kubus-hollow-test"}],
+        "startupProbe":{"tcpSocket":{"port":80}},"readinessProbe":{"httpGet":{"port":80}}}]}})";
+  c.put("pods", "d", R"({"metadata":{"name":"web"},)" + spec);
+  c.put("pods", "d",
+        R"({"metadata":{"name":"job","ownerReferences":[
+      {"apiVersion":"batch/v1","kind":"Job","name":"j","uid":"u"}]},)" +
+            spec);
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(c.store.find(key("pods", "d", "job")).field("status.phase"), "Succeeded");
+  Object web = c.store.find(key("pods", "d", "web"));
+  auto status = codec::part_to_value(web.kind(), web.bytes(), "status");
+  EXPECT_TRUE(status.at_pointer("/containerStatuses/0/ready").as_bool());
+  EXPECT_EQ(running_containers(), 2u);
+  EXPECT_FALSE(std::filesystem::exists("/kubus-hollow-test"));
 }
 
 TEST(FakeExit, IsACodeAndSeconds) {

@@ -8,6 +8,8 @@
 
 namespace kubus::kubelet {
 
+constexpr int kMaxPods = 110;
+
 struct Machine {
   std::string hostname, kernel, os_image, machine_id, system_uuid, boot_id;
   std::string architecture;  // in the notation of images: "amd64"

@@ -41,6 +41,11 @@ class NodeAgent {
   // Records a warning about the node.
   void warn(const std::string& reason, const std::string& message);
   const std::string& runtime_name() const { return report_.runtime.name; }
+  // Returns the Node, and whether all its changes up to that revision are known. Empty until it is
+  // registered.
+  std::pair<Object, bool> view(Revision seen) const { return {node(), nodes_.position() >= seen}; }
+  // Calls `handler` whenever view() may have changed.
+  void on_progress(std::function<void()> handler) { nodes_.on_progress(std::move(handler)); }
   // Empty until the first list.
   const std::vector<Image>& images() const { return report_.images; }
 

@@ -18,7 +18,6 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr int kMaxPods = 110;
 constexpr size_t kMaxImages = 50, kMaxNames = 5;
 
 json::object condition(const char* type, const char* status, const char* reason,

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "services/common/node/kept_file.h"
+#include "services/common/secrets/seal.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -13,14 +14,48 @@ namespace fs = std::filesystem;
 constexpr std::chrono::milliseconds kFlushDelay{100};
 constexpr uintmax_t kLargest = 16 << 20;
 
-Object read(const schema::KindInfo& kind, const std::string& path) {
-  auto text = agents::read_kept_file(path, kLargest);
+constexpr secrets::Place kKeptByNode{.cluster = "node"};
+
+}  // namespace
+
+LastKnown::LastKnown(bus::Ports ports, std::string dir, std::string key_file)
+    : ports_(ports),
+      dir_(std::move(dir)),
+      key_file_(key_file.empty() ? dir_ + ".key" : std::move(key_file)) {
+  if (dir_.empty()) return;
+  auto keys = secrets::KeyRing::parse(agents::read_kept_file(key_file_, kLargest).value_or(""));
+  if (keys) keys_ = *std::move(keys);
+  for (const Object& secret : all(schema::builtin_kind("", "secrets"))) {
+    auto stored = agents::read_kept_file(path_of(secret.key()), kLargest);
+    if (stored && !secrets::header_of(as_bytes(*stored))) keep(secret);
+  }
+}
+
+Status LastKnown::write_secret(const std::string& path, std::string_view text) {
+  if (keys_.empty()) {
+    secrets::KeyRing keys;
+    keys.add_newest(secrets::make_key(ports_.random, ""));
+    if (Status s = agents::write_kept_file(key_file_, keys.render()); !s) return s;
+    keys_ = std::move(keys);
+  }
+  Buffer encrypted =
+      secrets::seal(&keys_.newest(), kKeptByNode, as_bytes(text), secrets::fresh_of(ports_.random));
+  return agents::write_kept_file(path, as_text(encrypted));
+}
+
+std::optional<std::string> LastKnown::read_secret(const std::string& path) const {
+  auto stored = agents::read_kept_file(path, kLargest);
+  if (!stored) return std::nullopt;
+  auto body = secrets::open(keys_, kKeptByNode, as_bytes(*stored));
+  return body ? std::optional(std::string(as_text(*body))) : std::nullopt;
+}
+
+Object LastKnown::read(const schema::KindInfo& kind, const std::string& path) const {
+  auto text = kind.confidential ? read_secret(path) : agents::read_kept_file(path, kLargest);
   if (!text) return {};
   auto found = Object::from(kind, Payload(Buffer(text->begin(), text->end())));
   return found ? *found : Object();
 }
-
-}  // namespace
 
 LastKnown::~LastKnown() {
   flush();
@@ -56,7 +91,10 @@ void LastKnown::flush() {
   for (const auto& [key, object] : pending_) {
     if (!object) fs::remove(path_of(key), code);
     if (!object) continue;
-    if (Status s = agents::write_kept_file(path_of(key), as_text(object.bytes())); !s) trouble = s;
+    Status s = key.kind->confidential
+                   ? write_secret(path_of(key), as_text(object.bytes()))
+                   : agents::write_kept_file(path_of(key), as_text(object.bytes()));
+    if (!s) trouble = s;
   }
   pending_.clear();
   if (!trouble && !warned_)

@@ -1,11 +1,12 @@
 // The last known Pods of this node, and the ConfigMaps and Secrets that they refer to, on its own
 // disk: a kubelet that starts while the store is unavailable continues with them. Files have mode
-// 0600, are written atomically and verified when read; damaged ones are ignored. Loop thread only;
-// accesses the disk.
+// 0600, are written atomically and verified when read; damaged ones are ignored. Secrets are
+// encrypted. Loop thread only; accesses the disk.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,13 +14,15 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
+#include "services/common/secrets/keyring.h"
 
 namespace kubus::kubelet {
 
 class LastKnown {
  public:
-  // `dir` "" : keeps nothing.
-  LastKnown(bus::Ports ports, std::string dir) : ports_(ports), dir_(std::move(dir)) {}
+  // `dir` "" : keeps nothing. `key_file` is created when it is first needed; "" : `dir`.key.
+  // Encrypts the Secrets that an earlier release has left in `dir`.
+  LastKnown(bus::Ports ports, std::string dir, std::string key_file = "");
   // Writes pending changes.
   ~LastKnown();
   LastKnown(const LastKnown&) = delete;
@@ -34,13 +37,20 @@ class LastKnown {
   // Drops all objects of that kind that aren't in `keys`.
   void keep_only(const schema::KindInfo& kind, const std::set<ObjectKey>& keys);
 
+  // Writes and reads an encrypted file elsewhere, at once. nullopt: there is no undamaged file, or
+  // its key is lost.
+  Status write_secret(const std::string& path, std::string_view text);
+  std::optional<std::string> read_secret(const std::string& path) const;
+
  private:
+  Object read(const schema::KindInfo& kind, const std::string& path) const;
   std::string path_of(const ObjectKey& key) const;
   void write_soon();
   void flush();
 
   bus::Ports ports_;
-  std::string dir_;
+  std::string dir_, key_file_;
+  secrets::KeyRing keys_;
   std::map<ObjectKey, Object> pending_;  // empty: to be removed
   std::unique_ptr<bus::Timer> timer_;
   bool warned_ = false;

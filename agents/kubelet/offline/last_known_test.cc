@@ -9,6 +9,7 @@
 
 #include "agents/kubelet/testing.h"
 #include "bus/sim/world.h"
+#include "services/common/node/kept_file.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -108,6 +109,27 @@ TEST_F(LastKnownTest, AFullDiskIsLogged) {
   known_->keep(config("a", "1"));
   world_.run_for(seconds(1));
   EXPECT_EQ(host_.complaints().size(), 1u);
+}
+
+TEST_F(LastKnownTest, SecretsAreEncryptedAlsoThoseOfAnEarlierRelease) {
+  Object secret = object_of(
+      "secrets", R"({"metadata":{"name":"s","namespace":"d"},"data":{"x":"aHVudGVyMg=="}})");
+  std::string path = dir() + "/secrets/d/s";
+  auto is_plain = [&] {
+    return agents::read_kept_file(path, 1 << 20).value().find("hunter2") != std::string::npos;
+  };
+  ASSERT_TRUE(agents::write_kept_file(path, as_text(secret.bytes())));
+  ASSERT_TRUE(is_plain());
+  start();
+  world_.run_for(seconds(1));
+  EXPECT_FALSE(is_plain());
+  start();
+  Object found = known_->find(secret.key());
+  ASSERT_TRUE(found);
+  EXPECT_EQ(as_text(found.bytes()), as_text(secret.bytes()));
+  fs::remove(dir() + ".key");
+  start();
+  EXPECT_FALSE(known_->find(secret.key()));
 }
 
 }  // namespace

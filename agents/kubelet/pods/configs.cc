@@ -34,14 +34,16 @@ bool privileged(const Container& c) {
   return c.security_context() && c.security_context()->privileged().value_or(false);
 }
 
-void add_ports(const Container& c, SandboxConfig* out) {
-  if (!c.ports()) return;
-  for (const auto* p : *c.ports()) {
-    if (p->host_port().value_or(0) == 0) continue;
-    std::string protocol = string_of(p->protocol());
-    out->ports.push_back({protocol.empty() ? "TCP" : protocol, p->container_port().value_or(0),
-                          *p->host_port(), string_of(p->host_ip())});
-  }
+// Returns the value of the annotation kRole.
+std::string role_of(const Object& pod, const Container& c) {
+  const auto* inits = pod.as<core::v1::Pod>()->spec()->init_containers();
+  if (inits && std::find(inits->begin(), inits->end(), &c) != inits->end())
+    return text_of(c.restart_policy()) == "Always" ? "sidecar" : "init";
+  const auto* owners = pod.meta().owner_references();
+  bool job = owners && std::any_of(owners->begin(), owners->end(), [](const auto* owner) {
+               return text_of(owner->kind()) == "Job";
+             });
+  return job ? "job" : "";
 }
 
 bool is_mounted(const std::vector<Mount>& mounts, const std::string& path) {
@@ -76,6 +78,16 @@ Status check_mounts(const std::vector<Mount>& mounts, const Security& security) 
 
 }  // namespace
 
+void add_host_ports(const Container& c, std::vector<PortMapping>* out) {
+  if (!c.ports()) return;
+  for (const auto* p : *c.ports()) {
+    if (p->host_port().value_or(0) == 0) continue;
+    std::string protocol = string_of(p->protocol());
+    out->push_back({protocol.empty() ? "TCP" : protocol, p->container_port().value_or(0),
+                    *p->host_port(), string_of(p->host_ip())});
+  }
+}
+
 SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32_t attempt) {
   const PodSpec& spec = *pod.as<core::v1::Pod>()->spec();
   SandboxConfig out;
@@ -101,7 +113,7 @@ SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32
   for (const auto* list : {spec.init_containers(), spec.containers()}) {
     if (!list) continue;
     for (const Container* c : *list) {
-      if (!out.sharing.host_network) add_ports(*c, &out);
+      if (!out.sharing.host_network) add_host_ports(*c, &out.ports);
       out.privileged |= privileged(*c);
     }
   }
@@ -150,6 +162,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   out.annotations[kStreak] = std::to_string(in.streak);
   out.annotations[kGrace] = grace_of(spec);
   out.annotations[kImage] = out.image_name;
+  if (std::string role = role_of(in.pod, *c); !role.empty()) out.annotations[kRole] = role;
   out.annotations[kResources] = resources_text(*c);
   if (c->lifecycle() && c->lifecycle()->stop_signal())
     out.annotations[kStopSignal] = string_of(c->lifecycle()->stop_signal());

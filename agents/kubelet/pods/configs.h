@@ -22,7 +22,9 @@ struct Identity {
   int64_t memory_bytes = 0;  // of the node
   int64_t allocatable_cpu_milli = 0, allocatable_memory_bytes = 0;
   HugePages huge_pages = {};
-  std::string ipv6_address = {};  // of the node; "" : none
+  std::string ipv6_address = {};   // of the node; "" : none
+  bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs
+  std::string runtime_socket = {};
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }
@@ -33,6 +35,8 @@ struct Identity {
   std::string hosts_path(const std::string& uid) const { return pod_dir(uid) + "/hosts"; }
 };
 
+// Appends the ports of the container that have a hostPort.
+void add_host_ports(const core::v1::Container& container, std::vector<PortMapping>* out);
 SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32_t attempt);
 
 // kInvalid, kNotFound: the container can't be created as specified, with the reason.

@@ -1,5 +1,6 @@
 #include "agents/kubelet/pods/container_status.h"
 
+#include <algorithm>
 #include <boost/json/parse.hpp>
 
 #include "agents/kubelet/pods/resize.h"
@@ -39,11 +40,15 @@ json::object waiting(std::string reason, const std::string& message) {
   return {{"waiting", std::move(out)}};
 }
 
-json::object not_started(const DesiredContainer& c, const PodMemory& memory, bool initialized) {
+// In a Pod with init containers the usual reason is PodInitializing, for all containers: kubectl
+// shows any other as a problem.
+json::object not_started(const DesiredPod& pod, const DesiredContainer& c,
+                         const PodMemory& memory) {
   const ContainerMemory& m = memory.of(c.name);
-  if (!m.reason.empty()) return waiting(m.reason, m.message);
-  bool in_turn = initialized || c.init;
-  return waiting(in_turn ? "ContainerCreating" : "PodInitializing", memory.sandbox_error);
+  if (!m.reason.empty() && m.reason != "ContainerCreating") return waiting(m.reason, m.message);
+  bool has_init = !pod.containers.empty() && pod.containers.front().init;
+  return waiting(has_init ? "PodInitializing" : "ContainerCreating",
+                 m.reason.empty() ? memory.sandbox_error : m.message);
 }
 
 std::string back_off(const DesiredPod& pod, const DesiredContainer& c, int64_t delay) {
@@ -90,15 +95,17 @@ std::string with_advice(const std::string& message) {
 }
 
 ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const ObservedPod& observed,
-                      const PodMemory& memory, bool initialized, const std::string& runtime,
-                      int64_t now) {
+                      const PodMemory& memory, const std::string& runtime, int64_t now) {
   ContainerView out;
   const ContainerStatus* last = observed.latest(c.name);
   const ContainerStatus* before = observed.previous(c.name);
   const RunMemory* run = last && runs(*last) ? memory.of(c.name).of_run(last->id) : nullptr;
   json::object state;
+  bool ephemeral = std::any_of(pod.ephemeral.begin(), pod.ephemeral.end(),
+                               [&](const DesiredContainer& e) { return e.name == c.name; });
+  bool outdated = last && !ephemeral && is_outdated(*last, round_of(pod, observed));
   if (!last) {
-    state = not_started(c, memory, initialized);
+    state = not_started(pod, c, memory);
   } else if (runs(*last) && run && !run->hook_done) {
     state = waiting("ContainerCreating", "its postStart hook is still running");
   } else if (runs(*last)) {
@@ -110,20 +117,22 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
                     "it can start again");
     out.stage = Stage::kRunning;
   } else if (!ended(*last)) {
-    state = not_started(c, memory, initialized);
+    state = not_started(pod, c, memory);
   } else {
     bool winding_down = must_end(pod, memory, now) || all_done(pod, observed, memory);
-    bool again = !winding_down && runs_again(pod, c, *last, memory);
+    bool again = !winding_down && (outdated || runs_again(pod, c, *last, memory));
     state = again ? resting(pod, c, *last, memory.of(c.name), runtime, now)
                   : terminated(*last, runtime);
+    if (again && outdated && has(state, "terminated"))
+      state = waiting("RestartingAllContainers", "");
     bool well = last->exit_code == 0;
     if (!again) out.stage = well ? Stage::kEndedWell : Stage::kEndedBadly;
   }
   if (last && ended(*last) && !has(state, "terminated")) before = last;
   out.ran = (last && last->state != ContainerState::kCreated) || before;
   const SandboxStatus* sandbox = observed.sandbox();
-  out.ran_here =
-      last && last->state != ContainerState::kCreated && sandbox && last->sandbox_id == sandbox->id;
+  out.ran_here = last && last->state != ContainerState::kCreated && sandbox &&
+                 last->sandbox_id == sandbox->id && !outdated;
   bool passed = c.init && !c.sidecar && out.stage == Stage::kEndedWell;
   out.json = {
       {"name", c.name},

@@ -23,8 +23,9 @@ std::vector<RestartRule> restart_rules_of(const Container& c) {
   if (!c.restart_policy_rules()) return out;
   for (const auto* rule : *c.restart_policy_rules()) {
     const auto* codes = rule->exit_codes();
-    if (text_of(rule->action()) != "Restart" || !codes) continue;
-    out.push_back({.in = text_of(codes->operator_()) == "In"});
+    if (!codes) continue;
+    out.push_back({.in = text_of(codes->operator_()) == "In",
+                   .all = text_of(rule->action()) == "RestartAllContainers"});
     if (codes->values())
       out.back().exit_codes.assign(codes->values()->begin(), codes->values()->end());
   }
@@ -54,7 +55,11 @@ DesiredContainer read_container(const Container& c, bool init) {
 template <class List>
 void add_containers(const List* list, bool init, DesiredPod* out) {
   if (!list) return;
-  for (const Container* c : *list) out->containers.push_back(read_container(*c, init));
+  for (const Container* c : *list) {
+    out->containers.push_back(read_container(*c, init));
+    for (const RestartRule& rule : out->containers.back().restart_rules)
+      out->restarts_all |= rule.all;
+  }
 }
 
 // The tables have the same fields with the same ids, apart from targetContainerName.
@@ -81,12 +86,6 @@ void look_at(const Security* security, const std::string& at, std::vector<std::s
 void look_at(const Container& c, std::vector<std::string>* out) {
   std::string at = "container " + string_of(c.name()) + ": ";
   if (any(c.volume_devices())) out->push_back(at + "volumeDevices");
-  if (c.restart_policy_rules()) {
-    for (const auto* rule : *c.restart_policy_rules()) {
-      if (text_of(rule->action()) == "RestartAllContainers")
-        out->push_back(at + "restartPolicyRules: RestartAllContainers");
-    }
-  }
   look_at(c.security_context(), at, out);
 }
 

@@ -13,22 +13,44 @@ constexpr int64_t kLongRun = 600 * kSecond;  // resets the restart delay
 constexpr int64_t kFirstRetry = 2 * kSecond, kMaxRetry = 300 * kSecond;
 constexpr int64_t kFirstDelay = 10 * kSecond, kMaxDelay = 300 * kSecond;
 
-bool any_applies(const std::vector<RestartRule>& rules, int exit_code) {
-  return std::any_of(rules.begin(), rules.end(), [&](const RestartRule& rule) {
-    bool listed = std::find(rule.exit_codes.begin(), rule.exit_codes.end(), exit_code) !=
+// Returns the first rule for the run's exit code; null: none applies.
+const RestartRule* rule_for(const DesiredContainer& container, const ContainerStatus& run) {
+  if (!ended(run)) return nullptr;
+  for (const RestartRule& rule : container.restart_rules) {
+    bool listed = std::find(rule.exit_codes.begin(), rule.exit_codes.end(), run.exit_code) !=
                   rule.exit_codes.end();
-    return listed == rule.in;
-  });
+    if (listed == rule.in) return &rule;
+  }
+  return nullptr;
+}
+
+int noted_number(const ContainerStatus& c, const char* annotation) {
+  std::string text = noted(c, annotation);
+  int number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
 }
 
 int streak_before(const ContainerStatus& c) {
-  auto found = c.annotations.find(kStreak);
-  int streak = 0;
-  if (found != c.annotations.end()) {
-    const std::string& text = found->second;
-    std::from_chars(text.data(), text.data() + text.size(), streak);
+  return std::clamp(noted_number(c, kStreak), 0, 1000);
+}
+
+// Whether `is_over` holds for the last runs of all regular containers, or of an init container that
+// failed.
+template <class IsOver>
+bool work_is_over(const DesiredPod& pod, const ObservedPod& observed, IsOver is_over) {
+  bool any = false;
+  for (const DesiredContainer& c : pod.containers) {
+    const ContainerStatus* last = observed.latest(c.name);
+    bool over = last && ended(*last) && !observed.alive(c.name) && is_over(c, *last);
+    if (c.init) {
+      if (over && last->exit_code != 0) return true;
+      continue;
+    }
+    if (!over) return false;
+    any = true;
   }
-  return std::clamp(streak, 0, 1000);
+  return any;
 }
 
 }  // namespace
@@ -103,7 +125,7 @@ bool ended(const ContainerStatus& c) {
 bool wants_restart(const DesiredPod& pod, const DesiredContainer& container,
                    const ContainerStatus& last) {
   if (container.sidecar) return true;
-  if (ended(last) && any_applies(container.restart_rules, last.exit_code)) return true;
+  if (rule_for(container, last)) return true;
   const std::string& own = container.restart_policy;
   const std::string& policy = own.empty() ? pod.restart_policy : own;
   if (policy == "Never") return false;
@@ -134,21 +156,39 @@ bool image_changed(const DesiredContainer& container, const ContainerStatus& run
   return image != run.annotations.end() && image->second != container.image;
 }
 
-bool all_done(const DesiredPod& pod, const ObservedPod& observed, const PodMemory& memory) {
-  bool any = false;
+bool restarts_all(const DesiredContainer& container, const ContainerStatus& run) {
+  const RestartRule* rule = rule_for(container, run);
+  return rule && rule->all;
+}
+
+int round_of(const DesiredPod& pod, const ObservedPod& observed) {
+  int round = 0;
+  if (!pod.restarts_all) return round;
+  for (const ContainerStatus& run : observed.containers)
+    round = std::max(round, noted_number(run, kRound));
   for (const DesiredContainer& c : pod.containers) {
     const ContainerStatus* last = observed.latest(c.name);
-    bool over = last && ended(*last) && !observed.alive(c.name) &&
-                !runs_again(pod, c, *last, memory) && !image_changed(c, *last);
-    if (c.init) {
-      bool well = over && last->exit_code == 0;
-      if (over && !well) return true;
-      continue;
-    }
-    if (!over) return false;
-    any = true;
+    if (!last || is_outdated(*last, round) || !restarts_all(c, *last)) continue;
+    // A sidecar that was stopped because the Pod's work was done restarts nothing.
+    auto ended_before = [&](const DesiredContainer& other, const ContainerStatus& run) {
+      return run.finished_at <= last->finished_at && !is_outdated(run, round) &&
+             !wants_restart(pod, other, run);
+    };
+    if (!c.sidecar || !work_is_over(pod, observed, ended_before)) return round + 1;
   }
-  return any;
+  return round;
+}
+
+bool is_outdated(const ContainerStatus& run, int round) {
+  return round > 0 && noted_number(run, kRound) < round;
+}
+
+bool all_done(const DesiredPod& pod, const ObservedPod& observed, const PodMemory& memory) {
+  int round = round_of(pod, observed);
+  return work_is_over(pod, observed, [&](const DesiredContainer& c, const ContainerStatus& last) {
+    return !runs_again(pod, c, last, memory) && !image_changed(c, last) &&
+           !is_outdated(last, round);
+  });
 }
 
 bool overdue(const DesiredPod& pod, int64_t now) {

@@ -27,11 +27,13 @@ constexpr const char* kImage = "io.kubus.image";  // as written in the Pod
 constexpr const char* kDevices = "io.kubus.devices";
 constexpr const char* kStopSignal = "io.kubus.stop-signal";  // "" : that of the image
 constexpr const char* kResources = "io.kubus.resources";     // the container's, as JSON
+constexpr const char* kRound = "io.kubus.round";             // see round_of(); absent: 0
 
 // Restarts a container after some exit codes, whatever the policy.
 struct RestartRule {
   bool in = true;  // false: after all exit codes but these
   std::vector<int> exit_codes;
+  bool all = false;  // restarts all containers of the Pod, beginning with the init containers
 };
 
 struct DesiredContainer {
@@ -50,6 +52,7 @@ struct DesiredPod {
   std::string restart_policy = "Always";
   std::vector<DesiredContainer> containers;  // init containers first
   std::vector<DesiredContainer> ephemeral;   // for debugging: each runs once and affects no phase
+  bool restarts_all = false;                 // a container has a rule with `all`
   bool terminating = false;
   bool finished = false;  // its phase is final
   int64_t grace_seconds = 30;
@@ -165,6 +168,13 @@ bool wants_restart(const DesiredPod& pod, const DesiredContainer& container,
 // The same, or it was stopped to run again.
 bool runs_again(const DesiredPod& pod, const DesiredContainer& container,
                 const ContainerStatus& last, const PodMemory& memory);
+// Whether a rule restarts all containers after this run.
+bool restarts_all(const DesiredContainer& container, const ContainerStatus& run);
+// Returns how often rules have restarted all containers, including a restart that is due. New runs
+// are annotated with it, so the runtime's state alone tells how far a restart has come.
+int round_of(const DesiredPod& pod, const ObservedPod& observed);
+// Whether the run began before that round: it is stopped, and the container runs again.
+bool is_outdated(const ContainerStatus& run, int round);
 // The number of short runs in a row, with this one.
 int streak_after(const ContainerStatus& last);
 // The earliest time for the next run after this one.

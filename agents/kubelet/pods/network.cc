@@ -82,10 +82,10 @@ std::string short_name(const Object& pod) {
   return name;
 }
 
-// "" : the Pod has no subdomain.
+// "" : the Pod has no subdomain, or hostnameOverride replaces the name.
 std::string full_name(const Object& pod, const ClusterDns& cluster) {
   std::string subdomain = string_of(spec_of(pod).subdomain());
-  if (subdomain.empty()) return "";
+  if (subdomain.empty() || !text_of(spec_of(pod).hostname_override()).empty()) return "";
   return short_name(pod) + "." + subdomain + "." + std::string(pod.ns()) + ".svc." + cluster.domain;
 }
 

@@ -82,6 +82,12 @@ TEST(Hostname, IsThePodsNameUnlessSet) {
   EXPECT_THAT(far.error().message, HasSubstr("shorten"));
 }
 
+TEST(Hostname, AnOverrideReplacesTheFullNameToo) {
+  Object pod = pod_with(R"("hostname":"x","subdomain":"y","hostnameOverride":"a.example",)");
+  EXPECT_EQ(*hostname_of(pod, kOne), "a.example");
+  EXPECT_THAT(hosts_text(pod, {"10.1.0.7"}, kOne, ""), HasSubstr("10.1.0.7\ta.example\n"));
+}
+
 TEST(Hosts, ListThePodAndItsAliases) {
   EXPECT_EQ(hosts_text(pod_with(""), {"10.1.0.7"}, kOne, "node")
                 .find("# Kubernetes-managed hosts file.\n"),

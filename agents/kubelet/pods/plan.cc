@@ -18,13 +18,19 @@ class Planner {
  public:
   Planner(const DesiredPod* desired, int64_t grace, const ObservedPod& observed,
           const PodMemory& memory, int64_t now)
-      : pod_(desired), grace_(grace), observed_(observed), memory_(memory), now_(now) {}
+      : pod_(desired),
+        grace_(grace),
+        observed_(observed),
+        memory_(memory),
+        now_(now),
+        round_(desired ? round_of(*desired, observed) : 0) {}
 
   Plan run() {
     bool end_now = !pod_ || must_end(*pod_, memory_, now_);
     plan_.ending = end_now || all_done(*pod_, observed_, memory_);
     if (end_now) {
-      tear_down(!pod_ || pod_->terminating || memory_.discard);
+      // The containers of a deleted Pod stay until their exit codes are in its final status.
+      tear_down(!pod_ || (pod_->terminating && pod_->finished) || memory_.discard);
     } else if (plan_.ending) {
       end_containers();
       collect_garbage();
@@ -117,7 +123,7 @@ class Planner {
   void bring_up() {
     const SandboxStatus* sandbox = observed_.sandbox();
     if (!sandbox || !sandbox->ready) return replace_sandbox(sandbox), prepare();
-    if (stop_outside(*sandbox)) return;
+    if (stop_outside(*sandbox) || stop_outdated()) return;
     for (const DesiredContainer& c : pod_->ephemeral) run_once(c, *sandbox);
     bool open = initialized(*sandbox);
     for (const DesiredContainer& c : pod_->containers) {
@@ -145,12 +151,24 @@ class Planner {
     return alive;
   }
 
+  // Kills what runs from before a restart of all containers. True: some still run.
+  bool stop_outdated() {
+    bool alive = false;
+    for (const DesiredContainer& c : pod_->containers) {
+      const ContainerStatus* run = observed_.alive(c.name);
+      if (!run || !is_outdated(*run, round_)) continue;
+      alive = true;
+      stop(*run, 0);
+    }
+    return alive;
+  }
+
   // Once regular containers have started, a restarting sidecar doesn't block the containers after
   // it.
   bool initialized(const SandboxStatus& sandbox) const {
     return std::any_of(pod_->containers.begin(), pod_->containers.end(), [&](const auto& c) {
       const ContainerStatus* last = c.init ? nullptr : observed_.latest(c.name);
-      return last && last->sandbox_id == sandbox.id;
+      return last && last->sandbox_id == sandbox.id && !is_outdated(*last, round_);
     });
   }
 
@@ -208,7 +226,8 @@ class Planner {
     // Two runs of one container would write to the same volumes.
     const ContainerStatus* alive = observed_.alive(c.name);
     if (alive && (alive != last || !runs(*last))) return stop(*alive, grace_), false;
-    bool here = last->sandbox_id == sandbox.id;
+    bool outdated = is_outdated(*last, round_);
+    bool here = last->sandbox_id == sandbox.id && !outdated;
     switch (last->state) {
       case ContainerState::kRunning:
         return handle_running(c, *last);
@@ -226,6 +245,8 @@ class Planner {
     // Init containers run again in a new sandbox.
     const RunMemory* run = m.of_run(last->id);
     bool anew = image_changed(c, *last) || (c.init && !here && well) || (run && run->again);
+    // Only the container that restarts all others is delayed.
+    if (outdated) anew = !restarts_all(c, *last);
     if (!anew && !wants_restart(*pod_, c, *last)) return false;
     int64_t due = anew ? now_ : restart_due(*last);
     if (now_ < due) return wake(due), false;
@@ -307,6 +328,7 @@ class Planner {
   const ObservedPod& observed_;
   const PodMemory& memory_;
   int64_t now_;
+  int round_;
   Plan plan_;
 };
 

@@ -355,6 +355,8 @@ TEST(Plan, DeletionStopsContainersThenSandboxThenRemoves) {
   PodMemory memory;
   memory.stopped.insert("s");
   ended.sandboxes[0].ready = false;
+  EXPECT_THAT(actions(plan_of(pod, ended, memory)), IsEmpty()) << "until its phase is final";
+  pod.finished = true;
   Plan p = plan_of(pod, ended, memory);
   EXPECT_THAT(actions(p), ElementsAre("remove sandbox s"));
   EXPECT_FALSE(p.gone);

@@ -13,6 +13,7 @@
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/volumes/read_only.h"
+#include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 
 namespace kubus::kubelet {
@@ -53,10 +54,8 @@ ContainerStatus status_of_new(const ContainerConfig& config, const std::string& 
 
 void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   Worker& worker = workers_[uid];
-  if (auto refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : std::nullopt) {
-    refused->message.insert(0, "Pod was rejected: ");
-    return evict(uid, *std::move(refused));
-  }
+  if (auto refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : std::nullopt)
+    return reject(uid, *std::move(refused));
   if (starting_ >= kMaxStarting) {
     if (!std::exchange(worker.waits_for_turn, true)) waiting_.push_back(uid);
     return;
@@ -64,7 +63,8 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   worker.waits_for_turn = false;
   worker.memory.sandbox_busy = true;
   ++starting_;
-  if (Status s = refusal_of(*worker.pod); !s) return on_sandbox_run(uid, s.error());
+  if (Status s = identity_.on_disk() ? refusal_of(*worker.pod) : Status(); !s)
+    return on_sandbox_run(uid, s.error());
   auto hostname = hostname_of(*worker.pod, identity_.dns);
   if (!hostname) return on_sandbox_run(uid, hostname.error());
   Status logs = identity_.on_disk() ? make_directory(identity_.log_dir(uid)) : Status();
@@ -240,7 +240,7 @@ void PodWorkers::on_resolved(const std::string& uid, const std::string& containe
   Worker* worker = find(uid);
   if (!worker || !worker->pod) return settle(uid, container, {}, "");
   if (!supplies) return settle(uid, container, supplies.error(), "CreateContainerConfigError");
-  if (!supplies->mounted) return settle(uid, container, supplies->mounted, "ContainerCreating");
+  if (!supplies->mounted) return settle(uid, container, supplies->mounted, supplies->reason);
   worker->supplies[container] = *std::move(supplies);
   get_devices(uid, container);
 }
@@ -314,7 +314,10 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
        devices == worker.devices.end() ? nullptr : &devices->second, shared ? shared->id : ""},
       identity_);
   if (!config) return settle(uid, action.container, config.error(), "CreateContainerConfigError");
+  if (int round = round_of(worker.desired, *observed); round > 0)
+    config->annotations[kRound] = std::to_string(round);
   Status s = write_files(uid, action);
+  if (s && identity_.on_disk()) s = create_mount_points(config->mounts, identity_.volumes_dir(uid));
   if (s) s = protect_mounts(uid, &*config);
   if (!s) return settle(uid, action.container, s, "CreateContainerError");
   std::string container = action.container;

@@ -33,6 +33,7 @@ void PodWorkers::admit(const std::string& uid, Worker& worker, const Object& pod
     grant(worker, pod);
     return record(uid, "", false, "ResizeStarted", "Pod resize started");
   }
+  if (!old.terminating()) supply_.follow(old);
   set_pod(worker, std::move(old));
   worker.resized = pod;
   resizing_.insert(uid);
@@ -43,12 +44,22 @@ void PodWorkers::admit(const std::string& uid, Worker& worker, const Object& pod
 
 void PodWorkers::grant(Worker& worker, const Object& pod) {
   set_pod(worker, pod);
+  if (!pod.terminating()) supply_.follow(pod);
   worker.resized.reset();
   worker.memory.resize_pending.reset();
 }
 
 void PodWorkers::set_pod(Worker& worker, Object pod) {
-  worker.desired = read_pod(pod);
+  DesiredPod before = std::exchange(worker.desired, read_pod(pod));
+  for (size_t i = 0; i < std::min(before.containers.size(), worker.desired.containers.size());
+       ++i) {
+    const DesiredContainer& c = worker.desired.containers[i];
+    if (c.image == before.containers[i].image) continue;
+    // The image that was found for the next start, or the failure to pull it, no longer counts.
+    ContainerMemory& m = worker.memory.containers[c.name];
+    m.image_id.clear();
+    m.retry_at = 0;
+  }
   worker.pod = std::move(pod);
 }
 
@@ -67,6 +78,7 @@ Room PodWorkers::room_of_others(const std::string& uid) const {
   Room out;
   for (const auto& [other, worker] : workers_) {
     if (other == uid || !worker.pod || worker.desired.finished) continue;
+    if (worker.admission == Admission::kRejected) continue;
     out.add(requests_of(*worker.pod));
   }
   return out;

@@ -5,6 +5,7 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
+#include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -37,16 +38,17 @@ std::string metadata_text(const Object& pod) {
       out += e->key()->str() + '\0' + (e->value() ? e->value()->str() : "") + '\0';
     out += '\1';
   }
+  for (const auto* c : containers_of(pod)) out += resources_text(*c) + '\1';
   return out;
 }
 
-// Placeholder volumes for a runtime without processes.
+// Volumes without a directory, for a runtime without processes.
 std::map<std::string, std::string> placeholder_volumes(const Object& pod) {
   std::map<std::string, std::string> out;
   const auto* volumes = pod.as<core::v1::Pod>()->spec()->volumes();
   if (!volumes) return out;
   for (const auto* v : *volumes) {
-    if (v->name()) out[v->name()->str()] = "/";
+    if (v->name()) out[v->name()->str()] = "";
   }
   return out;
 }
@@ -127,19 +129,37 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
 
 void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
   if (!identity_.on_disk()) return done({});
-  mounts_.mount(pod, held([done = std::move(done)](Result<PersistentMounts::Paths> paths) {
+  mounts_.mount(pod,
+                held([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
                   Supplies out;
                   if (paths) out.volumes = *std::move(paths);
                   if (!paths) out.mounted = paths.error();
-                  done(std::move(out));
+                  paths ? unpack_images(pod, std::move(out), done) : done(std::move(out));
                 }));
 }
 
 Result<std::map<std::string, std::string>> PodSupply::prepare(const Object& pod) const {
   std::string uid(pod.uid());
   if (!identity_.on_disk()) return placeholder_volumes(pod);
+  auto tokens = [&](const TokenKey& key) { return token_of(pod, key); };
   return prepare_volumes(pod, identity_.volumes_dir(uid), facts_of_(uid),
-                         references_.lookup(std::string(pod.ns())), tokens_.lookup(uid));
+                         references_.lookup(std::string(pod.ns())), tokens,
+                         identity_.secrets_in_memory);
+}
+
+// Keeps an encrypted copy: after a reboot the volume is empty, and the store may be unavailable.
+Result<std::string> PodSupply::token_of(const Object& pod, const TokenKey& key) const {
+  std::string uid(pod.uid());
+  std::set<TokenKey> keys = token_keys(pod);
+  std::string path = identity_.volumes_dir(uid) + "/.tokens/" +
+                     std::to_string(std::distance(keys.begin(), keys.find(key)));
+  Result<std::string> token = tokens_.lookup(uid)(key);
+  std::optional<std::string> copy = known_.read_secret(path);
+  if (!token) return copy ? Result<std::string>(*std::move(copy)) : token;
+  if (copy == *token) return token;
+  if (Status s = known_.write_secret(path, *token); !s)
+    ports_.log.warn("pod " + uid + ": can't save its token: " + s.error().message);
+  return token;
 }
 
 // While the store is unavailable, the Pod's earlier variables are used.
@@ -173,9 +193,7 @@ void PodSupply::find_dns(bus::Instant since, std::function<void(std::string)> do
 void PodSupply::read_now(const RefKey& key, std::function<void(Result<Object>)> done) {
   references_.fetch("", {key}, held([this, key, done = std::move(done)](const Status& read) {
                       if (!read) return done(read.error());
-                      Object found = references_.lookup("")(key);
-                      references_.forget(key.resource, "", key.name);
-                      done(std::move(found));
+                      done(references_.lookup("")(key));
                     }));
 }
 
@@ -231,6 +249,11 @@ void PodSupply::try_pull(std::shared_ptr<Pull> pull) {
 
 // ---- volumes of Pods that run ----
 
+void PodSupply::track(const Object& before, const Object& now) {
+  if (now) references_.hold(std::string(now.ns()), references_of(now));
+  if (before) references_.release(std::string(before.ns()), references_of(before));
+}
+
 void PodSupply::follow(const Object& pod) {
   if (!identity_.on_disk() || !follows_sources(pod)) return;
   std::string metadata = metadata_text(pod);
@@ -252,8 +275,8 @@ void PodSupply::drop(const std::string& uid) {
 
 void PodSupply::drop_reference(std::string_view resource, std::string_view ns,
                                std::string_view name) {
-  references_.forget(resource, ns, name);
   RefKey gone{std::string(resource), std::string(name)};
+  references_.invalidate(std::string(ns), gone);
   for (auto& [uid, followed] : followed_) {
     if (followed.pod.ns() != ns) continue;
     std::set<RefKey> keys;
@@ -264,7 +287,7 @@ void PodSupply::drop_reference(std::string_view resource, std::string_view ns,
 }
 
 void PodSupply::drop_old() {
-  references_.drop_old();
+  references_.invalidate_all();
   for (auto& [uid, followed] : followed_) followed.stale = true;
   refresh_soon();
 }
@@ -313,7 +336,11 @@ void PodSupply::refresh(const std::string& uid) {
             auto volumes = prepare(at->second.pod);
             if (!volumes) done = volumes.error();
           }
-          at->second.stale |= !done;
+          if (at->second.stale) refresh_soon();  // something has changed meanwhile
+          std::set<RefKey> keys;
+          volume_references(at->second.pod, &keys);
+          at->second.stale |=
+              !done || !references_.is_current(std::string(at->second.pod.ns()), keys);
           std::string before = std::exchange(at->second.trouble, done ? "" : done.error().message);
           if (!done && before != at->second.trouble)
             ports_.log.warn("pod " + uid + ": can't update its volumes: " + at->second.trouble);

@@ -19,7 +19,8 @@ namespace kubus::kubelet {
 
 struct Supplies {
   std::map<std::string, std::string> volumes;  // host path by name
-  Status mounted;                              // why persistent volumes aren't available
+  Status mounted;                              // why persistent or image volumes aren't available
+  const char* reason = "ContainerCreating";    // of the waiting container, if not `mounted`
   Environment links;                           // of Services
 };
 
@@ -49,12 +50,15 @@ class PodSupply {
   // Calls back with whether the image was imported on any node: then it can be pulled from there.
   void find_import(const std::string& image, std::function<void(bool)> done);
 
+  // Reports a new version of a Pod of this node; `before` or `now` is empty if it is added or
+  // removed.
+  void track(const Object& before, const Object& now);
   // Keeps existing volumes of the Pod up to date with its labels and sources.
   void follow(const Object& pod);
   // Unmounts and removes its volumes.
   void drop(const std::string& uid);
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
-  // The store is available again: reads again what came from disk.
+  // Notices may have been missed: reads all references again.
   void drop_old();
   // All ConfigMaps, Secrets and claims that the Pod refers to.
   static std::set<RefKey> references_of(const Object& pod);
@@ -63,7 +67,7 @@ class PodSupply {
  private:
   struct Followed {
     Object pod;
-    std::string metadata;  // labels and annotations, as text
+    std::string metadata;  // labels, annotations and resources, as text
     std::string trouble;   // why the volumes can't be updated; logged once
     bool stale = false, busy = false;
   };
@@ -77,8 +81,18 @@ class PodSupply {
 
   std::string links_file(const std::string& uid) const;
   void mount(const Object& pod, std::function<void(Supplies)> done);
+  // ---- image volumes: image_volumes.cc ----
+  // Creates the Pod's missing image volumes, one after the other.
+  void unpack_images(const Object& pod, Supplies supplies, std::function<void(Supplies)> done);
+  // Calls back with the id of the image, after a pull if the policy requires one.
+  void find_image(const Object& pod, const std::string& image, const std::string& policy,
+                  std::function<void(Result<std::string>)> done);
+  void unpack(const std::string& image_id, const std::string& dir,
+              std::function<void(Status)> done);
+
   void fetch(const Object& pod, const std::string& container, std::function<void(Status)> done);
   Result<std::map<std::string, std::string>> prepare(const Object& pod) const;
+  Result<std::string> token_of(const Object& pod, const TokenKey& key) const;
   Environment links_of(const Object& pod, bool known) const;
   void on_refresh_timeout();
   void refresh_soon();

@@ -68,6 +68,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       runtime_(edges.runtime),
       devices_(edges.devices),
       refusal_(edges.refusal),
+      node_view_(edges.node_view),
       identity_(std::move(identity)),
       on_dirty_(std::move(on_dirty)),
       record_(std::move(record)),
@@ -95,18 +96,22 @@ void PodWorkers::start(bus::Duration patience, bus::Duration list_every) {
 void PodWorkers::set(const Object& pod) {
   std::string uid(pod.uid());
   Worker& worker = workers_[uid];
-  if (!worker.pod) worker.known_since = ports_.clock.now();
+  if (!worker.pod) {
+    worker.known_since = ports_.clock.now();
+    arrivals_.push_back(uid);
+  }
+  supply_.track(worker.pod.value_or(Object()), pod);
   // A deletion, and a later one with a shorter grace period, takes effect at once.
   if (worker.pod && deletion_grace(pod) < deletion_grace(*worker.pod)) retry_stops(&worker.memory);
   admit(uid, worker, pod);
   retry_resizes(uid);
-  if (!pod.terminating()) supply_.follow(pod);
   mark(uid);
 }
 
 void PodWorkers::unset(const std::string& uid, bool forced) {
   Worker* worker = find(uid);
   if (!worker) return;
+  supply_.track(worker->pod.value_or(Object()), Object());
   worker->pod.reset();
   worker->forced = forced;
   if (forced) retry_stops(&worker->memory);
@@ -117,7 +122,7 @@ void PodWorkers::unset(const std::string& uid, bool forced) {
 
 void PodWorkers::all_known() {
   all_known_ = true;
-  supply_.drop_old();
+  drop_references();
   retry_resizes("");
   on_runtime_change("");
 }
@@ -125,10 +130,22 @@ void PodWorkers::all_known() {
 void PodWorkers::drop_reference(std::string_view resource, std::string_view ns,
                                 std::string_view name) {
   supply_.drop_reference(resource, ns, name);
+  RefKey key{std::string(resource), std::string(name)};
   for (auto& [uid, worker] : workers_) {
     if (!worker.pod || worker.pod->ns() != ns) continue;
-    for (auto& [container, memory] : worker.memory.containers) memory.retry_at = 0;
+    bool uses = PodSupply::references_of(*worker.pod).count(key) > 0;
+    for (auto& [container, memory] : worker.memory.containers) {
+      memory.retry_at = 0;
+      memory.resolved &= !uses;
+    }
     mark(uid);
+  }
+}
+
+void PodWorkers::drop_references() {
+  supply_.drop_old();
+  for (auto& [uid, worker] : workers_) {
+    for (auto& [container, memory] : worker.memory.containers) memory.resolved = false;
   }
 }
 
@@ -168,6 +185,7 @@ void PodWorkers::step_soon() {
 void PodWorkers::on_dirty_timeout() {
   dirty_timer_.reset();
   if (!runtime_view_.synced() || (patient_ && !all_known_)) return;
+  admit_arrivals();
   give_turns();
   for (const std::string& uid : std::exchange(dirty_, {})) step(uid);
 }
@@ -237,7 +255,7 @@ std::vector<LogKeeper::Log> PodWorkers::logs() const {
 
 void PodWorkers::step(const std::string& uid) {
   Worker* worker = find(uid);
-  if (!worker) return;
+  if (!worker || (worker->pod && worker->admission == Admission::kWaiting)) return;
   auto seen = runtime_view_.of(uid);
   const ObservedPod& observed = *seen;
   const DesiredPod* desired = worker->pod ? &worker->desired : nullptr;

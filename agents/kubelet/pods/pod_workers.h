@@ -47,6 +47,8 @@ class PodWorkers {
     DeviceManager* devices = nullptr;  // null: the node has no device plugins
     // Returns why the node doesn't take a new Pod now; nullopt: it does.
     std::function<std::optional<Eviction>(const Object&)> refusal = {};
+    // Returns the Node, and whether all its changes up to that revision are known.
+    std::function<std::pair<Object, bool>(Revision)> node_view = {};
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -62,6 +64,10 @@ class PodWorkers {
   // now on.
   void all_known();
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
+  // Notices may have been missed: all references are read again.
+  void drop_references();
+  // The Node may have changed: Pods that wait for admission are checked again.
+  void retry_admissions();
   // Stops the Pod's containers; then its phase is Failed, with that reason. Does nothing if
   // the Pod is unknown, or ends already.
   void evict(const std::string& uid, Eviction eviction);
@@ -89,7 +95,9 @@ class PodWorkers {
   bool drop_finished();
 
  private:
+  enum class Admission : uint8_t { kWaiting, kAdmitted, kRejected };
   struct Worker {
+    Admission admission = Admission::kWaiting;
     std::optional<Object> pod;      // with the resources that the node grants; nullopt: an orphan
     DesiredPod desired;             // what `pod` says
     std::optional<Object> resized;  // the Pod as it is, while the node doesn't grant its resources
@@ -150,6 +158,15 @@ class PodWorkers {
   void finish_cleanup(const std::string& uid, const Action& action, const Status& status,
                       Backoff* backoff);
 
+  // ---- whether a new Pod fits: pod_admission.cc ----
+  void admit_arrivals();
+  // Leaves the Pod waiting while the Node's labels aren't known, or while Pods that are ending
+  // occupy its place.
+  void decide_admission(const std::string& uid, Worker& worker);
+  // Returns why the Pod doesn't fit beside the admitted ones.
+  std::optional<Eviction> conflict_of(const Worker& arrival, bool with_ending) const;
+  void reject(const std::string& uid, Eviction why);
+
   // ---- changes of CPU and memory: pod_resize.cc ----
   // Sets the worker's Pod, with new resources only if the node has room for them.
   void admit(const std::string& uid, Worker& worker, const Object& pod);
@@ -198,6 +215,7 @@ class PodWorkers {
   Runtime& runtime_;
   DeviceManager* devices_;
   std::function<std::optional<Eviction>(const Object&)> refusal_;
+  std::function<std::pair<Object, bool>(Revision)> node_view_;
   Identity identity_;
   OnDirty on_dirty_;
   Record record_;
@@ -206,7 +224,8 @@ class PodWorkers {
   RuntimeView runtime_view_;
   PodSupply supply_;
   std::map<std::string, Worker, std::less<>> workers_;
-  std::set<std::string> resizing_;  // uids of workers that may have `resized`
+  std::set<std::string> resizing_;     // uids of workers that may have `resized`
+  std::vector<std::string> arrivals_;  // uids of workers that may wait for admission, oldest first
   std::set<std::string> dirty_;
   std::unique_ptr<bus::Timer> dirty_timer_;
   int starting_ = 0;                 // sandboxes

@@ -1,5 +1,7 @@
 #include "agents/kubelet/pods/reference_cache.h"
 
+#include <algorithm>
+
 namespace kubus::kubelet {
 namespace {
 
@@ -12,62 +14,96 @@ ObjectKey key_of(const std::string& ns, const RefKey& key) {
 
 }  // namespace
 
-void ReferenceCache::fetch(const std::string& ns, const std::set<RefKey>& keys,
-                           std::function<void(Status)> done) {
-  auto fetch = std::make_shared<Fetch>();
-  fetch->done = std::move(done);
-  std::set<RefKey> missing;
+void ReferenceCache::hold(const std::string& ns, const std::set<RefKey>& keys) {
   for (const RefKey& key : keys) {
-    auto known = found_.find({ns, key});
-    if (known != found_.end() && known->second) continue;
-    if (ports_.bus.connected() || !take_old(ns, key)) missing.insert(key);
-  }
-  if (missing.empty()) return fetch->done({});
-  fetch->missing = missing.size();
-  for (const RefKey& key : missing) {
-    std::weak_ptr<bool> alive = alive_;
-    client_.get(key_of(ns, key), [this, alive, ns, key, fetch](Result<Object> object) {
-      if (!alive.expired()) on_read(ns, key, object, *fetch);
-    });
+    Entry& entry = entries_[{ns, key}];
+    if (entry.pods++ == 0) entry.invalidated = ++ticks_;
   }
 }
 
-void ReferenceCache::on_read(const std::string& ns, const RefKey& key, const Result<Object>& object,
+void ReferenceCache::release(const std::string& ns, const std::set<RefKey>& keys) {
+  for (const RefKey& key : keys) {
+    if (--entries_[{ns, key}].pods > 0) continue;
+    known_.drop(key_of(ns, key));
+    drop_if_unused(ns, key);
+  }
+}
+
+void ReferenceCache::drop_if_unused(const std::string& ns, const RefKey& key) {
+  auto entry = entries_.find({ns, key});
+  if (entry->second.pods == 0 && entry->second.fetches == 0) entries_.erase(entry);
+}
+
+void ReferenceCache::fetch(const std::string& ns, const std::set<RefKey>& keys,
+                           std::function<void(Status)> done) {
+  auto fetch = std::make_shared<Fetch>(Fetch{ns, keys, std::move(done)});
+  for (const RefKey& key : keys) {
+    Entry& entry = entries_[{ns, key}];
+    ++entry.fetches;
+    if (entry.is_current() && entry.object) continue;
+    if (!ports_.bus.connected() && recall(ns, key)) continue;
+    ++fetch->missing;
+    client_.get(key_of(ns, key), [this, alive = std::weak_ptr(alive_), key, sent = ++ticks_,
+                                  fetch](const Result<Object>& object) {
+      if (!alive.expired()) on_read(key, sent, object, *fetch);
+    });
+  }
+  finish_one(*fetch);
+}
+
+void ReferenceCache::on_read(const RefKey& key, uint64_t sent, const Result<Object>& object,
                              Fetch& fetch) {
   // An object that this node may not read counts as absent.
   bool absent = !object &&
                 (object.error().code == Code::kNotFound || object.error().code == Code::kForbidden);
-  if (object || absent) {
-    found_[{ns, key}] = object ? *object : Object();
-    old_.erase({ns, key});
-    object ? known_.keep(*object) : known_.drop(key_of(ns, key));
-  } else if (!take_old(ns, key)) {
-    fetch.result = object.error();
+  Entry& entry = entries_[{fetch.ns, key}];
+  if (!object && !absent) {
+    if (!recall(fetch.ns, key)) fetch.result = object.error();
+  } else if (sent > entry.read) {
+    entry.object = object ? *object : Object();
+    entry.read = sent;
+    bool needed = entry.pods > 0 || fetch.ns.empty();
+    object&& needed ? known_.keep(*object) : known_.drop(key_of(fetch.ns, key));
   }
-  if (--fetch.missing == 0) fetch.done(fetch.result);
+  finish_one(fetch);
 }
 
-bool ReferenceCache::take_old(const std::string& ns, const RefKey& key) {
-  Object found = known_.find(key_of(ns, key));
-  if (!found) return false;
-  found_[{ns, key}] = std::move(found);
-  old_.insert({ns, key});
-  return true;
+void ReferenceCache::finish_one(Fetch& fetch) {
+  if (--fetch.missing > 0) return;
+  fetch.done(fetch.result);
+  for (const RefKey& key : fetch.keys) {
+    --entries_[{fetch.ns, key}].fetches;
+    drop_if_unused(fetch.ns, key);
+  }
 }
 
-void ReferenceCache::drop_old() {
-  for (const auto& key : std::exchange(old_, {})) found_.erase(key);
+bool ReferenceCache::recall(const std::string& ns, const RefKey& key) {
+  Entry& entry = entries_[{ns, key}];
+  if (entry.read == 0 && !entry.object) entry.object = known_.find(key_of(ns, key));
+  return entry.read > 0 || entry.object;
 }
 
 Lookup ReferenceCache::lookup(const std::string& ns) const {
   return [this, ns](const RefKey& key) {
-    auto found = found_.find({ns, key});
-    return found == found_.end() ? Object() : found->second;
+    auto entry = entries_.find({ns, key});
+    return entry == entries_.end() ? Object() : entry->second.object;
   };
 }
 
-void ReferenceCache::forget(std::string_view resource, std::string_view ns, std::string_view name) {
-  found_.erase({std::string(ns), {std::string(resource), std::string(name)}});
+bool ReferenceCache::is_current(const std::string& ns, const std::set<RefKey>& keys) const {
+  return std::all_of(keys.begin(), keys.end(), [&](const RefKey& key) {
+    auto entry = entries_.find({ns, key});
+    return entry != entries_.end() && entry->second.is_current();
+  });
+}
+
+void ReferenceCache::invalidate(const std::string& ns, const RefKey& key) {
+  auto entry = entries_.find({ns, key});
+  if (entry != entries_.end()) entry->second.invalidated = ++ticks_;
+}
+
+void ReferenceCache::invalidate_all() {
+  for (auto& [key, entry] : entries_) entry.invalidated = ++ticks_;
 }
 
 }  // namespace kubus::kubelet

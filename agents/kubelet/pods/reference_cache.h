@@ -1,6 +1,6 @@
-// The ConfigMaps, Secrets, claims and volumes that this node's Pods refer to: read when a container
-// needs them and cached until a notice on the node's lane; also kept on disk, for when the store is
-// unavailable. Loop thread only.
+// The objects that this node's Pods refer to: read when a container needs them; also kept on disk,
+// for when the store is unavailable. The store sends notices about an object only while a Pod of
+// the node refers to it, so it is cached only that long. Loop thread only.
 #pragma once
 
 #include <map>
@@ -20,31 +20,47 @@ class ReferenceCache {
   ReferenceCache(bus::Ports ports, kit::Client& client, LastKnown& known)
       : ports_(ports), client_(client), known_(known) {}
 
+  // Counts the references of a Pod. With the last one, the object is dropped from memory and disk.
+  void hold(const std::string& ns, const std::set<RefKey>& keys);
+  void release(const std::string& ns, const std::set<RefKey>& keys);
   // Reads what isn't cached, then calls `done`: in a later turn, or at once if nothing is missing.
-  // An object that doesn't exist is no error. The copy on disk is used while the store doesn't
-  // answer.
+  // An object that doesn't exist is no error. The last known version is used while the store
+  // doesn't answer.
   void fetch(const std::string& ns, const std::set<RefKey>& keys, std::function<void(Status)> done);
+  // Returns the last known versions. Objects that no Pod holds are available only during `done`.
   Lookup lookup(const std::string& ns) const;
-  void forget(std::string_view resource, std::string_view ns, std::string_view name);
-  // The store is available again: drops what came from disk.
-  void drop_old();
+  // Whether all were read from the store after their last notice.
+  bool is_current(const std::string& ns, const std::set<RefKey>& keys) const;
+  // Makes the next fetch read the object, or all objects, again.
+  void invalidate(const std::string& ns, const RefKey& key);
+  void invalidate_all();
 
  private:
-  struct Fetch {
-    size_t missing = 0;
-    Status result;
-    std::function<void(Status)> done;
+  // `read` and `invalidated` are values of `ticks_`: a notice may overtake the reply to a read.
+  struct Entry {
+    Object object;
+    uint64_t read = 0, invalidated = 0;
+    int pods = 0, fetches = 0;
+    bool is_current() const { return pods > 0 && read > invalidated; }
   };
-  void on_read(const std::string& ns, const RefKey& key, const Result<Object>& object,
-               Fetch& fetch);
-
-  bool take_old(const std::string& ns, const RefKey& key);
+  struct Fetch {
+    std::string ns;
+    std::set<RefKey> keys;
+    std::function<void(Status)> done;
+    size_t missing = 1;  // replies, and one for fetch() itself
+    Status result;
+  };
+  void on_read(const RefKey& key, uint64_t sent, const Result<Object>& object, Fetch& fetch);
+  void finish_one(Fetch& fetch);
+  // Falls back on the last known version. False: there is none.
+  bool recall(const std::string& ns, const RefKey& key);
+  void drop_if_unused(const std::string& ns, const RefKey& key);
 
   bus::Ports ports_;
   kit::Client& client_;
   LastKnown& known_;
-  std::map<std::pair<std::string, RefKey>, Object> found_;
-  std::set<std::pair<std::string, RefKey>> old_;  // those that came from disk
+  std::map<std::pair<std::string, RefKey>, Entry> entries_;
+  uint64_t ticks_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

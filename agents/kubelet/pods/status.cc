@@ -77,11 +77,27 @@ class StatusBuilder {
     return {{"terminated", std::move(run)}};
   }
 
+  // The state of a container that was next to start when its Pod was deleted.
+  static json::object never_ended() {
+    json::object run{{"exitCode", kLostExit},
+                     {"reason", "ContainerStatusUnknown"},
+                     {"message", "the Pod was deleted while the container wasn't running"},
+                     {"startedAt", nullptr},
+                     {"finishedAt", nullptr}};
+    return {{"terminated", std::move(run)}};
+  }
+
+  // Whether the Pod is terminating, and no container runs or is about to.
+  bool deleted() const {
+    return pod_.terminating &&
+           std::all_of(observed_.containers.begin(), observed_.containers.end(), ended);
+  }
+
   void read_containers() {
     json::array inits, mains;
     for (const DesiredContainer& c : pod_.containers) {
-      ContainerView v =
-          view_of(pod_, c, observed_, memory_, initialized_, node_.runtime_name, now_);
+      ContainerView v = view_of(pod_, c, observed_, memory_, node_.runtime_name, now_);
+      if (v.stage == Stage::kWaiting && initialized_ && deleted()) v.json["state"] = never_ended();
       remember(v.json, c.init ? "initContainerStatuses" : "containerStatuses");
       if (c.init) {
         bool passed = c.sidecar ? v.json.at("started").as_bool() : v.stage == Stage::kEndedWell;
@@ -112,7 +128,7 @@ class StatusBuilder {
   void read_ephemeral() {
     json::array list;
     for (const DesiredContainer& c : pod_.ephemeral) {
-      json::object each = view_of(pod_, c, observed_, memory_, true, node_.runtime_name, now_).json;
+      json::object each = view_of(pod_, c, observed_, memory_, node_.runtime_name, now_).json;
       remember(each, "ephemeralContainerStatuses");
       each.erase("started");
       list.push_back(std::move(each));
@@ -132,6 +148,8 @@ class StatusBuilder {
       phase = "Failed";
     } else if (all_ended_ && !sidecars_run_) {
       phase = any_failed_ ? "Failed" : "Succeeded";
+    } else if (deleted()) {
+      phase = "Failed";
     } else if (!all_ran_ || !initialized_) {
       phase = "Pending";
     }
@@ -212,6 +230,17 @@ class StatusBuilder {
       ignored += (ignored.empty() ? "" : "; ") + what;
     if (!ignored.empty()) set({kIgnored, true, "NotImplemented", ignored});
     set_resize_conditions();
+    if (pod_.restarts_all) set_restart_condition(done);
+  }
+
+  // It holds until the first container has started again.
+  void set_restart_condition(bool done) {
+    int round = round_of(pod_, observed_);
+    bool restarting =
+        !done && round > 0 &&
+        std::all_of(observed_.containers.begin(), observed_.containers.end(),
+                    [&](const ContainerStatus& run) { return is_outdated(run, round); });
+    set({"AllContainersRestarting", restarting, restarting ? "RestartAllContainersStarted" : ""});
   }
 
   void set_resize_conditions() {

@@ -62,7 +62,10 @@ std::string shortened(const std::string& text) {
 }
 
 Verdict verdict_of(const Result<ExecResult>& r) {
-  if (!r) return {false, r.error().message};
+  if (!r) {
+    bool cut = r.error().code == Code::kTimeout;
+    return {.message = r.error().message, .cut = cut, .unknown = !cut};
+  }
   if (r->exit_code == 0) return {true, ""};
   std::string said = shortened(r->out + r->err);
   if (said.empty()) said = "the command exited with code " + std::to_string(r->exit_code);

@@ -15,8 +15,9 @@ namespace kubus::kubelet {
 
 struct Verdict {
   bool good = false;
-  std::string message;  // the reason if not good
-  bool cut = false;     // it timed out
+  std::string message;   // the reason if not good
+  bool cut = false;      // it timed out
+  bool unknown = false;  // the runtime couldn't run the command
 };
 
 class Checker {

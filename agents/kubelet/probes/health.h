@@ -51,6 +51,8 @@ class Health {
   bool is_early(ProbeKind kind) const { return of(kind).early; }
   // Takes the result of the current try. Returns true if started(), ready() or kill() have changed.
   bool answer(ProbeKind kind, bool good);
+  // Ends the current try without a result.
+  void discard(ProbeKind kind) { of(kind).under_way = false; }
   // The container is being stopped: startup and liveness probes end.
   void set_ending() { ending_ = true; }
 

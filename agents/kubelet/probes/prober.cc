@@ -91,6 +91,13 @@ void Prober::on_verdict(Lane& lane, const Try& t, const Verdict& verdict) {
   Run* run = find(t);
   if (!run) return;
   run->slow[static_cast<size_t>(t.kind)] = verdict.cut;
+  // A fault of the runtime says nothing about the container.
+  if (verdict.unknown) {
+    run->health.discard(t.kind);
+    schedule(t.key, *run);
+    return handlers_.failed(t.key, t.kind,
+                            "not counted, because the command couldn't be run: " + verdict.message);
+  }
   bool counts = verdict.good || !run->health.is_early(t.kind);
   bool changed = run->health.answer(t.kind, verdict.good);
   schedule(t.key, *run);

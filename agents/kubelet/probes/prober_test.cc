@@ -114,5 +114,20 @@ TEST_F(ProberTest, ForgottenContainersAreNotProbed) {
   EXPECT_FALSE(prober_.health({"u", "side"}, "c1"));
 }
 
+TEST_F(ProberTest, AnErrorOfTheRuntimeIsReportedButNotCounted) {
+  runtime_.add_container("c1");
+  watch("web", ready_if("true"));
+  world_.run_for(seconds(2));
+  ASSERT_TRUE(ready("web"));
+  runtime_.away(true);
+  world_.run_for(seconds(10));
+  EXPECT_TRUE(ready("web"));
+  EXPECT_GE(failed_.size(), 5u);
+  runtime_.away(false);
+  runtime_.answer_exec("true", {"", "", 1});
+  world_.run_for(seconds(3));
+  EXPECT_FALSE(ready("web"));
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

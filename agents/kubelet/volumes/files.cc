@@ -96,6 +96,15 @@ Status replace_link(const fs::path& link, const fs::path& target) {
   return code ? Status(file_error(link.string())) : Status();
 }
 
+// Whatever is neither a link nor a version was created for a mount below the volume's. Removing it
+// would detach that mount in running containers.
+bool is_mount_point(const fs::path& path) {
+  std::error_code code;
+  fs::file_status status = fs::symlink_status(path, code);
+  return fs::exists(status) && !fs::is_symlink(status) &&
+         !path.filename().string().starts_with(kVersionPrefix);
+}
+
 // The links for containers: one for the first part of each path.
 Status link_files(const fs::path& dir, const VolumeFiles& files, const fs::path& version) {
   std::error_code code;
@@ -103,12 +112,13 @@ Status link_files(const fs::path& dir, const VolumeFiles& files, const fs::path&
   for (const auto& [path, file] : files) first.insert((*fs::path(path).begin()).string());
   for (const std::string& name : first) {
     if (fs::read_symlink(dir / name, code) == fs::path(kData) / name) continue;
-    fs::remove_all(dir / name, code);
+    if (is_mount_point(dir / name)) continue;
     if (Status s = replace_link(dir / name, fs::path(kData) / name); !s) return s;
   }
   for (const auto& entry : fs::directory_iterator(dir, code)) {
     std::string name = entry.path().filename().string();
     if (name == kData || entry.path() == version || first.count(name)) continue;
+    if (is_mount_point(entry.path())) continue;
     fs::remove_all(entry.path(), code);
   }
   return {};

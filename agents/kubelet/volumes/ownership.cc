@@ -1,5 +1,6 @@
 #include "agents/kubelet/volumes/ownership.h"
 
+#include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +11,8 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 namespace kubus::kubelet {
@@ -59,7 +62,36 @@ std::vector<std::string> mounts_below(const std::string& dir) {
   return out;
 }
 
+// Opens an entry of `dir`, after creating it like `model` if it is missing. -1: an error.
+int open_or_create(int dir, const char* name, bool file, const struct stat& model) {
+  int flags = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
+  if (file) return ::openat(dir, name, flags | O_CREAT | O_NONBLOCK, 0644);
+  bool created = ::mkdirat(dir, name, 0700) == 0;
+  int fd = ::openat(dir, name, flags | O_DIRECTORY);
+  if (fd < 0 || !created) return fd;
+  // An NFS server may refuse the owners; the mode matters more.
+  std::ignore = ::fchown(fd, model.st_uid, model.st_gid);
+  if (::fchmod(fd, model.st_mode & 07777) == 0) return fd;
+  ::close(fd);
+  return -1;
+}
+
 }  // namespace
+
+Status create_inside(const std::string& root, const std::string& inside, bool file) {
+  struct stat model {};
+  if (::stat(root.c_str(), &model) != 0) return ownership_error(root);
+  int at = ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  fs::path path(inside);
+  for (auto part = path.begin(); at >= 0 && part != path.end(); ++part) {
+    if (part->empty()) continue;
+    int next = open_or_create(at, part->c_str(), file && std::next(part) == path.end(), model);
+    ::close(std::exchange(at, next));
+  }
+  if (at < 0) return ownership_error("can't create " + root + "/" + inside);
+  ::close(at);
+  return {};
+}
 
 Status create_directory(const std::string& path, int mode) {
   std::error_code code;
@@ -97,6 +129,14 @@ Status mount_memory(const std::string& dir, int64_t bytes) {
   if (bytes > 0) options += ",size=" + std::to_string(bytes);
   if (::mount("tmpfs", dir.c_str(), "tmpfs", MS_NOSUID | MS_NODEV, options.c_str()) == 0) return {};
   return ownership_error("can't mount a tmpfs at " + dir);
+}
+
+Status create_in_memory(const std::string& dir) {
+  std::error_code code;
+  if (fs::exists(dir, code) && !fs::is_empty(dir, code)) return {};
+  Status status = create_directory(dir, 0755);
+  if (status) status = mount_memory(dir, 0);
+  return status ? create_directory(dir, 0755) : status;
 }
 
 Status mount_huge_pages(const std::string& dir, const std::string& page_size) {

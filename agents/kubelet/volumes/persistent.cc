@@ -52,8 +52,18 @@ Status mount_nfs(const PersistentSource& source) {
 
 }  // namespace
 
-std::string own_directory(const std::string& state_dir, std::string_view volume) {
-  return state_dir + "/volumes/" + std::string(volume);
+std::string own_directory(const std::string& state_dir, const Object& volume) {
+  const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
+  fs::path path(spec && spec->local() ? string_of(spec->local()->path()) : "");
+  path = (path / "").lexically_normal().parent_path();
+  fs::path all = fs::path(state_dir) / "volumes", named = all / volume.name();
+  std::error_code code;
+  // Earlier releases used this directory whatever the path was: it may hold the data.
+  if (fs::exists(named, code) && !fs::is_empty(named, code)) return named.string();
+  if (path.parent_path().filename() == "volumes" && fs::exists(all / path.filename(), code))
+    return (all / path.filename()).string();
+  if (fs::exists(path, code)) return "";
+  return path.filename() == volume.name() || fs::exists(named, code) ? named.string() : "";
 }
 
 bool is_own(const Object& volume) {
@@ -63,10 +73,9 @@ bool is_own(const Object& volume) {
 Result<PersistentSource> source_of(const Object& volume, const std::string& state_dir,
                                    const std::string& mount_point) {
   PersistentSource out;
-  // Not the path in the object: the state may have moved, and nobody can name another directory.
-  if (is_own(volume)) {
+  if (is_own(volume)) out.path = own_directory(state_dir, volume);
+  if (!out.path.empty()) {
     out.kind = Kind::kOwn;
-    out.path = own_directory(state_dir, volume.name());
     out.bytes = storage::capacity_of(volume).units();
     return out;
   }
@@ -123,6 +132,7 @@ void unmount_persistent(const std::string& dir) {
 }
 
 Status delete_own(const std::string& directory) {
+  if (directory.empty()) return {};
   limit_size(directory, 0);
   std::error_code code;
   fs::remove_all(directory, code);

@@ -26,13 +26,14 @@ struct PersistentSource {
   bool read_only = false;  // kNfs
 };
 
-// The directory of a volume of kubus.io/local.
-std::string own_directory(const std::string& state_dir, std::string_view volume);
-// Whether the volume is one of those.
+// Whether kubus.io/local has provisioned the volume.
 bool is_own(const Object& volume);
+// Returns the directory of such a volume in `state_dir`, which may have moved since spec.local.path
+// was written. "" : that path names another directory, which the node neither creates nor deletes.
+std::string own_directory(const std::string& state_dir, const Object& volume);
 
 // Where the data of a PersistentVolume is. `mount_point`: for file systems that must be mounted.
-// kInvalid: an unsupported kind of volume. Pure.
+// kInvalid: an unsupported kind of volume.
 Result<PersistentSource> source_of(const Object& volume, const std::string& state_dir,
                                    const std::string& mount_point);
 PersistentSource source_of(const core::v1::NFSVolumeSource& nfs, const std::string& mount_point);

@@ -41,11 +41,7 @@ void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>
   auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, std::move(done)});
   if (Status s = look_up_claims(request.get()); !s) return request->done(s.error());
   std::set<RefKey> keys;
-  for (const auto& [volume, name] : request->claimed) {
-    // Changes of volumes aren't reported to the node, and one may have been replaced.
-    references_.forget("persistentvolumes", "", name);
-    keys.insert({"persistentvolumes", name});
-  }
+  for (const auto& [volume, name] : request->claimed) keys.insert({"persistentvolumes", name});
   references_.fetch("", keys, [this, request, alive = std::weak_ptr(alive_)](Status fetched) {
     if (alive.expired()) return;
     if (fetched) fetched = look_up_volumes(request.get());

@@ -28,11 +28,11 @@ TEST(PersistentSources, WhereTheDataIs) {
   auto local = source_of(volume(R"("local":{"path":"/disk/a"})"), "/state", "/m");
   ASSERT_TRUE(local);
   EXPECT_EQ(local->path, "/disk/a");
-  auto own = source_of(
-      volume(R"("local":{"path":"/etc"})", R"("pv.kubernetes.io/provisioned-by":"kubus.io/local")"),
-      "/state", "/m");
+  auto own = source_of(volume(R"("local":{"path":"/moved/volumes/pv"})",
+                              R"("pv.kubernetes.io/provisioned-by":"kubus.io/local")"),
+                       "/state", "/m");
   ASSERT_TRUE(own);
-  EXPECT_EQ(own->path, "/state/volumes/pv") << "nobody can name another directory";
+  EXPECT_EQ(own->path, "/state/volumes/pv");
   EXPECT_EQ(own->bytes, 1 << 20);
   auto nfs = source_of(
       volume(
@@ -58,7 +58,7 @@ struct PersistentData : ::testing::Test {
 };
 
 TEST_F(PersistentData, OwnDirectoriesAreCreatedOnceAndDeleted) {
-  PersistentSource own{.kind = Kind::kOwn, .path = own_directory(dir, "pv")};
+  PersistentSource own{.kind = Kind::kOwn, .path = dir + "/volumes/pv"};
   ASSERT_TRUE(make_available(own, {}));
   std::ofstream(own.path + "/file") << "data";
   fs::permissions(own.path, fs::perms(0700));
@@ -72,6 +72,27 @@ TEST_F(PersistentData, OwnDirectoriesAreCreatedOnceAndDeleted) {
   ASSERT_TRUE(delete_own(own.path));
   EXPECT_FALSE(fs::exists(own.path));
   EXPECT_TRUE(delete_own(own.path)) << "a volume that no Pod has used";
+}
+
+TEST_F(PersistentData, AVolumeUnderANewNameHasTheDirectoryInItsPath) {
+  auto source = [&](const std::string& path) {
+    Object renamed = volume(R"("local":{"path":")" + path + "\"}",
+                            R"("pv.kubernetes.io/provisioned-by":"kubus.io/local")");
+    return *source_of(renamed, dir, "/m");
+  };
+  std::string retained = dir + "/volumes/pvc-1";
+  EXPECT_FALSE(make_available(source(retained), {})) << "no empty directory instead of the data";
+  fs::create_directories(retained);
+  EXPECT_EQ(source(retained).path, retained);
+  EXPECT_EQ(source("/moved/volumes/pvc-1/").path, retained);
+  EXPECT_EQ(source(retained).kind, Kind::kOwn);
+  for (const std::string& other : {dir, dir + "/volumes", dir + "/volumes/..", dir + "/volumes/."})
+    EXPECT_EQ(source(other).kind, Kind::kLocal) << "the node must not delete " << other;
+  // Earlier releases created a directory of the volume's name.
+  fs::create_directories(dir + "/volumes/pv");
+  EXPECT_EQ(source(retained).path, retained);
+  std::ofstream(dir + "/volumes/pv/file") << "data";
+  EXPECT_EQ(source(retained).path, dir + "/volumes/pv");
 }
 
 TEST_F(PersistentData, LocalDirectoriesMustExist) {

@@ -41,11 +41,12 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
     return;
   }
   reconciler_.add(std::string(c.now.name()), c.event ? c.event->revision() : Revision());
-  bool resized = c.before && storage::capacity_of(c.before) != storage::capacity_of(c.now);
+  // A volume that is new here may have been expanded while the kubelet was down.
+  bool resized = !c.before || storage::capacity_of(c.before) != storage::capacity_of(c.now);
   if (!resized || !is_own(c.now) || state_dir_.empty()) return;
   ports_.workers.run(
       kWorkers,
-      [dir = own_directory(state_dir_, c.now.name()), bytes = storage::capacity_of(c.now).units()] {
+      [dir = own_directory(state_dir_, c.now), bytes = storage::capacity_of(c.now).units()] {
         limit_size(dir, bytes);
       },
       [] {});
@@ -72,8 +73,7 @@ void VolumeKeeper::remove(const Object& volume) {
   deletions_[std::string(volume.uid())] = Deletion::kRunning;
   auto result = std::make_shared<Status>();
   ports_.workers.run(
-      kWorkers,
-      [result, dir = own_directory(state_dir_, volume.name())] { *result = delete_own(dir); },
+      kWorkers, [result, dir = own_directory(state_dir_, volume)] { *result = delete_own(dir); },
       [this, volume, result, alive = std::weak_ptr(alive_)] {
         if (alive.expired()) return;
         deletions_[std::string(volume.uid())] = *result ? Deletion::kDone : Deletion::kFailed;

@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -148,16 +149,29 @@ bool shows_texts(const Volume& v) {
   return v.config_map() || v.secret() || v.downward_api() || v.projected();
 }
 
+bool has_secrets(const Volume& v) {
+  const auto* sources = v.projected() ? v.projected()->sources() : nullptr;
+  return v.secret() || (sources && std::any_of(sources->begin(), sources->end(), [](const auto* s) {
+                          return s->secret() || s->service_account_token();
+                        }));
+}
+
 class Preparation {
  public:
   Preparation(const Object& pod, const std::string& dir, const PodFacts& facts,
-              const Lookup& lookup, const TokenLookup& tokens)
-      : pod_(pod), dir_(dir), facts_(facts), lookup_(lookup), tokens_(tokens) {}
+              const Lookup& lookup, const TokenLookup& tokens, bool secrets_in_memory)
+      : pod_(pod),
+        dir_(dir),
+        facts_(facts),
+        lookup_(lookup),
+        tokens_(tokens),
+        secrets_in_memory_(secrets_in_memory) {}
 
   Result<std::string> path_of(const Volume& v) {
     if (const auto* host = v.host_path())
       return host_path(string_of(host->path()), string_of(host->type()));
     std::string path = dir_ + "/" + string_of(v.name());
+    if (v.image()) return path;
     Status s = no_support("this kind of volume");
     if (v.empty_dir()) s = make_empty(*v.empty_dir(), path);
     if (shows_texts(v)) s = fill(v, path);
@@ -217,6 +231,7 @@ class Preparation {
                     c->optional().value_or(false));
     if (v.downward_api()) s = files.add_fields(v.downward_api()->items());
     if (v.projected()) s = files.add_sources(*v.projected());
+    if (s && secrets_in_memory_ && has_secrets(v)) s = create_in_memory(path);
     return s ? write_files(path, files.files(), fs_group_of(pod_)) : s;
   }
 
@@ -234,6 +249,7 @@ class Preparation {
   const PodFacts& facts_;
   const Lookup& lookup_;
   const TokenLookup& tokens_;
+  bool secrets_in_memory_;
 };
 
 const flatbuffers::Vector<flatbuffers::Offset<Volume>>* volumes_of(const Object& pod) {
@@ -241,9 +257,10 @@ const flatbuffers::Vector<flatbuffers::Offset<Volume>>* volumes_of(const Object&
   return spec ? spec->volumes() : nullptr;
 }
 
-// Returns the path inside a volume; symbolic links in it must not lead out.
-Result<std::string> below(const std::string& volume, const std::string& sub) {
-  if (sub.empty()) return volume;
+// Returns the path inside a volume, after creating it as a directory or `file` if it is missing;
+// symbolic links in it must not lead out.
+Result<std::string> below(const std::string& volume, const std::string& sub, bool file = false) {
+  if (sub.empty() || volume.empty()) return volume;
   if (!stays_inside(sub))
     return Error(Code::kInvalid, "the subPath \"" + sub + "\" leads out of its volume");
   std::error_code code;
@@ -252,7 +269,7 @@ Result<std::string> below(const std::string& volume, const std::string& sub) {
   if (code || inside.empty() || *inside.begin() == "..")
     return Error(Code::kInvalid, "the subPath \"" + sub + "\" leads out of its volume");
   if (!fs::exists(full, code)) {
-    if (Status s = create_directory(full.string(), 0755); !s) return s.error();
+    if (Status s = create_inside(root, inside, file); !s) return s.error();
   }
   return full.string();
 }
@@ -266,13 +283,24 @@ Result<std::string> sub_path_of(const core::v1::VolumeMount& mount, const Enviro
                                    "\" refers to a variable that the container doesn't have");
 }
 
-bool is_read_only(const Object& pod, const std::string& volume) {
+// Null: the Pod has no volume of that name.
+const Volume* volume_named(const Object& pod, std::string_view name) {
+  if (!volumes_of(pod)) return nullptr;
   for (const Volume* v : *volumes_of(pod)) {
-    if (string_of(v->name()) != volume) continue;
-    const auto* claim = v->persistent_volume_claim();
-    return shows_texts(*v) || (claim && claim->read_only().value_or(false));
+    if (text_of(v->name()) == name) return v;
   }
-  return false;
+  return nullptr;
+}
+
+bool is_read_only(const Volume& v) {
+  const auto* claim = v.persistent_volume_claim();
+  return shows_texts(v) || v.image() || (claim && claim->read_only().value_or(false));
+}
+
+// Returns the absolute path, ending in a slash. In most images /var/run is a link to /run.
+std::string place_of(const Mount& mount) {
+  std::string path = (fs::path("/") / mount.container_path / "").lexically_normal().string();
+  return path.starts_with("/var/run/") ? path.substr(std::string_view("/var").size()) : path;
 }
 
 Mount::Propagation propagation_of(const std::string& name) {
@@ -308,16 +336,14 @@ void volume_references(const Object& pod, std::set<RefKey>* out) {
   }
 }
 
-Result<std::map<std::string, std::string>> prepare_volumes(const Object& pod,
-                                                           const std::string& dir,
-                                                           const PodFacts& facts,
-                                                           const Lookup& lookup,
-                                                           const TokenLookup& tokens) {
+Result<std::map<std::string, std::string>> prepare_volumes(
+    const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
+    const TokenLookup& tokens, bool secrets_in_memory) {
   std::map<std::string, std::string> out;
   if (!volumes_of(pod)) return out;
   for (const Volume* v : *volumes_of(pod)) {
     if (is_persistent(*v)) continue;
-    auto path = Preparation(pod, dir, facts, lookup, tokens).path_of(*v);
+    auto path = Preparation(pod, dir, facts, lookup, tokens, secrets_in_memory).path_of(*v);
     if (!path)
       return Error(path.error().code,
                    "volume \"" + string_of(v->name()) + "\": " + path.error().message);
@@ -341,21 +367,47 @@ Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Containe
   if (!container.volume_mounts()) return out;
   for (const auto* m : *container.volume_mounts()) {
     auto at = paths.find(string_of(m->name()));
-    if (at == paths.end())
+    const Volume* volume = volume_named(pod, text_of(m->name()));
+    if (at == paths.end() || !volume)
       return Error(Code::kInvalid, "the Pod has no volume \"" + string_of(m->name()) + "\"");
     auto sub = sub_path_of(*m, environment);
     if (!sub) return sub.error();
+    // The directory for a missing key belongs to the version: the key may be added later.
+    std::error_code code;
+    if (shows_texts(*volume) && stays_inside(*sub) && !fs::exists(at->second + "/" + *sub, code))
+      sub->insert(0, "..data/");
     auto source = below(at->second, *sub);
     if (!source) return source.error();
-    out.push_back(
-        {.container_path = string_of(m->mount_path()),
-         .host_path = *std::move(source),
-         .read_only = m->read_only().value_or(false) || is_read_only(pod, string_of(m->name())),
-         .propagation = propagation_of(string_of(m->mount_propagation())),
-         .recursive_read_only = text_of(m->recursive_read_only()) == "Enabled" ||
-                                text_of(m->recursive_read_only()) == "IfPossible"});
+    out.push_back({.container_path = string_of(m->mount_path()),
+                   .host_path = *std::move(source),
+                   .read_only = m->read_only().value_or(false) || is_read_only(*volume),
+                   .propagation = propagation_of(string_of(m->mount_propagation())),
+                   .recursive_read_only = text_of(m->recursive_read_only()) == "Enabled" ||
+                                          text_of(m->recursive_read_only()) == "IfPossible"});
   }
   return out;
+}
+
+Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir) {
+  std::error_code code;
+  for (const Mount& inner : mounts) {
+    std::string place = place_of(inner), around;
+    const Mount* outer = nullptr;
+    for (const Mount& other : mounts) {
+      std::string each = place_of(other);
+      if (each == place || !place.starts_with(each) || each.size() <= around.size()) continue;
+      around = each;
+      outer = &other;
+    }
+    if (!outer || !outer->read_only || !outer->host_path.starts_with(dir + "/")) continue;
+    place.pop_back();
+    auto point = below(outer->host_path, place.substr(around.size()),
+                       !fs::is_directory(inner.host_path, code));
+    if (!point)
+      return Error(point.error().code, "can't mount " + inner.container_path + " inside " +
+                                           outer->container_path + ": " + point.error().message);
+  }
+  return {};
 }
 
 void remove_volumes(const std::string& dir) {

@@ -32,19 +32,22 @@ void volume_references(const Object& pod, std::set<RefKey>* out);
 // Creates the Pod's other volumes below `dir` or updates those that exist; all files of a volume
 // change at once. Returns the path of each volume by name. kInvalid: an unsupported kind of volume,
 // or a hostPath of another type; kNotFound: a source or key is missing; kUnavailable: a token is
-// neither cached nor in the volume.
-Result<std::map<std::string, std::string>> prepare_volumes(const Object& pod,
-                                                           const std::string& dir,
-                                                           const PodFacts& facts,
-                                                           const Lookup& lookup,
-                                                           const TokenLookup& tokens);
+// neither cached nor in the volume. `secrets_in_memory`: new volumes with Secrets or tokens are a
+// tmpfs. Image volumes must exist already.
+Result<std::map<std::string, std::string>> prepare_volumes(
+    const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
+    const TokenLookup& tokens, bool secrets_in_memory = false);
 
 // Returns the mounts of one container; volumes with generated content are read-only. kInvalid: a
-// subPath leads out of its volume; one that doesn't exist becomes a directory. `environment`: the
-// variables that subPathExpr may refer to.
+// subPath leads out of its volume; one that doesn't exist becomes a directory like the volume's
+// own. A path "" stands for a volume without files. `environment`: the variables that subPathExpr
+// may refer to.
 Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Container& container,
                                      const std::map<std::string, std::string>& paths,
                                      const Environment& environment);
+
+// Creates the mount points that lie in read-only volumes below `dir`: the runtime can't.
+Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir);
 
 // Whether the Pod has volumes with generated content, which may change while it runs.
 bool follows_sources(const Object& pod);

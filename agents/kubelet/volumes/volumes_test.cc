@@ -231,5 +231,49 @@ TEST_F(Volumes, References) {
   EXPECT_EQ(found, (std::set<RefKey>{{"configmaps", "a"}, {"secrets", "b"}}));
 }
 
+TEST_F(Volumes, ANewSubPathHasTheModeAndGroupOfItsVolume) {
+  gid_t group = ::geteuid() == 0 ? 1001 : ::getegid();
+  ASSERT_EQ(::chown(dir_.c_str(), ::geteuid(), group), 0);
+  fs::permissions(dir_, fs::perms(02775));
+  ASSERT_TRUE(mounts(R"(,"subPath":"a/b/")", dir_));
+  for (const char* created : {"/a", "/a/b"}) {
+    struct stat info {};
+    ASSERT_EQ(::stat((dir_ + created).c_str(), &info), 0);
+    EXPECT_EQ(info.st_mode & 07777, 02775u) << created;
+    EXPECT_EQ(info.st_gid, group) << created;
+  }
+}
+
+TEST_F(Volumes, MountPointsInAConfigMapSurviveUpdates) {
+  auto path = prepare(R"("configMap":{"name":"c"})");
+  ASSERT_TRUE(path);
+  Status created = create_mount_points({{"/run/app/", *path, true},
+                                        {"/run/app/tls/ca", dir_},
+                                        {"/var/run/app/file", *path + "/one"},
+                                        {"/run/app/tls/ca/deeper", dir_},
+                                        {"/run/application", dir_}},
+                                       dir_ + "/v");
+  ASSERT_TRUE(created) << created.error().message;
+  sources_[{"configmaps", "c"}] =
+      object_of("configmaps", R"({"metadata":{"name":"c"},"data":{"one":"new"}})");
+  ASSERT_TRUE(prepare(R"("configMap":{"name":"c"})"));
+  std::set<std::string> names;
+  for (const auto& entry : fs::directory_iterator(*path)) names.insert(entry.path().filename());
+  EXPECT_EQ(names, (std::set<std::string>{"..data", "..v2", "file", "one", "tls"}));
+  EXPECT_TRUE(fs::is_regular_file(*path + "/file"));
+  EXPECT_TRUE(fs::is_directory(*path + "/tls/ca") && fs::is_empty(*path + "/tls/ca"));
+}
+
+TEST_F(Volumes, ASubPathOfAMissingKeyDoesNotHideTheKeyLater) {
+  const std::string source = R"("configMap":{"name":"later","optional":true})";
+  auto path = prepare(source);
+  Object pod = pod_with(source, R"([{"name":"v","mountPath":"/m","subPath":"one"}])");
+  ASSERT_TRUE(
+      mounts_of(pod, *pod.as<core::v1::Pod>()->spec()->containers()->Get(0), {{"v", *path}}, {}));
+  sources_[{"configmaps", "later"}] = sources_.at({"configmaps", "c"});
+  ASSERT_TRUE(prepare(source));
+  EXPECT_EQ(read(*path + "/one"), "1");
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -1,0 +1,82 @@
+// The image volumes of PodSupply. containerd 1 can't mount images into containers, so a volume is a
+// copy of the image's files: it doesn't depend on the image any more, and survives a reboot.
+#include <filesystem>
+
+#include "agents/kubelet/pods/images.h"
+#include "agents/kubelet/pods/pod_supply.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/image/extract.h"
+
+namespace kubus::kubelet {
+namespace {
+
+// Returns the first image volume that isn't in `dir` yet; null: there is none.
+const core::v1::Volume* missing_image_volume(const Object& pod, const std::string& dir) {
+  const auto* volumes = pod.as<core::v1::Pod>()->spec()->volumes();
+  if (!volumes) return nullptr;
+  std::error_code code;
+  for (const auto* v : *volumes) {
+    if (v->image() && !std::filesystem::exists(dir + "/" + string_of(v->name()), code)) return v;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void PodSupply::unpack_images(const Object& pod, Supplies supplies,
+                              std::function<void(Supplies)> done) {
+  std::string dir = identity_.volumes_dir(std::string(pod.uid()));
+  const core::v1::Volume* volume = missing_image_volume(pod, dir);
+  if (!volume) return done(std::move(supplies));
+  std::string name = string_of(volume->name());
+  auto fail = [name, done](const Error& error, const char* reason) {
+    done({.mounted = Error(error.code, "volume \"" + name + "\": " + error.message),
+          .reason = reason});
+  };
+  auto unpacked = [this, pod, supplies, done, fail](const Status& status) {
+    status ? unpack_images(pod, supplies, done) : fail(status.error(), supplies.reason);
+  };
+  find_image(pod, string_of(volume->image()->reference()),
+             string_of(volume->image()->pull_policy()),
+             [this, path = dir + "/" + name, fail, unpacked](const Result<std::string>& id) {
+               id ? unpack(*id, path, unpacked) : fail(id.error(), "ErrImagePull");
+             });
+}
+
+void PodSupply::find_image(const Object& pod, const std::string& image, const std::string& policy,
+                           std::function<void(Result<std::string>)> done) {
+  using Found = Result<std::optional<Image>>;
+  auto answer = [image, done](const Found& found) {
+    if (!found) return done(found.error());
+    if (*found) return done((*found)->id);
+    done(Error(Code::kNotFound,
+               "image \"" + image + "\" is not present; import it with `kubus image import`"));
+  };
+  auto pulled = [this, done, answer](const Result<std::string>& name) {
+    name ? runtime_.image_status(*name, held(answer)) : done(name.error());
+  };
+  runtime_.image_status(image, held([this, pod, image, policy, answer, pulled](const Found& found) {
+                          if (!found || (*found && (policy != "Always" || is_imported(**found))))
+                            return answer(found);
+                          if (policy != "Never") return pull(pod, image, pulled);
+                          find_import(image,
+                                      [this, pod, image, found, answer, pulled](bool imported) {
+                                        imported ? pull(pod, image, pulled) : answer(found);
+                                      });
+                        }));
+}
+
+void PodSupply::unpack(const std::string& image_id, const std::string& dir,
+                       std::function<void(Status)> done) {
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      "image-volumes",
+      [result, socket = identity_.runtime_socket, image_id, dir] {
+        *result = agents::extract_image(socket, image_id, dir);
+      },
+      held([result, done = std::move(done)] { done(*result); }));
+}
+
+}  // namespace kubus::kubelet
