@@ -1,8 +1,10 @@
 #include "services/gateway/lists.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
+#include "schemas/bus/continue.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/items.h"
@@ -17,6 +19,22 @@ constexpr std::chrono::seconds kRetryAfter(1);
 // kubectl requests tables in chunks of so many rows, and after the tenth one pauses before each. A
 // server may ignore limits.
 constexpr uint32_t kTableChunk = 500;
+
+// As in Kubernetes, whose history is that short. The store's tokens last as long as its history.
+constexpr int64_t kTokenSeconds = 300;
+
+// Returns the store's continue token with the time of issue.
+std::string dated_token(const std::string& token, const bus::Clock& clock) {
+  return token.empty() ? "" : token + "." + std::to_string(clock.wall_seconds());
+}
+
+bool token_has_expired(std::string_view token, const bus::Clock& clock) {
+  size_t dot = token.find('.');
+  if (dot == std::string_view::npos || dot == 0) return false;
+  int64_t issued = 0;
+  auto parsed = std::from_chars(token.data() + dot + 1, token.data() + token.size(), issued);
+  return parsed.ec == std::errc() && issued <= clock.wall_seconds() - kTokenSeconds;
+}
 
 wire::ListForm form_of(Shape shape) {
   switch (shape) {
@@ -99,7 +117,8 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
     op.continue_token = outcome.continue_token() ? outcome.continue_token()->str() : "";
     if (limited_) op.limit -= static_cast<uint32_t>(std::min<uint64_t>(op.limit, outcome.count()));
     Page page;
-    page.meta = {Revision(outcome.revision()), op.continue_token, {}};
+    page.meta = {
+        Revision(outcome.revision()), dated_token(op.continue_token, lists_.ports_.clock), {}};
     if (!op.continue_token.empty() && outcome.remaining())
       page.meta.remaining = *outcome.remaining();
     page.last = op.continue_token.empty() || (limited_ && op.limit == 0);
@@ -187,7 +206,7 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
       lists_.ports_.log.warn("a list of " + path_.kind->resource +
                              " was broken off: " + error.message);
     } else {
-      answer_error(*exchange_, error, path_, continue_token);
+      answer_error(*exchange_, error, path_, dated_token(continue_token, lists_.ports_.clock));
     }
     end();
   }
@@ -224,6 +243,16 @@ void Lists::answer(std::shared_ptr<Exchange> exchange, const ResourcePath& path,
     return answer_error(*exchange, request.error(), path);
   }
   wire::OperationT& op = *request->operations[0];
+  if (token_has_expired(http.query_value("continue"), ports_.clock)) {
+    on_failure();
+    if (!op.continue_token.starts_with(wire::kContinueAtPresent))
+      op.continue_token.insert(0, 1, wire::kContinueAtPresent);
+    Error expired(
+        Code::kExpired,
+        "the continue token is older than five minutes; start the list again, or continue "
+        "at the present state with the token of this answer");
+    return answer_error(*exchange, expired, path, dated_token(op.continue_token, ports_.clock));
+  }
   op.form = form_of(format.shape);
   op.include = row_object_of(format.include);
   bool by_kubectl = op.limit >= kTableChunk && op.continue_token.empty();

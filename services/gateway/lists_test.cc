@@ -134,13 +134,15 @@ TEST_F(ListsTest, ALimitSpansPagesAndPutsTheTokenLast) {
   store.add("1,2,3", 3, "a");
   store.add("4,5", 2, "b");
   store.pages.back().remaining = 9;
+  std::string issued = std::to_string(ports.clock.wall_seconds());
   auto e = list("limit=5");
   run();
   ASSERT_EQ(store.requested.size(), 2u);
   EXPECT_EQ(store.requested[0].limit, 5u);
   EXPECT_EQ(store.requested[1].limit, 2u);
   EXPECT_EQ(e->body, R"({"kind":"ConfigMapList","apiVersion":"v1","items":[1,2,3,4,5],"metadata":)"
-                     R"({"resourceVersion":"7","continue":"b","remainingItemCount":9}})");
+                     R"({"resourceVersion":"7","continue":"b.)" +
+                         issued + R"(","remainingItemCount":9}})");
   EXPECT_TRUE(e->finished);
 }
 
@@ -160,7 +162,26 @@ TEST_F(ListsTest, ALimitInOnePageIsACompleteAnswer) {
   auto e = list("limit=2");
   run();
   EXPECT_FALSE(e->streamed);
-  EXPECT_EQ(json::parse(e->body).at("metadata").at("continue"), "a");
+  EXPECT_TRUE(json::parse(e->body).at("metadata").at("continue").as_string().starts_with("a."));
+}
+
+TEST_F(ListsTest, AnOldTokenExpiresAndIsReplaced) {
+  auto token_after = [&](const std::string& token, int status) {
+    if (status == 200) store.add("1", 1, "a");
+    auto e = list("limit=1&continue=" + token);
+    run();
+    EXPECT_EQ(e->status, status);
+    return std::string(json::parse(e->body).at("metadata").at("continue").as_string());
+  };
+  std::string token = token_after("", 200);
+  world.run_for(seconds(280));
+  token_after(token, 200);
+  EXPECT_EQ(store.requested.back().continue_token, "a");
+  world.run_for(seconds(20));
+  token = token_after(token, 410);
+  world.run_for(seconds(300));
+  token_after(token_after(token, 410), 200);
+  EXPECT_EQ(store.requested.back().continue_token, "~a");
 }
 
 TEST_F(ListsTest, ASlowClientHoldsBackItsOwnListOnly) {

@@ -177,7 +177,8 @@ Status set_delete_options(const HttpRequest& request, const schema::Registry& ki
 }
 
 Status set_page(const HttpRequest& request, wire::OperationT* op) {
-  op->continue_token = request.query_value("continue");
+  std::string token = request.query_value("continue");
+  op->continue_token = token.substr(0, token.find('.'));  // lists add the time of issue
   std::string limit = request.query_value("limit");
   if (limit.empty() || parse_number(limit, &op->limit)) return {};
   return Error(Code::kBadRequest,

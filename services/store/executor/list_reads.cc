@@ -110,6 +110,7 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   if (token.empty()) return job;
   auto at = decode_continue_token(token, env_.state.cluster_id());
   if (!at || at->kind != (*kind)->number || at->ns != job->query.ns) return nullptr;
+  if (at->revision == 0) return nullptr;  // the loop counts the remaining objects
   job->revision = Revision(at->revision);
   return job;
 }

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "schemas/bus/continue.h"
 #include "services/store/journal/crc32c.h"
 #include "services/store/state/encoding.h"
 
@@ -66,7 +67,8 @@ std::string encode_continue_token(const ContinueToken& token, std::string_view c
 Result<ContinueToken> decode_continue_token(std::string_view text, std::string_view cluster) {
   constexpr size_t kFixed = 22, kSum = 8;
   auto bad = [] { return Error(Code::kBadRequest, "the continue token is not valid"); };
-  auto bytes = from_text(text);
+  bool at_present = text.starts_with(wire::kContinueAtPresent);
+  auto bytes = from_text(text.substr(at_present ? 1 : 0));
   if (!bytes || bytes->size() < kFixed + kSum || (*bytes)[0] != kVersion) return bad();
   std::string_view body = std::string_view(*bytes).substr(0, bytes->size() - kSum);
   ByteView b = as_bytes(body);
@@ -76,6 +78,10 @@ Result<ContinueToken> decode_continue_token(std::string_view text, std::string_v
   token.kind = read_u16(b, 2);
   token.revision = read_u64(b, 4);
   if ((flags & kHasLeft) != 0) token.left = read_u64(b, 12);
+  if (at_present) {
+    token.revision = 0;
+    token.left.reset();
+  }
   size_t ns = read_u16(b, 20);
   if (kFixed + ns > body.size()) return bad();
   if ((flags & kHasNs) != 0) token.ns = std::string(body.substr(kFixed, ns));

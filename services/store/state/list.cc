@@ -54,6 +54,18 @@ class Lister {
   bool present_, pruned_ = false;
 };
 
+// Counts the existing objects behind the token's key; nullopt: there are more than `max`.
+std::optional<uint64_t> count_behind(const StateContext& context, const ContinueToken& at,
+                                     uint64_t limit, size_t max) {
+  std::string prefix = object_prefix(at.kind, at.ns);
+  Merged live = context.tables.merged(Keyspace::kObjects, limit);
+  uint64_t count = 0;
+  for (live.seek_from(at.after + '\0'); live.at_prefix(prefix); live.next()) {
+    if (++count > max) return std::nullopt;
+  }
+  return count;
+}
+
 }  // namespace
 
 Status View::list(const ListQuery& query, ListPage* page) const {
@@ -61,6 +73,7 @@ Status View::list(const ListQuery& query, ListPage* page) const {
   auto position = position_of(query, context_->cluster_id);
   if (!position.ok()) return position.error();
   ContinueToken at = *std::move(position);
+  bool resumes = !query.token.empty() && at.revision == 0;
   bool present =
       !past_ && (query.live_pages || at.revision == 0 || Revision(at.revision) == revision_);
   if (at.revision == 0) at.revision = revision_.value();
@@ -83,6 +96,8 @@ Status View::list(const ListQuery& query, ListPage* page) const {
     if (Status s = readable_at(page->revision); !s.ok()) return refused(s);
   }
   if (query.token.empty() && present && !query.filter) at.left = count(*query.kind, query.ns);
+  if (resumes && present && !query.filter)
+    at.left = count_behind(*context_, at, limit_, query.max_work);
   PageBuilder builder(query, page);
   Lister lister(*context_, query, at, limit_, present);
   std::string last = lister.run(&builder);
