@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "bus/jumps.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
@@ -252,6 +253,10 @@ struct Feed::Impl {
       ++stats.duplicates;
     } else if (event.previous(lane) > position) {
       ++stats.gaps;
+      wait(event);
+      fill();
+    } else if (event.revision().value() - position.value() >= bus::kMinJump) {
+      // The store may have been restored: the event's links can't show that.
       wait(event);
       fill();
     } else {

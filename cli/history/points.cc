@@ -3,7 +3,6 @@
 #include <charconv>
 #include <cstdio>
 
-#include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -66,7 +65,7 @@ Result<Point> parse_point(const std::string& option, const std::string& text, in
 
 // Nothing follows the last revision, and the answer has the bounds of the history.
 Result<HistoryRange> history_range(Session& session, const bus::LaneId& lane) {
-  auto answer = session.call(kit::events_after_request(lane, Revision(UINT64_MAX)));
+  auto answer = session.call(replay::history_request(lane, Revision(UINT64_MAX)));
   if (!answer) return answer.error();
   return HistoryRange{Revision(answer->outcome().oldest()), Revision(answer->outcome().revision())};
 }
@@ -95,7 +94,7 @@ Result<Revision> revision_of(Session& session, const Point& point, const bus::La
 
 Result<int64_t> time_of(Session& session, Revision revision) {
   if (!revision) return 0;
-  auto answer = session.call(kit::events_after_request({}, Revision(revision.value() - 1)));
+  auto answer = session.call(replay::history_request({}, Revision(revision.value() - 1)));
   if (!answer) return answer.error().code == Code::kExpired ? Result<int64_t>(0) : answer.error();
   const auto* events = answer->outcome().events();
   const auto* bytes = events && events->size() > 0 ? events->Get(0)->bytes() : nullptr;

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/replay/lane_source.h"
 
 namespace kubus::cli::verb_audit {
 namespace {
@@ -198,7 +199,7 @@ class AuditLog {
   Status read_events(uint64_t after) {
     if (!filter_.allowed) return {};
     while (true) {
-      auto answer = session_.call(kit::events_after_request({}, Revision(after)));
+      auto answer = session_.call(replay::history_request({}, Revision(after)));
       if (!answer) return answer.error();
       const auto* events = answer->outcome().events();
       if (!events || events->size() == 0) return {};

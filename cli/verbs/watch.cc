@@ -5,12 +5,14 @@
 #include <deque>
 
 #include "bus/kit/informer.h"
+#include "bus/kit/requests.h"
 #include "cli/history/points.h"
 #include "cli/history/replay_keys.h"
 #include "cli/output/event_text.h"
 #include "cli/resources.h"
 #include "cli/session.h"
 #include "cli/watch/screen.h"
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -179,11 +181,12 @@ Status run(const Invocation& call) {
   if (!call.words.empty()) return Error(Code::kBadRequest, "watch takes no arguments");
   auto session = Session::open(call);
   if (!session) return session.error();
-  auto range = history_range(**session);
+  auto range = (*session)->call(kit::events_after_request({}, Revision(UINT64_MAX)));
   if (!range) return range.error();
-  uint64_t newest = range->newest.value();
+  uint64_t newest = range->outcome().revision();
   Revision from(newest > kMaxTail ? newest - kMaxTail : 0);
-  View view(**session, call.options.text("namespace"), std::max(from, range->oldest));
+  View view(**session, call.options.text("namespace"),
+            std::max(from, Revision(range->outcome().oldest())));
   if (Terminal::is_terminal(STDOUT_FILENO)) return show_live(**session, view);
   if (!(*session)->run_until([&] { return view.complete(); })) return {};
   for (const ScreenLine& line : lay_out(view.screen(), 0, 0))

@@ -40,9 +40,10 @@ Result<std::optional<kit::EventView>> EventReader::next() {
     }
     interrupted_ = !session_.run_until([&] { return !waiting_.empty() || behind_ || expired_; });
     if (expired_ && waiting_.empty()) {
-      return Error(Code::kExpired, "the events after revision " +
-                                       std::to_string(position_.value()) +
-                                       " were compacted; they can't be followed without a gap");
+      return Error(
+          Code::kExpired,
+          "the events after revision " + std::to_string(position_.value()) +
+              " were compacted, or the cluster was restored; they can't be followed without a gap");
     }
   }
 }
@@ -71,7 +72,6 @@ Status EventReader::read_page() {
     for (kit::EventView& e : (*page)->events) waiting_.push_back(std::move(e));
     Revision complete = std::min((*page)->complete_to, to_);
     if (waiting_.empty()) position_ = std::max(position_, complete);
-    if (!waiting_.empty() && complete == to_) to_ = waiting_.back().revision();
     return {};
   }
   if (!follow_ || !is_temporary((*page).error())) return (*page).error();

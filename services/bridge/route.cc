@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
@@ -131,7 +132,8 @@ void Route::on_present(const Present& present) {
   }
   // As far back as there is something; if that was tried and is gone as well, the present.
   Revision until = present.oldest > seen_ ? present.oldest : present.revision;
-  if (!fresh_) lose(until, "compacted");
+  const char* reason = bus::is_jump(seen_.value(), until.value() + 1) ? "restored" : "compacted";
+  if (!fresh_) lose(until, reason);
   seen_ = until;
   follow();
 }

@@ -156,8 +156,9 @@ void EventStream::follow(uint64_t after) {
       ports_, client_, bus::LaneId(), Revision(after),
       [this](const kit::EventView& e) { on_event(e); },
       [this] {
-        attempt_->pause =
-            ports_.clock.after({}, [this] { retry("the missing history was compacted"); });
+        attempt_->pause = ports_.clock.after({}, [this] {
+          retry("the missing history was compacted, or the cluster was restored");
+        });
       });
   a.check = ports_.clock.after(kCheckEvery, [this] { on_check(); });
 }

@@ -143,6 +143,10 @@ void Store::serve() {
       allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
       allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
   std::string id = ports_.random.uuid();
+  if (state_->must_jump()) {
+    intake_->push_own(announce_restore(state_->latest().revision(), ports_.clock.wall_seconds(),
+                                       ports_.random.uuid()));
+  }
   if (auto request = first_objects(state_->latest(), first, id))
     intake_->push_own(*std::move(request));
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))

@@ -89,6 +89,11 @@ expect "$(printf horse | base64)" kubus get secret s -o json
 expect '"3"' kubus get cm a -o json
 put a 4
 expect '"3" → "4"' kubus history cm/a
+expect "restored to revision $last" kubus get events -n kube-system
+expect '"2"' kubus get cm a -o json --at "$second"
+refuse "was restored to revision $last" kubus get cm a --at $((last + 1))
+kubus backup "$work/restored.kubus" >/dev/null
+diff <(kubus events cm a) <(kubus events cm a --file "$work/restored.kubus")
 
 say "an export starts later and omits Secrets"
 expect "records" kubus export "$work/later.kubus" --from "$second" --to "$last"

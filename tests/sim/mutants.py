@@ -54,7 +54,7 @@ MUTANTS = [
     ("stores a position before the target has the events", "services/bridge/route.cc", "bridge", 10,
      "  return queue_.empty() ? seen_ : delivered_;", "  return seen_;"),
     ("doesn't report lost events", "services/bridge/route.cc", "bridge", 20,
-     "  if (!fresh_) lose(until, \"compacted\");\n", ""),
+     "  if (!fresh_) lose(until, reason);\n", ""),
     ("reports the end of re-encryption too early", "services/store/state/re_encrypter.cc", "secrets", 20,
      "  out.done = !active_;", "  out.done = true;"),
     ("omits a record from a backup", "services/store/state/archive.cc", "mixed", 5,

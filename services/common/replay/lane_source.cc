@@ -29,15 +29,20 @@ Result<Source::Page> page_of(const kit::Answer& answer, const schema::Registry& 
 
 }  // namespace
 
+wire::RequestT history_request(const bus::LaneId& lane, Revision after) {
+  wire::RequestT request = kit::events_after_request(lane, after);
+  request.operations[0]->forward = true;
+  return request;
+}
+
 void LaneSource::read(Revision after, Revision to, std::function<void(Result<Page>)> done) {
   std::weak_ptr<bool> alive = alive_;
-  client_.call(kit::events_after_request(lane_, after),
-               [alive, &kinds = client_.kinds(), after, to,
-                done = std::move(done)](Result<kit::Answer> answer) {
-                 if (alive.expired()) return;
-                 Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-                 done(s ? page_of(*answer, kinds, after, to) : Result<Page>(s.error()));
-               });
+  client_.call(history_request(lane_, after), [alive, &kinds = client_.kinds(), after, to,
+                                               done = std::move(done)](Result<kit::Answer> answer) {
+    if (alive.expired()) return;
+    Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+    done(s ? page_of(*answer, kinds, after, to) : Result<Page>(s.error()));
+  });
 }
 
 // The answer to a list at a time has the revision of that time.

@@ -8,6 +8,10 @@
 
 namespace kubus::replay {
 
+// Like kit::events_after_request, for readers of the history: it continues across restores, where
+// followers get kExpired.
+wire::RequestT history_request(const bus::LaneId& lane, Revision after);
+
 class LaneSource : public Source {
  public:
   LaneSource(kit::Client& client, bus::LaneId lane) : client_(client), lane_(std::move(lane)) {}

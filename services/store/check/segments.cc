@@ -7,6 +7,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "bus/jumps.h"
 #include "services/store/journal/segment_format.h"
 #include "services/store/state/overlay.h"
 
@@ -119,7 +120,7 @@ Status Segments::follow(uint64_t applied, const Chain& chain) {
     for (const Gap& gap : gaps_) {
       if (gap.expected == next) gap_at = gap.where;
     }
-    if (first > next)
+    if (first > next && !bus::is_jump(next - 1, first))
       return wrong(gap_at,
                    revision_text(next) + " is missing; " + batch.where + " continues after it");
     if (first < next)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/history/file/unpacker.h"
@@ -66,7 +67,7 @@ class Check {
     auto format = value(kMetaFormat, sizeof(uint32_t));
     uint32_t number = 0;
     if (format) std::memcpy(&number, format->data(), sizeof(number));
-    if (number != kStateFormat && number != kReplicatedFormat) {
+    if (number < kStateFormat || number > kJumpFormat) {
       return differs("meta", "the format is " + std::to_string(number) + ", not " +
                                  std::to_string(kStateFormat) +
                                  "; an older store is upgraded at its next start");
@@ -95,7 +96,7 @@ class Check {
         return differs("journal", shown_key(as_text(at->key())) + " is not a revision");
       uint64_t revision = read_u64(at->key(), 0);
       bool dense = revision <= out_.horizon.revision ||
-                   revision == std::max(last, out_.horizon.revision) + 1;
+                   bus::can_follow(std::max(last, out_.horizon.revision), revision);
       if (!dense) {
         return differs("journal", at_revision(std::max(last, out_.horizon.revision) + 1,
                                               "its record is missing"));

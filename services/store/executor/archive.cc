@@ -44,7 +44,7 @@ Status check_range(const View& view, Revision after, Revision to) {
                                         " lies ahead; the present is " +
                                         std::to_string(view.revision().value()));
   }
-  return {};
+  return to < view.compacted() ? Status() : view.readable_at(to);
 }
 
 }  // namespace
@@ -54,6 +54,7 @@ Status run_archive(Scope& s) {
   Revision to = s.op.revision() == 0 ? view.revision() : Revision(s.op.revision());
   Revision after(s.op.after());
   if (Status st = check_range(view, after, to); !st) return st;
+  to = view.last_change_at(to);
   auto masking = masking_of(s.op, s.env.ports.kinds);
   if (!masking) return masking.error();
   s.out->revision = s.out->head = to;

@@ -30,7 +30,7 @@ bool reads_far(const View& view, const wire::Operation& op) {
     std::string_view token = text_of(op.continue_token());
     uint64_t sent = 0, to = op.revision() == 0 ? view.revision().value() : op.revision();
     std::from_chars(token.data(), token.data() + token.size(), sent);
-    return !token.empty() && to > sent && to - sent > kFar;
+    return !token.empty() && view.changes_between(Revision(sent), Revision(to)) > kFar;
   }
   if (op.verb() != wire::Verb::EventsAfter) return false;
   auto kind = kind_of(op, view.kinds());

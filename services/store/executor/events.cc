@@ -1,4 +1,6 @@
 // events_after and heads: the events of a lane, and the last revisions of lanes.
+#include <algorithm>
+
 #include "schemas/lib/base/strings.h"
 #include "services/store/executor/scope.h"
 #include "services/store/state/event_builder.h"
@@ -33,12 +35,17 @@ Status run_events_after(Scope& s) {
   auto lane = lane_of(s.op, s.kind);
   if (!lane) return lane.error();
   View view = s.env.state.committed();
-  auto page = view.events_after(*lane, Revision(s.op.after()));
+  Revision after(s.op.after());
+  bool follows = !s.op.forward();
+  if (Status st = follows ? view.check_followable(*lane, after) : Status(); !st) return st;
+  auto page = view.events_after(*lane, after);
   if (!page) return page.error();
   s.out->events = std::move(page->events);
   if (s.op.without_objects()) strip_objects(&s.out->events);
-  s.out->oldest = view.compacted();
-  s.out->head = page->head;
+  Revision start = follows ? view.last_jump() : Revision();
+  s.out->oldest = std::max(view.compacted(), start);
+  // Some followers ask for the head in order to start there.
+  s.out->head = after > view.revision() ? std::max(page->head, start) : page->head;
   s.out->revision = view.revision();
   return {};
 }

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "bus/jumps.h"
 #include "services/store/files/durable.h"
 #include "services/store/journal/file_image.h"
 
@@ -146,7 +147,8 @@ Status SegmentFiles::recover_segment(const Segment& segment, bool is_last, Recov
     free_.push_back(found);
     return {};
   }
-  if (header->first > r->expected) {
+  if (header->first > r->expected &&
+      !bus::is_jump(r->expected.value() - 1, header->first.value())) {
     return Error(
         Code::kInvalid,
         fmt::format("revision {} is missing: {} is damaged at offset {}, and {} continues at {}",
@@ -210,7 +212,9 @@ Status SegmentFiles::write(std::span<const JournalEntry> group, std::vector<Dura
   for (const JournalEntry& entry : group) {
     size_t body = 0;
     for (const Payload& part : entry.parts) body += part.size();
-    if (fd_ < 0 || offset_ + frame_size(body) > current_.size) {
+    // The frames of a segment are dense.
+    bool jumps = entry.first != current_.last.next();
+    if (fd_ < 0 || jumps || offset_ + frame_size(body) > current_.size) {
       if (fd_ >= 0 && !write_fully(fd_, std::move(pieces), start))
         return failed("writing", current_.path);
       pieces.clear();

@@ -15,7 +15,7 @@ constexpr uint64_t kMuch = 1000;  // writes in an interval
 bool is_busy(const State& state, int64_t now_ns) {
   View view = state.committed();
   auto before = view.revision_at(now_ns - bus::Duration(kMaintenanceInterval).count());
-  return before && view.revision().value() - before->value() > kMuch;
+  return before && view.changes_between(*before, view.revision()) > kMuch;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/machine.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
@@ -230,6 +231,28 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
     query.token = page.token;
   } while (!query.token.empty());
   return out;
+}
+
+Payload announce_restore(Revision last, int64_t unix_seconds, const std::string& id) {
+  std::string now = codec::format_time(unix_seconds);
+  json::object event{
+      {"metadata", {{"name", "restored." + id}}},
+      {"involvedObject",
+       {{"apiVersion", "v1"},
+        {"kind", "Namespace"},
+        {"name", "kube-system"},
+        {"namespace", "kube-system"}}},
+      {"type", "Normal"},
+      {"reason", "Restored"},
+      {"message", "The cluster was restored to revision " + std::to_string(last.value()) +
+                      ". Revisions continue at a higher number."},
+      {"source", {{"component", "store"}}},
+      {"count", 1},
+      {"firstTimestamp", now},
+      {"lastTimestamp", now}};
+  wire::RequestT request;
+  add_create(core("events"), "kube-system", event, &request);
+  return packed(request, id);
 }
 
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id) {

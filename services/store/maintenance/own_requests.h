@@ -32,4 +32,8 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
 // Returns a request that deletes these Events, each on its own.
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id);
 
+// Creates an Event about a restore to that revision. It makes revisions jump at once, so that no
+// client lists at a revision that it can't follow from.
+Payload announce_restore(Revision last, int64_t unix_seconds, const std::string& id);
+
 }  // namespace kubus::store

@@ -17,6 +17,7 @@
 #include "services/store/program/monitoring.h"
 #include "services/store/replication/founding.h"
 #include "services/store/state/journaled.h"
+#include "services/store/state/jumps.h"
 
 namespace kubus::store {
 namespace {
@@ -152,7 +153,8 @@ Status run_member(const bus::HostOptions& host, const ProgramOptions& options,
   }
 }
 
-Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name) {
+Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name,
+                    int64_t now_ns) {
   if (!fs::exists(directory + "/tables/data.mdb"))
     return Error(Code::kUnavailable, directory + " has no state");
   bus::WorkLoop unused(0);
@@ -160,9 +162,12 @@ Status found_member(const std::string& directory, uint64_t map_bytes, const std:
   if (!journal) return journal.error();
   bool converts = !is_replicated(directory);
   std::string log_directory = directory + (converts ? "/log.new" : "/log");
+  auto engine = open_lmdb({.directory = directory + "/tables", .map_size = map_bytes});
+  if (!engine) return engine.error();
+  // The lost members may have committed changes that this one lacks.
+  if (Status s = converts ? Status() : request_jump(**engine, now_ns); !s) return s;
   if (converts) {
-    auto engine = open_lmdb({.directory = directory + "/tables", .map_size = map_bytes});
-    Status s = engine ? drain_journal(**journal, **engine) : engine.error();
+    Status s = drain_journal(**journal, **engine);
     if (s) s = remove_journal(directory);
     if (s) s = remove_tree(log_directory);
     if (!s) return s;

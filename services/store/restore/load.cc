@@ -15,7 +15,7 @@ constexpr int kThreads = 2;
 constexpr size_t kShards = 2;  // by object, because deltas need its earlier versions
 constexpr size_t kInFlight = 6;
 constexpr size_t kAhead = 8;                     // records whose bases are prefetched together
-constexpr uint64_t kProgressInterval = 250'000;  // revisions
+constexpr uint64_t kProgressInterval = 250'000;  // records
 
 struct Item {
   archive::Entry entry;
@@ -118,10 +118,10 @@ class Load {
   void on_loaded(const Shared& batch) {
     --in_flight_;
     if (status_ && !batch->status) status_ = batch->status;
-    uint64_t at = batch->items.empty() ? reported_ : batch->items.back().entry.revision;
-    if (options_.progress && at - reported_ >= kProgressInterval) {
-      reported_ = at;
-      options_.progress(Revision(at), out_.header.to);
+    unreported_ += batch->items.size();
+    if (options_.progress && unreported_ >= kProgressInterval) {
+      unreported_ = 0;
+      options_.progress(Revision(batch->items.back().entry.revision), out_.header.to);
     }
     read_next();
   }
@@ -238,7 +238,13 @@ class Load {
     if (chain_ != reader_->trailer().chain) {
       return Error(Code::kInvalid, file_ + ": the chain hash differs: a record was altered");
     }
-    if (Status s = loader_->finish(chain_at_end_, run_all); !s) return s.error();
+    if (options_.to_revision > std::max(loader_->last(), out_.header.base.value())) {
+      return Error(Code::kBadRequest,
+                   file_ + ": revision " + std::to_string(options_.to_revision) +
+                       " is not in its history: an earlier restore has undone it");
+    }
+    if (Status s = loader_->finish(chain_at_end_, run_all, options_.jump_at_ns); !s)
+      return s.error();
     out_.last = std::max(Revision(loader_->last()), out_.header.base);
     out_.time_ns = loader_->last_time_ns();
     out_.lost = loader_->lost();
@@ -260,7 +266,7 @@ class Load {
   bool failed_ = false;  // after an error, nothing more is loaded
   // Used by the caller's thread.
   size_t in_flight_ = 0;
-  uint64_t reported_ = 0;
+  uint64_t unreported_ = 0;
   bool over_ = false;
   Status status_;
 };

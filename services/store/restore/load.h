@@ -23,6 +23,8 @@ struct LoadOptions {
   const schema::Registry* kinds = &schema::builtin_registry();
   // Called with the progress now and then, on the caller's thread.
   std::function<void(Revision at, Revision last)> progress;
+  // For a state that will be written: the present time (unix ns). Its revisions then jump.
+  int64_t jump_at_ns = 0;
 };
 
 struct Loaded {

@@ -114,7 +114,8 @@ class Restore {
                                  {.to_revision = o_.to_revision,
                                   .to_time_ns = o_.to_time_ns,
                                   .indexed_of = indexed_of,
-                                  .progress = o_.progress});
+                                  .progress = o_.progress,
+                                  .jump_at_ns = o_.now_ns});
       if (!loaded) return loaded.error();
       out_.loaded = *std::move(loaded);
     }

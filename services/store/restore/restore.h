@@ -11,6 +11,7 @@ namespace kubus::store {
 struct RestoreOptions {
   std::string file;
   std::string directory;  // the store's; its parent must exist
+  int64_t now_ns = 0;     // unix ns; revisions continue at a number that comes from it
   uint64_t to_revision = 0;
   int64_t to_time_ns = 0;
   bool replace = false;      // rename an existing state

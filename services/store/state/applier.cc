@@ -36,6 +36,7 @@ Applier::~Applier() {
 }
 
 void Applier::add(std::shared_ptr<Batch> batch) {
+  context_.jumps.add(batch->first.value(), batch->last.value());
   waiting_bytes_ += batch->bytes;
   waiting_.push_back(std::move(batch));
 }
@@ -46,7 +47,8 @@ void Applier::schedule() {
   write_committed();
   if (job_ || proposed_ || !context_.leads || !failure_.empty()) return;
   const StateOptions& options = context_.options;
-  uint64_t changes = context_.committed.revision.value() - context_.tables.applied().revision;
+  uint64_t changes =
+      context_.jumps.count(context_.tables.applied().revision, context_.committed.revision.value());
   bool due = changes >= options.apply_changes || waiting_bytes_ >= options.apply_bytes ||
              (!flushes_.empty() && (changes > 0 || audit_waits()));
   if (due) return start();
@@ -155,8 +157,8 @@ void Applier::on_done(ApplyJob& job) {
               !job.purge.plan && job.pruning.at == job.pruning.after &&
               job.compacted.revision == compacted.revision;
   ++context_.stats.applies;
-  context_.stats.compacted += job.compacted.revision - compacted.revision;
-  context_.stats.applied_changes += job.applied.revision - applied.revision;
+  context_.stats.compacted += context_.jumps.count(compacted.revision, job.compacted.revision);
+  context_.stats.applied_changes += context_.jumps.count(applied.revision, job.applied.revision);
   context_.tables.advance(std::move(job.after), job.applied, job.compacted);
   drop_batches(job);
   if (job.rewrites) context_.tables.clear_events();

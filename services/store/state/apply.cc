@@ -85,8 +85,12 @@ void ApplyJob::write(Engine& engine) {
   puts.push_back(meta(kMetaApplied, applied_value));
   puts.push_back(meta(kMetaCompacted, compacted_value));
   std::string number_value = encode_revision(number), format = encode_format(kReplicatedFormat);
-  if (number != 0)
-    puts.insert(puts.end(), {meta(kMetaWrites, number_value), meta(kMetaFormat, format)});
+  if (number != 0) {
+    puts.push_back(meta(kMetaWrites, number_value));
+    auto present = (*tables)->get(Keyspace::kMeta, as_bytes(kMetaFormat));
+    if (!present || as_text(*present) != encode_format(kJumpFormat))
+      puts.push_back(meta(kMetaFormat, format));
+  }
   puts = sorted(std::move(puts));
   tables = std::shared_ptr<const Snapshot>();  // it would prevent LMDB from reusing pages
   status = engine.write(puts);

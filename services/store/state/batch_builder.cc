@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "schemas/lib/base/check.h"
 #include "services/store/state/event_builder.h"
 #include "services/store/state/index_terms.h"
@@ -54,6 +55,10 @@ void BatchBuilder::begin() {
   auto batch = std::make_shared<Batch>();
   batch->number = ++latest.number;
   batch->first = latest.revision.next();
+  if (context_.must_jump()) {
+    batch->first =
+        Revision(bus::jump_target(latest.revision.value(), context_.ports.clock.wall_ns()));
+  }
   batch->last = latest.revision;
   batch->time_ns = latest.time_ns = std::max(context_.ports.clock.wall_ns(), latest.time_ns);
   batch->memory = open_->arena;
@@ -68,6 +73,8 @@ void BatchBuilder::abandon() {
 }
 
 OpenBatch BatchBuilder::finish() {
+  if (open_->batch->first != before_.revision.next())
+    put(Keyspace::kMeta, kMetaJumped, context_.jump_due);
   for (const auto& [key, touched] : open_->lanes) put(Keyspace::kLanes, key, encode(touched.entry));
   open_->batch->bytes = open_->arena->bytes();
   OpenBatch finished = *std::move(open_);
@@ -95,7 +102,7 @@ void BatchBuilder::rollback(const Transaction::Savepoint& to) {
   }
   open.changes.resize(to.changes);
   open.records.resize(to.records);
-  open.batch->last = Revision(open.batch->first.value() - 1 + to.changes);
+  open.batch->last = open.changes.empty() ? before_.revision : open.changes.back().revision;
   context_.latest.revision = open.batch->last;
   open.arena->truncate({to.chunks, to.used});
 }

@@ -51,7 +51,9 @@ class BatchBuilder {
 
   Revision add(const Change& change, const Origin& origin);
   void put(Keyspace space, std::string_view key, std::string_view value);
-  Revision next_revision() const { return context_.latest.revision.next(); }
+  Revision next_revision() const {
+    return open_->changes.empty() ? open_->batch->first : open_->batch->last.next();
+  }
   View view() const { return context_.latest_view(); }
 
   Transaction::Savepoint savepoint() const;

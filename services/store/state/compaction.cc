@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "schemas/bus/event_generated.h"
 #include "services/store/state/deltas.h"
 
@@ -108,7 +109,7 @@ Result<std::vector<Erasure>> plan_compaction(const Snapshot& tables, const Compa
   for (; cursor->valid() && compacted->revision < step.to; cursor->next()) {
     uint64_t revision = read_u64(cursor->key(), 0);
     auto record = decode_record(cursor->value());
-    if (revision != compacted->revision + 1 || !record) {
+    if (!bus::can_follow(compacted->revision, revision) || !record) {
       return Error(Code::kInvalid, "the tables lack a sound record of revision " +
                                        std::to_string(compacted->revision + 1));
     }

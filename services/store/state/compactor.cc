@@ -11,7 +11,8 @@ constexpr uint64_t kTightPercent = 75;  // of the map in use
 
 bool Compactor::has_request() const {
   const Tables& tables = context_.tables;
-  return std::min(requested_.value(), tables.applied().revision) > tables.compacted().revision;
+  return position_of(std::min(requested_.value(), tables.applied().revision)) >
+         position_of(tables.compacted().revision);
 }
 
 void Compactor::defer() {
@@ -32,7 +33,8 @@ uint64_t Compactor::history_bytes() const {
 
 bool Compactor::is_pressing() const {
   const StateOptions& options = context_.options;
-  uint64_t held = context_.tables.applied().revision - context_.tables.compacted().revision;
+  uint64_t held = context_.jumps.count(context_.tables.compacted().revision,
+                                       context_.tables.applied().revision);
   uint64_t bytes = history_bytes();
   return context_.usage.percent() >= kTightPercent ||
          held - held / 5 > options.keep_revisions_max || bytes - bytes / 5 > options.keep_bytes;
@@ -41,9 +43,10 @@ bool Compactor::is_pressing() const {
 // How much space a step frees is only known after it.
 uint64_t Compactor::target_at_any_age() const {
   const StateOptions& options = context_.options;
-  uint64_t applied = context_.tables.applied().revision,
-           compacted = context_.tables.compacted().revision;
-  uint64_t head = context_.committed.revision.value(), to = requested_.value();
+  uint64_t applied = position_of(context_.tables.applied().revision),
+           compacted = position_of(context_.tables.compacted().revision);
+  uint64_t head = position_of(context_.committed.revision.value()),
+           to = position_of(requested_.value());
   if (head > options.keep_revisions_max) to = std::max(to, head - options.keep_revisions_max);
   if (history_bytes() > options.keep_bytes && head > options.keep_least)
     to = std::max(to, head - options.keep_least);
@@ -53,12 +56,16 @@ uint64_t Compactor::target_at_any_age() const {
 }
 
 uint64_t Compactor::target() const {
+  return context_.jumps.revision_of(target_position());
+}
+
+uint64_t Compactor::target_position() const {
   const StateOptions& options = context_.options;
-  uint64_t applied = context_.tables.applied().revision;
-  uint64_t head = context_.committed.revision.value(), target = target_at_any_age();
+  uint64_t applied = position_of(context_.tables.applied().revision);
+  uint64_t head = position_of(context_.committed.revision.value()), target = target_at_any_age();
   if (head > options.keep_revisions) target = std::max(target, head - options.keep_revisions);
   if (context_.usage.percent() >= kTightPercent) target = applied;
-  if (is_deferred() && !is_pressing()) target = requested_.value();
+  if (is_deferred() && !is_pressing()) target = position_of(requested_.value());
   return std::min(target, applied);
 }
 
@@ -66,12 +73,14 @@ uint64_t Compactor::target() const {
 // compacts nothing, unless the history is over its limits.
 void Compactor::plan(ApplyJob* job) const {
   const StateOptions& options = context_.options;
-  uint64_t changes = job->applied.revision - context_.tables.applied().revision;
+  uint64_t changes =
+      context_.jumps.count(context_.tables.applied().revision, job->applied.revision);
   job->compact_before = context_.ports.clock.wall_ns() - options.keep_time.count();
-  job->compact_anyway = target_at_any_age();
+  job->compact_anyway = context_.jumps.revision_of(target_at_any_age());
   if (changes >= options.apply_changes / 4 && !is_pressing()) return;
   uint64_t step = std::max<uint64_t>(options.compact_step, 2 * changes);
-  job->compact_to = std::min(target(), context_.tables.compacted().revision + step);
+  job->compact_to = context_.jumps.revision_of(
+      std::min(target_position(), position_of(context_.tables.compacted().revision) + step));
 }
 
 }  // namespace kubus::store

@@ -31,7 +31,10 @@ class Compactor {
   static constexpr bus::Duration kDeferral = std::chrono::seconds(5);
 
  private:
+  // These two count records: they return positions (jumps.h).
+  uint64_t target_position() const;
   uint64_t target_at_any_age() const;
+  uint64_t position_of(uint64_t revision) const { return context_.jumps.position_of(revision); }
 
   StateContext& context_;
   Revision requested_;

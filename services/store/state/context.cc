@@ -2,6 +2,12 @@
 
 namespace kubus::store {
 
+bool StateContext::must_jump() const {
+  if (jump_due.empty()) return false;
+  auto done = tables.peek(Keyspace::kMeta, kMetaJumped, latest.number);
+  return !done || as_text(*done) != jump_due;
+}
+
 void StateContext::scrub_files(Revision to) {
   journal->scrub(to, Revision(tables.applied().revision));
   if (Status s = engine->scrub(); !s)

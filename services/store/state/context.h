@@ -6,6 +6,7 @@
 #include <string>
 
 #include "bus/ports/ports.h"
+#include "services/store/state/jumps.h"
 #include "services/store/state/state.h"
 #include "services/store/state/tables.h"
 
@@ -29,6 +30,8 @@ struct StateContext {
   }
   // The open batch too.
   View latest_view() const { return View(this, latest.number, latest.revision); }
+  // Returns whether the next change jumps.
+  bool must_jump() const;
   // Erases from the files what was replaced in the tables, and in the journal up to `to`.
   void scrub_files(Revision to);
 
@@ -39,6 +42,8 @@ struct StateContext {
   std::string cluster_id;
   std::shared_ptr<const secrets::KeyRing> keys;  // empty: bodies are kept in plain
   Tables tables;
+  Jumps jumps;           // up to `committed`
+  std::string jump_due;  // the value of kMetaJumpDue
 
   Position latest;     // of the open batch, or of the last one appended to the journal
   Position committed;  // durable

@@ -20,6 +20,8 @@ namespace kubus::store {
 inline constexpr uint32_t kStateFormat = 4;
 // The same tables in a replicated store: older programs would ignore its log.
 inline constexpr uint32_t kReplicatedFormat = 5;
+// Either of them once revisions may jump: older programs would take that for damage.
+inline constexpr uint32_t kJumpFormat = 6;
 
 // ---- keys ----
 void put_u16(std::string* key, uint16_t v);
@@ -96,6 +98,9 @@ inline constexpr std::string_view kMetaFormat = "format", kMetaCluster = "cluste
                                   kMetaApplied = "applied", kMetaCompacted = "compacted",
                                   kMetaCausesFrom = "causes-from", kMetaNote = "note/",
                                   kMetaPruned = "thinned/", kMetaWrites = "writes";
+// A jump is due while they differ. The first is only written while no store runs, and the second by
+// the batch that jumps, so a batch from before the request can't cancel it.
+inline constexpr std::string_view kMetaJumpDue = "jump-due", kMetaJumped = "jumped";
 // The revision up to which a kind's history is pruned.
 std::string pruned_key(uint16_t kind);
 std::string encode_format(uint32_t format);

@@ -175,7 +175,7 @@ class Reader {
 bool View::lies_far_behind(const Lane& lane, Revision after) const {
   if (after < compacted()) return false;
   Form form = form_of(lane);
-  if (form == Form::kCluster) return revision_.value() > after.value() + kMarkEvery;
+  if (form == Form::kCluster) return changes_between(after, revision_) > kMarkEvery;
   if (form == Form::kObject) return false;
   std::string key = key_of(lane), prefix = key + '\0';
   Merged marks = context_->tables.merged(Keyspace::kMarks, limit_);
@@ -211,6 +211,17 @@ Revision View::head(const Lane& lane) const {
     default:
       return Revision(context_->tables.lane(key_of(lane), limit_).revision);
   }
+}
+
+Status View::check_followable(const Lane& lane, Revision after) const {
+  if (after >= last_jump() || after < compacted()) return {};
+  // Followers of one object start at its revision, which a new read wouldn't change.
+  if (form_of(lane) == Form::kObject) {
+    auto version = find_at(*lane.kind, lane.ns, lane.name, after);
+    if (version && *version && version->revision == after) return {};
+  }
+  return Error(Code::kExpired, "revision " + std::to_string(after.value()) +
+                                   " is from before the cluster was restored; list again");
 }
 
 Result<EventsPage> View::events_after(const Lane& lane, Revision after, size_t max_bytes) const {

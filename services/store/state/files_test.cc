@@ -5,8 +5,10 @@
 
 #include <filesystem>
 
+#include "schemas/bus/continue.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
+#include "services/store/state/jumps.h"
 #include "services/store/state/state_fixture.h"
 
 namespace kubus::store::testing {
@@ -121,6 +123,47 @@ TEST_F(FilesTest, a_clean_exit_leaves_nothing_to_recover) {
   EXPECT_EQ(state_->committed().revision(), Revision(250));
   EXPECT_TRUE(state_->remembered("tester", "250"));
   check_all();
+}
+
+TEST_F(FilesTest, a_jump_that_is_only_in_the_journal_is_recovered) {
+  commit({add("before", "1")});
+  settle();
+  crash();
+  ASSERT_TRUE(request_jump(*engine(), 1).ok());
+  open();
+  {
+    Transaction undone = state_->begin();
+    Transaction::Savepoint empty = undone.savepoint();
+    undone.add(add("undone", "2").change(), Origin{"tester", "", "", {}, 0});
+    undone.rollback(empty);
+    EXPECT_EQ(undone.view().revision(), Revision(1));
+  }
+  commit({add("after", "3")});
+  settle();
+  Revision first = last_.first;
+  EXPECT_GT(first, Revision(1'000'000));
+  reopen();
+  EXPECT_EQ(state_->committed().last_jump().next(), first);
+  commit({add("later", "4")});
+  apply();
+  EXPECT_EQ(last_.first, first.next());
+  reopen();
+  EXPECT_EQ(state_->committed().last_jump().next(), first);
+  EXPECT_EQ(now("before") + now("after") + now("later"), "134");
+  EXPECT_TRUE(state_->verify().ok());
+}
+
+TEST_F(FilesTest, a_list_that_continues_in_the_present_counts_the_rest) {
+  commit({add("a", "1"), add("b", "1"), add("c", "1"), add("d", "1")});
+  settle();
+  ListPage page;
+  ASSERT_TRUE(state_->committed().list({.kind = &maps_, .limit = 1}, &page).ok());
+  commit({add("e", "1")});
+  settle();
+  ListQuery rest{.kind = &maps_, .limit = 1, .token = wire::kContinueAtPresent + page.token};
+  ASSERT_TRUE(state_->committed().list(rest, &page).ok());
+  EXPECT_EQ(page.revision, Revision(5));
+  EXPECT_EQ(page.remaining, 3u);
 }
 
 TEST_F(FilesTest, objects_are_aligned_wherever_they_lie) {

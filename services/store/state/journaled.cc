@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "services/store/state/apply.h"
 #include "services/store/state/upgrade.h"
 
@@ -11,7 +12,7 @@ Result<std::shared_ptr<Batch>> add_journaled(Overlay* overlay, Position* latest,
                                              const JournalEntry& entry) {
   std::vector<OverlayPut> puts;
   const Payload& bytes = entry.parts.front();
-  if (entry.first != latest->revision.next())
+  if (!bus::can_follow(latest->revision.value(), entry.first.value()))
     return Error(Code::kInvalid, "revisions are not dense");
   if (!Overlay::decode(bytes.view(), &puts)) return Error(Code::kInvalid, "the batch is malformed");
   auto unknown = [](const OverlayPut& put) {

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/secrets/seal.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/event_builder.h"
 #include "services/store/state/index_terms.h"
+#include "services/store/state/jumps.h"
 
 namespace kubus::store {
 namespace {
@@ -77,6 +79,7 @@ Status Loader::add(const archive::Entry& entry, ByteView bytes) {
 }
 
 Status Loader::add(const Seen& seen, const Payload& block) {
+  has_jumps_ |= seen.revision > std::max(derived_.last(), horizon_.revision) + 1;
   if (Status s = derived_.add(seen.revision, seen.record, seen.event); !s) return s;
   NumberKey key(seen.revision);
   records_.add(Keyspace::kJournal, key, seen.bytes, block);
@@ -150,7 +153,9 @@ Status Loader::delete_lost(Chain* chain) {
 Status Loader::delete_lost(const Derivation::Name& name, Chain* chain) {
   const auto* kind = kinds_.by_number(name.kind);
   View::Name key = decode_object_key(name.key);
-  uint64_t revision = std::max(derived_.last(), horizon_.revision) + 1;
+  uint64_t last = std::max(derived_.last(), horizon_.revision);
+  uint64_t revision = jump_at_ns_ == 0 ? last + 1 : bus::jump_target(last, jump_at_ns_);
+  jump_at_ns_ = 0;
   RecordHeader header{.type = RecordHeader::kDeleted, .kind = name.kind, .oid = name.entry.oid};
   auto ride = [&](const std::string& lane, uint8_t mark) {
     const LaneEntry& entry = derived_.lanes().at(lane).entry;
@@ -187,7 +192,8 @@ Status Loader::delete_lost(const Derivation::Name& name, Chain* chain) {
   return add({revision, block.view(), record, facts_of(*root), secret}, block);
 }
 
-Status Loader::finish(const Chain& end, const RunAll& run_all) {
+Status Loader::finish(const Chain& end, const RunAll& run_all, int64_t jump_at_ns) {
+  jump_at_ns_ = jump_at_ns;
   Chain chain = end;
   if (Status s = indexed_of_ ? delete_lost(&chain) : Status(); !s) return s;
   derived_.finish();
@@ -195,7 +201,7 @@ Status Loader::finish(const Chain& end, const RunAll& run_all) {
   if (Status s = write_names(run_all ? run_all : run_in_turn); !s) return s;
   for (const auto& [key, lane] : derived_.lanes())
     rows_.add(Keyspace::kLanes, key, as_bytes(encode(lane.entry)));
-  uint32_t format = kStateFormat;
+  uint32_t format = has_jumps_ ? kJumpFormat : kStateFormat;
   horizon_.time_ns = std::max(horizon_.time_ns, derived_.horizon_time_ns());
   uint64_t last = std::max(derived_.last(), horizon_.revision);
   int64_t time = std::max(derived_.last_time_ns(), horizon_.time_ns);
@@ -206,7 +212,8 @@ Status Loader::finish(const Chain& end, const RunAll& run_all) {
   for (auto [kind, revision] : derived_.pruned())
     rows_.add(Keyspace::kMeta, pruned_key(kind), as_bytes(encode_revision(revision)));
   rows_.add(Keyspace::kMeta, kMetaApplied, as_bytes(encode(Applied{last, time, chain})));
-  return flush(&rows_);
+  if (Status s = flush(&rows_); !s) return s;
+  return jump_at_ns_ == 0 ? Status() : request_jump(engine_, jump_at_ns_);
 }
 
 // One thread writes versions and causes; others collect the rows of existing objects. Rows are

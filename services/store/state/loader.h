@@ -58,8 +58,9 @@ class Loader {
   using RunAll = std::function<void(const Jobs&)>;
   // Completes the tables: a State can be opened on the engine. `chain` is the hash behind the last
   // entry. Living objects whose value was pruned can't be restored: with `indexed_of` they are
-  // deleted, in new revisions.
-  Status finish(const Chain& chain, const RunAll& run_all = {});
+  // deleted, in new revisions. With the time (unix ns), revisions jump before these or before the
+  // state's next change.
+  Status finish(const Chain& chain, const RunAll& run_all = {}, int64_t jump_at_ns = 0);
 
   uint64_t last() const { return derived_.last(); }
   int64_t last_time_ns() const { return derived_.last_time_ns(); }
@@ -91,6 +92,8 @@ class Loader {
   IndexedOf indexed_of_;
   Derivation derived_;
   Puts records_, rows_;
+  int64_t jump_at_ns_ = 0;  // 0: no jump is due
+  bool has_jumps_ = false;
   std::map<std::string, uint64_t> lost_;
 };
 

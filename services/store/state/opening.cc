@@ -32,6 +32,10 @@ class Opening {
     const Applied& applied = context_.tables.applied();
     context_.latest = {0, Revision(applied.revision), applied.time_ns};
     context_.chain = applied.chain;
+    const Snapshot& tables = context_.tables.snapshot();
+    context_.jumps.load(tables, context_.tables.compacted().revision, applied.revision);
+    if (auto due = tables.get(Keyspace::kMeta, as_bytes(kMetaJumpDue)))
+      context_.jump_due = as_text(*due);
     auto durable =
         context_.journal->recover(context_.latest.revision, applied.chain,
                                   [this](const JournalEntry& e) { return recover_batch(e); });
@@ -73,10 +77,10 @@ class Opening {
     auto format = tables.get(Keyspace::kMeta, as_bytes(kMetaFormat));
     if (format && format->size() == sizeof(format_))
       std::memcpy(&format_, format->data(), sizeof(format_));
-    if (format_ == 0 || format_ > kReplicatedFormat) {
+    if (format_ == 0 || format_ > kJumpFormat) {
       return Error(Code::kInvalid, "the store has format " + std::to_string(format_) +
                                        "; this program reads formats up to " +
-                                       std::to_string(kReplicatedFormat));
+                                       std::to_string(kJumpFormat));
     }
     auto cluster = tables.get(Keyspace::kMeta, as_bytes(kMetaCluster));
     const std::string& expected = context_.options.cluster_id;

@@ -41,7 +41,7 @@ uint16_t Pruner::due() const {
 void Pruner::plan(ApplyJob* job) const {
   const StateOptions& options = context_.options;
   uint64_t applied = context_.tables.applied().revision;
-  bool busy = job->applied.revision - applied >= options.apply_changes / 4;
+  bool busy = context_.jumps.count(applied, job->applied.revision) >= options.apply_changes / 4;
   uint16_t kind = busy && !compactor_.is_pressing() ? 0 : due();
   if (kind == 0) return;
   PruningStep& step = job->pruning;

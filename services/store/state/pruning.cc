@@ -61,10 +61,17 @@ class Pruning {
 
   // Finds the last record that is old enough and within the limit of a step.
   Status find_last(uint64_t* last) {
-    uint64_t reach = std::min(step_.to, step_.after + kMaxRecords), behind = reach + 1;
+    auto at = tables_.cursor(Keyspace::kJournal);
+    // Moves to the record of a revision, or for a number that a jump has skipped to the next one.
+    auto seek = [&](uint64_t revision) {
+      at->lower_bound(as_bytes(revision_key(Revision(revision))));
+      return at->valid();
+    };
     *last = step_.after;
+    if (step_.after < step_.to && seek(step_.after + 1)) *last = read_u64(at->key(), 0) - 1;
+    uint64_t reach = std::min(step_.to, *last + kMaxRecords), behind = reach + 1;
     for (uint64_t probe = reach; behind - *last > 1; probe = *last + (behind - *last) / 2) {
-      auto record = record_at(probe);
+      auto record = seek(probe) ? decode_record(at->value()) : std::nullopt;
       auto event = record ? event_of(tables_, *record) : std::nullopt;
       if (!event) return malformed(probe);
       int64_t time = flatbuffers::GetRoot<wire::Event>(event->view.data())->time();

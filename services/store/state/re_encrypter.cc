@@ -88,7 +88,7 @@ ReEncryptionProgress ReEncrypter::progress() const {
   ReEncryptionProgress out;
   out.key = context_.keys->newest().id;
   out.changed = changed_;
-  out.left = active_ ? to_ - std::min(at_, to_) : 0;
+  out.left = active_ ? context_.jumps.count(std::min(at_, to_), to_) : 0;
   out.done = !active_;
   return out;
 }

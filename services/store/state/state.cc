@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/jumps.h"
 #include "schemas/bus/event_generated.h"
 #include "services/store/state/applier.h"
 #include "services/store/state/batch_builder.h"
@@ -146,6 +147,9 @@ std::vector<View::Name> State::oldest(const schema::KindInfo& kind, int64_t befo
 
 // ---- writing ----
 
+bool State::must_jump() const {
+  return parts_->context.must_jump();
+}
 Transaction State::begin() {
   parts_->builder.begin();
   return Transaction(&parts_->builder);
@@ -285,8 +289,9 @@ Status State::verify() const {
        cursor->next()) {
     uint64_t revision = read_u64(cursor->key(), 0);
     auto record = decode_record(cursor->value());
-    if (revision != ++expected || !record)
-      return broken(expected, "its record is missing or malformed");
+    if (!bus::can_follow(expected, revision) || !record)
+      return broken(expected + 1, "its record is missing or malformed");
+    expected = revision;
     auto event = event_of(tables, *record);
     if (!event) return broken(revision, "its base is missing or does not match");
     chain = chain_next(chain, archive::event_digest(*record, event->view));
@@ -309,7 +314,8 @@ StateStats State::stats() const {
   StateStats stats = context.stats;
   stats.syncs = context.journal->syncs();
   stats.overlay_bytes = parts_->applier.overlay_bytes();
-  stats.overlay_changes = context.latest.revision.value() - context.tables.applied().revision;
+  stats.overlay_changes =
+      context.jumps.count(context.tables.applied().revision, context.committed.revision.value());
   stats.engine_used = context.usage.used;
   stats.engine_size = context.usage.size;
   stats.free_bytes = std::min(context.usage.disk_free, stats.engine_size - stats.engine_used);

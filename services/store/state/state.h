@@ -134,6 +134,8 @@ class State {
   // All lanes of resources, namespaces and nodes that ever had an event.
   std::vector<Lane> all_lanes() const;
 
+  // Returns whether the next change jumps (bus/jumps.h): the state was restored or recovered.
+  bool must_jump() const;
   // Opens a batch; the last one must be committed or destroyed.
   Transaction begin();
   // Closes the batch and journals it. `done` is called once, in the order of the commits: with

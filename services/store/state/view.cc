@@ -18,9 +18,22 @@ Revision View::compacted() const {
   return Revision(context_->tables.compacted().revision);
 }
 
+Revision View::last_jump() const {
+  const Jumps::Jump* jump = context_->jumps.before(revision_.value());
+  return jump != nullptr && Revision(jump->base) > compacted() ? Revision(jump->base) : Revision();
+}
+
+uint64_t View::changes_between(Revision after, Revision to) const {
+  return after < to ? context_->jumps.count(after.value(), to.value()) : 0;
+}
+
+Revision View::last_change_at(Revision at) const {
+  return Revision(context_->jumps.revision_of(context_->jumps.position_of(at.value())));
+}
+
 int64_t View::time_ns() const {
   if (past_) {
-    Payload there = event(revision_);
+    Payload there = event(last_change_at(revision_));
     if (there.empty()) return context_->tables.compacted().time_ns;
     return flatbuffers::GetRoot<wire::Event>(there.data())->time();
   }
@@ -56,6 +69,14 @@ Status View::readable_at(Revision at) const {
     return Error(Code::kExpired, "revision " + std::to_string(at.value()) +
                                      " has been compacted; the oldest is " +
                                      std::to_string(compacted().value()));
+  }
+  const Jumps::Jump* jump = context_->jumps.before(at.value());
+  if (jump != nullptr && at.value() < jump->base) {
+    return Error(Code::kExpired,
+                 "revision " + std::to_string(at.value()) +
+                     " is not in the history: the cluster was restored to revision " +
+                     std::to_string(jump->last) + ", and continued at " +
+                     std::to_string(jump->base + 1));
   }
   return {};
 }
@@ -102,14 +123,16 @@ HistoryPage View::history(const schema::KindInfo& kind, std::string_view ns, std
 }
 
 Result<Revision> View::revision_at(int64_t time_ns) const {
-  auto time_of = [&](uint64_t r) {
-    Payload e = event(Revision(r));
+  const Jumps& jumps = context_->jumps;
+  auto time_of = [&](uint64_t position) {
+    Payload e = event(Revision(jumps.revision_of(position)));
     KUBUS_CHECK(!e.empty());
     return flatbuffers::GetRoot<wire::Event>(e.data())->time();
   };
-  // The last revision with this time or an earlier one is in [low, high). `low` is 0 or known to be
+  // The last position with this time or an earlier one is in [low, high). `low` is 0 or known to be
   // early enough.
-  uint64_t low = compacted().value(), high = revision_.value() + 1;
+  uint64_t low = jumps.position_of(compacted().value()),
+           high = jumps.position_of(revision_.value()) + 1;
   if (low > 0 && context_->tables.compacted().time_ns > time_ns) {
     return Error(Code::kExpired, "the history of that time has been compacted");
   }
@@ -117,7 +140,7 @@ Result<Revision> View::revision_at(int64_t time_ns) const {
     uint64_t middle = low + (high - low) / 2;
     (time_of(middle) <= time_ns ? low : high) = middle;
   }
-  return Revision(low);
+  return Revision(jumps.revision_of(low));
 }
 
 // ---- index ----

@@ -66,7 +66,7 @@ struct ListPage {
   size_t count = 0;           // of objects on this page
   Revision revision;          // the same for all pages
   std::string token;          // "" : this is the last page
-  // Items behind this page; known for lists of the present without a filter.
+  // Items behind this page; known for lists that began in the present without a filter.
   std::optional<uint64_t> remaining;
 };
 
@@ -100,6 +100,14 @@ class View {
   const schema::Registry& kinds() const;  // of the cluster
   // The oldest revision that can be read.
   Revision compacted() const;
+  // The base of the last jump (bus/jumps.h); 0: there is none, or it was compacted.
+  Revision last_jump() const;
+  // The number of changes after `after` up to `to`.
+  uint64_t changes_between(Revision after, Revision to) const;
+  // kBadRequest: `at` is above revision(); kExpired: it was compacted, or undone by a restore.
+  Status readable_at(Revision at) const;
+  // The revision of the last change at or before that number.
+  Revision last_change_at(Revision at) const;
   // Time of the last visible change, unix ns; 0: there is none.
   int64_t time_ns() const;
 
@@ -126,6 +134,9 @@ class View {
   // Only UINT64_MAX is allowed there: it returns the lane's head and no events.
   Result<EventsPage> events_after(const Lane& lane, Revision after,
                                   size_t max_bytes = 512 * 1024) const;
+  // kExpired if a follower of the lane at `after` must list again, because a jump lies between.
+  // events_after() itself reads across jumps.
+  Status check_followable(const Lane& lane, Revision after) const;
   // Whether several hundred events of the lane or more are behind `after`.
   bool lies_far_behind(const Lane& lane, Revision after) const;
   // The last revision of a lane; 0: it never had an event.
@@ -170,7 +181,6 @@ class View {
 
  private:
   friend class State;
-  Status readable_at(Revision at) const;
   Revision past_head(const Lane& lane) const;
 
   const StateContext* context_;

@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kTries = 3;
 constexpr size_t kBlock = 1 << 20;
-constexpr uint64_t kProgressInterval = 100'000;  // revisions
+constexpr uint64_t kProgressInterval = 100'000;  // records
 
 Hash hash_in(const flatbuffers::Vector<uint8_t>* bytes) {
   Hash out{};
@@ -103,10 +103,12 @@ class Fetch::Attempt {
     size_t begun = 0, at = 0;  // the part of the page that belongs to the file
     while (auto entry = entries.next()) {
       if (!writer_ && entry->revision > header_.base.value()) {
+        header_.base = out_.base = Revision(entry->revision - 1);  // later, if a jump follows
         if (Status s = begin_file(); !s) return s;
       }
       if (!chain_->add(*entry)) return broken(entry->revision, "a record in an unknown format");
       out_.last = Revision(entry->revision);
+      ++unreported_;
       at = entries.offset();
       if (writer_) ++out_.records;
       if (writer_) continue;
@@ -116,8 +118,8 @@ class Fetch::Attempt {
     if (entries.bad()) return broken(out_.last.value() + 1, "the store sent a malformed page");
     if (outcome.chain() != nullptr && hash_in(outcome.chain()) != chain_->chain())
       return broken(out_.last.value(), "the hash chain doesn't match: a record was altered");
-    if (options_.progress && out_.last.value() - reported_ >= kProgressInterval) {
-      reported_ = out_.last.value();
+    if (options_.progress && unreported_ >= kProgressInterval) {
+      unreported_ = 0;
       options_.progress(out_.last, header_.to);
     }
     return begun == at ? Status() : writer_->add(view.subspan(begun));
@@ -148,7 +150,7 @@ class Fetch::Attempt {
   Fetched out_;
   std::unique_ptr<FileWriter> writer_;
   std::unique_ptr<ChainTracker> chain_;
-  uint64_t reported_ = 0;
+  uint64_t unreported_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "bus/jumps.h"
 #include "services/common/history/file/block.h"
 #include "services/common/history/file/crc32c.h"
 
@@ -118,7 +119,7 @@ class Reader final : public FileReader {
     Entries entries(block);
     while (auto entry = entries.next()) {
       uint64_t r = entry->revision, base = header_.base.value();
-      bool sound = r <= base ? r > last_ : r == std::max(last_, base) + 1;
+      bool sound = r <= base ? r > last_ : bus::can_follow(std::max(last_, base), r);
       if (!sound) {
         return bad("revision " + std::to_string(entry->revision) + " follows revision " +
                    std::to_string(last_));
