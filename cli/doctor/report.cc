@@ -7,6 +7,7 @@
 
 #include "cli/doctor/checks.h"
 #include "cli/members/health.h"
+#include "cli/stats.h"
 #include "cli/supervisor/supervisor.h"
 
 namespace kubus::cli {
@@ -39,6 +40,34 @@ Check check_members(Session& session) {
   return out;
 }
 
+Finding finding_of_brake(const boost::json::object& brake) {
+  auto text = [&](std::string_view name) { return std::string(brake.at(name).as_string()); };
+  std::string writers;
+  for (const boost::json::value& writer : brake.at("writers").as_array())
+    writers += (writers.empty() ? "" : ", ") + std::string(writer.as_string());
+  std::string target = text("target"), ns = text("namespace");
+  std::string command = (target.empty() ? "events --since 10m" : "history " + target) +
+                        (ns.empty() ? "" : " -n " + ns);
+  return {fmt::format("{}: {}; slowed down, {:.0f} writes refused", writers, text("what"),
+                      usage::number_in(brake, "refused")),
+          "`kubus " + command +
+              "` shows what changes; correct or delete the object, or report the "
+              "fault with `kubus support-bundle`"};
+}
+
+// Reports the writers that the store slows down. A store that doesn't answer is reported elsewhere.
+std::optional<Check> check_writes(Session& session) {
+  constexpr std::chrono::seconds kTimeout{2};
+  auto stats = request_stats(session, "store", {"0"}, kTimeout);
+  const auto* store = stats && !stats->empty() ? stats->begin()->second.if_object() : nullptr;
+  const auto* braked = store != nullptr ? store->if_contains("braked") : nullptr;
+  if (braked == nullptr) return std::nullopt;
+  Check out{"writes", {}, "nothing writes without end"};
+  for (const boost::json::value& brake : braked->as_array())
+    out.problems.push_back(finding_of_brake(brake.as_object()));
+  return out;
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
@@ -55,6 +84,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   }
   if (is_replicated(layout)) add_to_report(check_members(**session), &out);
   for (const Check& check : check_objects(**session)) add_to_report(check, &out);
+  if (auto writes = check_writes(**session)) add_to_report(*writes, &out);
   return out;
 }
 

@@ -11,6 +11,23 @@
 #include "services/store/maintenance/own_requests.h"
 
 namespace kubus::store {
+namespace {
+
+boost::json::array as_json(const std::vector<Brake::Report>& reports) {
+  constexpr size_t kMaxReports = 100;
+  boost::json::array out;
+  for (const Brake::Report& report : reports) {
+    if (out.size() == kMaxReports) break;
+    out.push_back({{"what", report.what},
+                   {"writers", boost::json::array(report.writers.begin(), report.writers.end())},
+                   {"target", report.target},
+                   {"namespace", report.ns},
+                   {"refused", report.refused}});
+  }
+  return out;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Store>> Store::open(bus::Ports ports, StoreOptions options,
                                            std::unique_ptr<Engine> engine,
@@ -228,6 +245,7 @@ std::string Store::stats_text() const {
     if (known != nullptr) kinds[known->qualified_resource()] = duration_text(time);
   }
   out["values_kept"] = std::move(kinds);
+  out["braked"] = as_json(executor_->brake().reports(ports_.clock.now()));
   return boost::json::serialize(out);
 }
 

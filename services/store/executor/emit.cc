@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/store/admission/pass.h"
 #include "services/store/auth/escalation.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/aggregate.h"
@@ -102,6 +104,21 @@ Status check_grants(const Scope& s, ChangeType type, const Draft& draft, ByteVie
   return check_escalation(*s.caller.identity, draft.before, now, s.env.roles, s.view());
 }
 
+// Counts only the writer's own changes, and only in the run that makes them.
+Status heed_brake(const Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
+  bool asks = s.admission != nullptr && !s.admission->candidates().empty();
+  if (s.dry_run || asks || s.aggregates || s.caller.actor == "store") return {};
+  Object object = Object::trusted(*draft.kind, Payload(bytes, nullptr));
+  Brake::Write write{.object = object,
+                     .type = type,
+                     .deletes = type == ChangeType::kDeleted || s.op.verb() == wire::Verb::Delete ||
+                                s.op.verb() == wire::Verb::DeleteCollection,
+                     .actor = s.caller.actor,
+                     .user = s.origin.user,
+                     .request_id = s.origin.request_id};
+  return s.env.brake.admit(write, s.view(), s.env.ports);
+}
+
 Status charge_quotas(const Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
   if (!draft.kind->namespaced) return {};
   bool deleted = type == ChangeType::kDeleted;
@@ -130,6 +147,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   if (Status st = check_sizes(draft, bytes, node); !st) return st.error();
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
   if (Status st = heed_admission(s, type, draft, bytes); !st) return st.error();
+  if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
   if (Status st = charge_quotas(s, type, draft, bytes); !st) return st.error();
   Change c;
   c.type = type;

@@ -72,6 +72,7 @@ class Executor {
   // Keeps caches and refusals in step with the leader.
   Following following();
 
+  const Brake& brake() const { return env_.brake; }
   const ExecutorStats& stats() const { return stats_; }
   const AskerStats& admission_stats() const { return asker_.stats(); }
 

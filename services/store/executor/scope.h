@@ -11,6 +11,7 @@
 #include "services/store/allocator/allocator.h"
 #include "services/store/audit/audit_log.h"
 #include "services/store/auth/authorizer.h"
+#include "services/store/executor/brake.h"
 #include "services/store/executor/lookup_cache.h"
 #include "services/store/quota/ledger.h"
 #include "services/store/replies/replies.h"
@@ -49,6 +50,7 @@ struct Environment {
   std::function<std::vector<std::string>()> members_behind = {};
   LookupCache lookups = {};
   QuotaLedger quotas = {};
+  Brake brake = {};
 };
 
 struct Caller {
