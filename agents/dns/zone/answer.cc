@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <set>
 
 #include "agents/dns/zone/name.h"
 
@@ -78,10 +79,11 @@ Answers::Answer Answers::find(const Question& question) {
 
 SharedReply Answers::reply_of(const Question& question, const Zone::Name& name) const {
   std::vector<const Record*> answers, additional;
+  std::set<std::string_view> targets;  // several ports can have the same
   for (const Record* r : name.records) {
     if (!matches(*r, question.type)) continue;
     answers.push_back(r);
-    if (r->type != RecordType::kSrv) continue;
+    if (r->type != RecordType::kSrv || !targets.insert(r->value).second) continue;
     // Records of the same Service: whatever changes them drops this reply, too.
     const Zone::Name* target = zone_.find(wire_name(r->value));
     if (target == nullptr) continue;

@@ -41,10 +41,11 @@ class ServiceWriter {
     std::string address = string_of(spec_->cluster_ip());
     if (text_of(spec_->type()) == "ExternalName") {
       write_alias();
-    } else if (address == "None") {
-      for (const Object& slice : slices) write_slice(*slice.as<discovery::v1::EndpointSlice>());
     } else {
-      write_addresses(address);
+      bool headless = address == "None";
+      if (!headless) write_addresses(address);
+      for (const Object& slice : slices)
+        write_slice(*slice.as<discovery::v1::EndpointSlice>(), headless);
     }
     std::sort(out_.begin(), out_.end());
     out_.erase(std::unique(out_.begin(), out_.end()), out_.end());
@@ -67,7 +68,8 @@ class ServiceWriter {
       add_port(text_of(port->name()), text_of(port->protocol()), port->port().value_or(0), name_);
   }
 
-  void write_slice(const discovery::v1::EndpointSlice& slice) {
+  // Endpoints have names behind a ClusterIP, too, as with CoreDNS.
+  void write_slice(const discovery::v1::EndpointSlice& slice, bool headless) {
     if (!slice.endpoints() || text_of(slice.address_type()) == "FQDN") return;
     for (const auto* e : *slice.endpoints()) {
       bool ready = !e->conditions() || e->conditions()->ready().value_or(true);
@@ -76,6 +78,10 @@ class ServiceWriter {
       if (type_of_address(address) == RecordType::kNone) continue;
       std::string label = to_lower(text_of(e->hostname()));
       std::string own = (label.empty() ? label_of_address(address) : label) + "." + name_;
+      if (!headless) {
+        add(own, type_of_address(address), address);
+        continue;
+      }
       add(name_, type_of_address(address), address);
       add_address(own, address, own);
       if (!slice.ports()) continue;
@@ -94,7 +100,10 @@ class ServiceWriter {
 
   void add_port(std::string_view port, std::string_view protocol, int number,
                 const std::string& target) {
-    if (port.empty() || number <= 0 || number > UINT16_MAX) return;
+    if (number <= 0 || number > UINT16_MAX) return;
+    // As with CoreDNS, the Service's own name lists all ports: peer-finder relies on that.
+    add(name_, RecordType::kSrv, target, static_cast<uint16_t>(number));
+    if (port.empty()) return;
     std::string transport = to_lower(protocol.empty() ? "TCP" : protocol);
     add("_" + std::string(port) + "._" + transport + "." + name_, RecordType::kSrv, target,
         static_cast<uint16_t>(number));

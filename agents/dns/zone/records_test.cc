@@ -34,7 +34,18 @@ TEST(Records, OfAServiceWithAnAddress) {
                               {"name":"dns","port":53,"protocol":"UDP"},{"port":81}])")),
       ElementsAre("7.0.96.10.in-addr.arpa PTR web.shop.svc.k",
                   "_dns._udp.web.shop.svc.k SRV 53 web.shop.svc.k",
-                  "_http._tcp.web.shop.svc.k SRV 80 web.shop.svc.k", "web.shop.svc.k A 10.96.0.7"));
+                  "_http._tcp.web.shop.svc.k SRV 80 web.shop.svc.k", "web.shop.svc.k A 10.96.0.7",
+                  "web.shop.svc.k SRV 53 web.shop.svc.k", "web.shop.svc.k SRV 80 web.shop.svc.k",
+                  "web.shop.svc.k SRV 81 web.shop.svc.k"));
+}
+
+TEST(Records, EndpointsHaveNamesBehindAnAddress) {
+  Object endpoints = slice(R"({"addresses":["10.1.0.1"],"hostname":"db-0"},
+      {"addresses":["10.1.0.2"]},{"addresses":["10.1.0.3"],"conditions":{"ready":false}})");
+  EXPECT_THAT(
+      lines(service("db", R"("clusterIP":"10.96.0.7")"), {endpoints}),
+      ElementsAre("10-1-0-2.db.shop.svc.k A 10.1.0.2", "7.0.96.10.in-addr.arpa PTR db.shop.svc.k",
+                  "db-0.db.shop.svc.k A 10.1.0.1", "db.shop.svc.k A 10.96.0.7"));
 }
 
 TEST(Records, OfBothFamilies) {
@@ -52,14 +63,16 @@ TEST(Records, OfAHeadlessServiceAreThoseOfItsReadyEndpoints) {
       R"({"addresses":["10.1.0.1"],"hostname":"db-0"},{"addresses":["10.1.0.2"],"conditions":{"ready":true}},
          {"addresses":["10.1.0.3"],"conditions":{"ready":false}},{"addresses":["nonsense"]})",
       R"({"name":"sql","port":5432},{"name":"any"})");
-  EXPECT_THAT(lines(db, {endpoints, endpoints}),
-              ElementsAre("1.0.1.10.in-addr.arpa PTR db-0.db.shop.svc.k",
-                          "10-1-0-2.db.shop.svc.k A 10.1.0.2",
-                          "2.0.1.10.in-addr.arpa PTR 10-1-0-2.db.shop.svc.k",
-                          "_sql._tcp.db.shop.svc.k SRV 5432 10-1-0-2.db.shop.svc.k",
-                          "_sql._tcp.db.shop.svc.k SRV 5432 db-0.db.shop.svc.k",
-                          "db-0.db.shop.svc.k A 10.1.0.1", "db.shop.svc.k A 10.1.0.1",
-                          "db.shop.svc.k A 10.1.0.2"));
+  EXPECT_THAT(
+      lines(db, {endpoints, endpoints}),
+      ElementsAre("1.0.1.10.in-addr.arpa PTR db-0.db.shop.svc.k",
+                  "10-1-0-2.db.shop.svc.k A 10.1.0.2",
+                  "2.0.1.10.in-addr.arpa PTR 10-1-0-2.db.shop.svc.k",
+                  "_sql._tcp.db.shop.svc.k SRV 5432 10-1-0-2.db.shop.svc.k",
+                  "_sql._tcp.db.shop.svc.k SRV 5432 db-0.db.shop.svc.k",
+                  "db-0.db.shop.svc.k A 10.1.0.1", "db.shop.svc.k A 10.1.0.1",
+                  "db.shop.svc.k A 10.1.0.2", "db.shop.svc.k SRV 5432 10-1-0-2.db.shop.svc.k",
+                  "db.shop.svc.k SRV 5432 db-0.db.shop.svc.k"));
   Object six = slice(R"({"addresses":["fd00::"]})", "", "IPv6");
   EXPECT_THAT(lines(db, {six}), ::testing::Contains("fd00--0.db.shop.svc.k AAAA fd00::"));
 }
