@@ -1,3 +1,5 @@
+#include <pwd.h>
+
 #include "agents/proxy/balancer/announcer.h"
 #include "agents/proxy/balancer/lan.h"
 #include "agents/proxy/conntrack/flows.h"
@@ -34,6 +36,13 @@ Status finish(proxy::Mode mode, const std::string& name) {
     if (!removed) return removed;
   }
   return opened;
+}
+
+// Nodes without haproxy need the rules, too: for the packets of other nodes.
+proxy::IngressController ingress_controller(const ip::Range& pods) {
+  constexpr uint32_t kNobody = UINT32_MAX - 1;
+  const passwd* user = ::getpwnam("haproxy");
+  return {user != nullptr ? user->pw_uid : kNobody, pods};
 }
 
 int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRanges& pods,
@@ -86,6 +95,9 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .services_table = name,
        .bridge = given.text("id"),  // the name of the bridge identifies the cluster
        .ipv6_pods = v6 ? v6->pod_cidr : "",
+       .services = v4.service_cidr,
+       .ingress = given.flag("foreign-network") ? std::nullopt
+                                                : std::optional(ingress_controller(pods.v4)),
        .state = state});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(
@@ -128,6 +140,9 @@ int main(int argc, char** argv) {
                        "10.96.0.0/16");
   program.options.text("mode", "MODE",
                        "How the kernel forwards packets: nftables, iptables or ipvs", "nftables");
+  program.options.flag("foreign-network",
+                       "Another plugin connects the Pods: NetworkPolicies can't recognize the "
+                       "Ingress controller");
   program.options.text("remove", "CLUSTER", "Remove the rules of this cluster, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().has("remove")) return remove(program);

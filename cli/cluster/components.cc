@@ -157,6 +157,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->push_back(own("proxy", layout, "proxy:" + c.node,
                      {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",
                       c.proxy_mode, "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr}));
+  if (c.network == "none" || !c.runtime_endpoint.empty())
+    out->back().argv.emplace_back("--foreign-network");
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
   if (connects_machines(c)) {

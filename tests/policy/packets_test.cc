@@ -30,6 +30,7 @@ using std::chrono::seconds;
 
 constexpr int kTimeoutMs = 150, kMaxConnections = 1000;
 constexpr const char* kTable = "t-policy";
+constexpr uint32_t kIngressUser = 4242;
 
 bool shell(const std::string& commands) {
   return std::system(commands.c_str()) == 0;
@@ -140,11 +141,14 @@ class PolicyPackets : public testing::Test {
         std::vector<std::string_view>{"networkpolicy"});
     enforcer = std::make_unique<proxy::Enforcer>(
         ports, nftables,
-        proxy::EnforcerOptions{.client = w.client_options("proxy:n1"),
-                               .node = "n1",
-                               .table = kTable,
-                               .bridge = "",
-                               .keep = [this](std::string whole) { kept = std::move(whole); }});
+        proxy::EnforcerOptions{
+            .client = w.client_options("proxy:n1"),
+            .node = "n1",
+            .table = kTable,
+            .bridge = "",
+            .services = "10.96.0.0/16",
+            .ingress = proxy::IngressController{kIngressUser, *ip::parse_range("10.0.0.0/15")},
+            .keep = [this](std::string whole) { kept = std::move(whole); }});
     settle();
   }
   void TearDown() override {
@@ -309,6 +313,44 @@ TEST_F(PolicyPackets, Egress) {
   EXPECT_EQ(clients(80), "ton");
   policy("p", R"({"podSelector":{},"policyTypes":["Egress"]})");
   EXPECT_EQ(clients(), "ton");
+}
+
+TEST_F(PolicyPackets, EgressCoversTheNodeExceptForItsDns) {
+  ASSERT_TRUE(shell("ip address replace 10.96.0.10/32 dev lo"));
+  for (int port : {53, 6443}) {
+    int file = files_.emplace_back(::socket(AF_INET, SOCK_STREAM, 0));
+    sockaddr_in at = to("0.0.0.0", port);
+    ASSERT_EQ(::bind(file, reinterpret_cast<sockaddr*>(&at), sizeof at), 0);
+    ASSERT_EQ(::listen(file, kMaxConnections), 0);
+  }
+  policy("p", R"({"podSelector":{},"policyTypes":["Ingress","Egress"]})");
+  EXPECT_FALSE(reaches(*spaces_[1], "10.0.1.1", 6443));
+  EXPECT_FALSE(reaches(*spaces_[1], "10.0.1.1", 53));
+  EXPECT_TRUE(reaches(*spaces_[1], "10.96.0.10", 53));
+  EXPECT_TRUE(reaches(*spaces_[2], "10.0.2.1", 6443)) << "no policy selects it";
+  EXPECT_EQ(clients(), "n") << "probes get their answers";
+  policy("p", R"({"podSelector":{},"egress":[{"to":[{"ipBlock":{"cidr":"10.0.1.1/32"}}]}]})");
+  EXPECT_TRUE(reaches(*spaces_[1], "10.0.1.1", 6443));
+  ASSERT_TRUE(shell("ip address delete 10.96.0.10/32 dev lo"));
+}
+
+TEST_F(PolicyPackets, TheIngressControllerNeedsARule) {
+  auto admits = [&](const std::string& peer) {
+    policy("p", R"({"podSelector":{},"ingress":[{"from":[)" + peer + "]}]}");
+    EXPECT_EQ(::seteuid(kIngressUser), 0);
+    int file = files_.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0));
+    EXPECT_EQ(::seteuid(0), 0);
+    return connects(file, spaces_[0]->address(), 5432);
+  };
+  auto in = [](const std::string& ns, const std::string& pod) {
+    return R"({"namespaceSelector":{"matchLabels":{"kubernetes.io/metadata.name":")" + ns +
+           R"("}},"podSelector":{"matchLabels":{"app.kubernetes.io/name":")" + pod + "\"}}}";
+  };
+  EXPECT_FALSE(admits(R"({"podSelector":{}})"));
+  EXPECT_FALSE(admits(in("kube-system", "other")));
+  EXPECT_TRUE(admits(in("ingress-nginx", "ingress-nginx")));
+  EXPECT_TRUE(admits(in("kube-system", "kubus-ingress")));
+  EXPECT_EQ(clients(), "n");
 }
 
 TEST_F(PolicyPackets, ThroughAServiceThePodsAddressCounts) {

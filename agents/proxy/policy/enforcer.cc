@@ -31,6 +31,7 @@ Enforcer::Local::Local(Enforcer* owner, const std::string& node)
         owner->writer_.arm();
       }) {
   pods.on_change([owner](const kit::Informer::Change& c) { owner->on_pod(c); });
+  nodes.on_change([owner](const kit::Informer::Change&) { owner->writer_.arm(); });
   for (kit::Informer* informer : {&pods, &nodes}) {
     informer->on_synced([owner] { owner->arm_changed(); });
     informer->start();
@@ -92,6 +93,9 @@ std::string Enforcer::next_commands(bool whole) {
   if (by_namespace_.empty()) return remove_table(whole);
   if (!local_) local_ = std::make_unique<Local>(this, options_.node);
   if (!local_->pods.synced() || !local_->nodes.synced()) return "";
+  Object node = local_->nodes.find("", options_.node);
+  auto node_pods = node ? agents::pod_range_of(node, ip::Family::kV4) : node_pods_;
+  whole |= node_pods != node_pods_;
   changed_ |= update_pods() || whole || current_.empty();
   if (changed_) follow_sets();
   if ((!changed_ && dirty_sets_.empty()) || !has_addresses()) return "";
@@ -103,6 +107,7 @@ std::string Enforcer::next_commands(bool whole) {
       out += update_addresses(options_.table, dirty_sets, lookup(), &present);
     return out;
   }
+  node_pods_ = node_pods;
   std::vector<PolicyRules> before = std::exchange(current_, {});
   current_.push_back(rules(ip::Family::kV4));
   if (!options_.ipv6_pods.empty()) current_.push_back(rules(ip::Family::kV6));
@@ -184,7 +189,7 @@ PolicyRules Enforcer::rules(ip::Family family) const {
     if (!holder || holder->terminating) holder = &pod;
   }
   for (const auto& [address, pod] : by_address) pods.push_back({address, pod->isolation});
-  return ruleset_of(family, pods, pod_range(family), lookup());
+  return ruleset_of(family, pods, pod_range(family), lookup(), options_.ingress);
 }
 
 AddressLookup Enforcer::lookup() const {
@@ -201,7 +206,10 @@ std::string Enforcer::pod_range(ip::Family family) const {
 }
 
 std::string Enforcer::whole_tables() const {
-  return whole(options_.table, options_.bridge, options_.ipv6_pods, current_);
+  return whole(
+      options_.table,
+      {options_.bridge, options_.ipv6_pods, options_.services, options_.ingress, node_pods_},
+      current_);
 }
 
 void Enforcer::keep() const {

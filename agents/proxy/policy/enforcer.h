@@ -21,6 +21,8 @@ struct EnforcerOptions {
   std::string table;           // name of the nftables table
   std::string bridge;          // of this node's Pods; "" : none
   std::string ipv6_pods = {};  // the cluster's IPv6 range of Pods; "" : it has none
+  std::string services = {};   // the cluster's IPv4 range of Services
+  std::optional<IngressController> ingress = {};
   // Called with the whole table some seconds after it changed, to keep it for a start without a
   // bus; "" : there is no table. May be empty.
   std::function<void(std::string whole)> keep;
@@ -74,7 +76,8 @@ class Enforcer {
   std::set<std::string> dirty_sets_;   // AddressSets
   bool changed_ = false;               // anything else that the rules depend on
   std::optional<bus::Instant> incomplete_since_;
-  std::vector<PolicyRules> current_;  // the kernel's, for each family; empty: it has no table
+  std::optional<ip::Range> node_pods_;  // as in the kernel's table
+  std::vector<PolicyRules> current_;    // the kernel's, for each family; empty: it has no table
   RuleWriter writer_;
 };
 

@@ -13,16 +13,42 @@ std::string lower(std::string text) {
   return text;
 }
 
+using Labels = std::map<std::string_view, std::string_view>;
+
+bool selects(const selectors::LabelSelector& selector, const Labels& labels) {
+  return selector.matches([&](std::string_view key) -> std::optional<std::string_view> {
+    auto found = labels.find(key);
+    if (found == labels.end()) return std::nullopt;
+    return found->second;
+  });
+}
+
+// The Ingress controller has no Pods. Policies select it as if it had some in kube-system, or by
+// the labels of ingress-nginx, for which most policies were written. `ns`: of the policy.
+bool has_ingress_controller(const policy::PodSet& set, std::string_view ns) {
+  constexpr std::string_view kName = "app.kubernetes.io/name", kNginx = "ingress-nginx";
+  auto has = [&](std::string_view home, Labels of_namespace, const Labels& of_pod) {
+    of_namespace["kubernetes.io/metadata.name"] = home;
+    return (set.namespaces ? selects(*set.namespaces, of_namespace) : ns == home) &&
+           selects(set.pods, of_pod);
+  };
+  Labels nginx{{kName, kNginx}, {"app.kubernetes.io/instance", kNginx}}, nginx_pod = nginx;
+  nginx_pod["app.kubernetes.io/component"] = "controller";
+  nginx["name"] = kNginx;  // as Helm labels a namespace that it creates
+  return has("kube-system", {}, {{kName, "kubus-ingress"}}) || has(kNginx, nginx, nginx_pod);
+}
+
 // Collects the rules of all policies for one direction of a Pod.
 class Direction {
  public:
-  explicit Direction(const Object& pod) : pod_(pod) {}
+  Direction(const Object& pod, bool incoming) : pod_(pod), incoming_(incoming) {}
 
   void add(const policy::Rule& rule) {
     Peers peers{.anyone = rule.anyone, .sets = {}, .blocks = rule.blocks};
     for (const policy::PodSet& set : rule.pods) {
       std::string key = std::string(pod_.ns()) + "/" + set.name();
       (set.port.empty() ? peers.sets : endpoints_).insert(std::move(key));
+      peers.ingress_controller |= incoming_ && has_ingress_controller(set, pod_.ns());
     }
     if (!peers.anyone && peers.sets.empty() && peers.blocks.empty()) return;
     if (rule.ports.empty()) merge(peers, &by_ports_[PortRange()]);
@@ -56,11 +82,13 @@ class Direction {
       *into = {.anyone = true, .sets = {}, .blocks = {}};
       return;
     }
+    into->ingress_controller |= from.ingress_controller;
     into->sets.insert(from.sets.begin(), from.sets.end());
     into->blocks.insert(into->blocks.end(), from.blocks.begin(), from.blocks.end());
   }
 
   const Object& pod_;
+  bool incoming_;
   std::map<PortRange, Peers> by_ports_;
   std::set<std::string> endpoints_;
 };
@@ -72,7 +100,7 @@ Isolation isolation_of(const Object& pod, const std::map<std::string, policy::Po
   auto add = [&](const std::optional<std::vector<policy::Rule>>& rules,
                  std::optional<Direction>* direction) {
     if (!rules) return;
-    if (!*direction) direction->emplace(pod);
+    if (!*direction) direction->emplace(pod, direction == &ingress);
     for (const policy::Rule& rule : *rules) (*direction)->add(rule);
   };
   for (const auto& [name, policy] : policies) {

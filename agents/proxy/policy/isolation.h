@@ -27,6 +27,7 @@ struct Peers {
   bool anyone = false;         // then the rest is empty
   std::set<std::string> sets;  // keys of AddressSets: NAMESPACE/NAME
   std::vector<ip::Range> blocks;
+  bool ingress_controller = false;  // the haproxy of any node; for incoming connections only
   friend auto operator<=>(const Peers&, const Peers&) = default;
 };
 

@@ -46,6 +46,8 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
           .table = table,
           .bridge = options.bridge,
           .ipv6_pods = options.ipv6_pods,
+          .services = options.services,
+          .ingress = options.ingress,
           .keep = [=](std::string whole) { keep_policies(ports, file, std::move(whole)); }});
 }
 

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "schemas/lib/base/range_list.h"
+
 namespace kubus::proxy {
 namespace {
 
@@ -41,10 +43,21 @@ std::string block_match(const std::string& field, const std::vector<ip::Range>& 
   return fmt::format("{} {{ {} }} ", field, fmt::join(ranges, ", "));
 }
 
+// Matches the address on the bridge of any node: the second one of the node's range.
+std::string from_ingress_controller(const IngressController& ingress) {
+  constexpr ip::Number kAll = UINT32_MAX;
+  ip::Number nodes = (ingress.pods.last.number - ingress.pods.first.number) &
+                     ~(kAll >> ip::node_bits(ip::Family::kV4));
+  return fmt::format("ip saddr & {} == {} ", ip::text_of({.number = kAll & ~nodes}),
+                     ip::text_of(ingress.pods.first + 1));
+}
+
 class Builder {
  public:
-  Builder(ip::Family family, const AddressLookup& addresses)
+  Builder(ip::Family family, const AddressLookup& addresses,
+          const std::optional<IngressController>& ingress)
       : addresses_(addresses), type_(nft_address_type(family)) {
+    if (ingress && family == ip::Family::kV4) from_ingress_ = from_ingress_controller(*ingress);
     out_.family = family;
   }
 
@@ -85,6 +98,7 @@ class Builder {
       std::vector<std::string> matches;
       if (peers.anyone) matches.emplace_back();
       if (!peers.sets.empty()) matches.push_back(field + " @" + set_for(peers.sets, type_) + " ");
+      if (peers.ingress_controller && !from_ingress_.empty()) matches.push_back(from_ingress_);
       std::vector<ip::Range> blocks = peers.blocks;
       std::erase_if(blocks, [&](const ip::Range& r) { return r.family() != out_.family; });
       if (!blocks.empty()) matches.push_back(block_match(field, blocks));
@@ -111,7 +125,8 @@ class Builder {
   }
 
   const AddressLookup& addresses_;
-  std::string type_;  // of addresses
+  std::string type_;          // of addresses
+  std::string from_ingress_;  // the condition; "": there is none in this family
   PolicyRules out_;
 };
 
@@ -157,13 +172,14 @@ std::vector<std::string> base_rules(ip::Family family) {
   return out;
 }
 
+constexpr const char* kNeighbourDiscovery =
+    "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept";
+
 // Pods could reach each other by link-local and multicast addresses. Neighbour discovery needs
 // those; unlike ARP, it passes the forward chain.
 std::vector<std::string> ipv6_guard(const std::string& bridge, const std::string& pods) {
   std::vector<std::string> out;
-  if (!pods.empty())
-    out.emplace_back(
-        "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept");
+  if (!pods.empty()) out.emplace_back(kNeighbourDiscovery);
   if (bridge.empty()) return out;
   for (auto [side, field] : {std::pair("iifname", "saddr"), std::pair("oifname", "daddr")}) {
     std::string other = pods.empty() ? "" : fmt::format("ip6 {} != {} ", field, pods);
@@ -172,18 +188,48 @@ std::vector<std::string> ipv6_guard(const std::string& bridge, const std::string
   return out;
 }
 
-// IPVS sends what it forwards through the hook "output", with the client's address.
-std::vector<std::string> ipvs_rules() {
+// The node reaches its Pods, except through the Ingress controller. IPVS sends what it forwards
+// through the hook "output", too, with the client's address.
+std::vector<std::string> output_rules(const Surroundings& around) {
   std::vector<std::string> out = base_rules(ip::Family::kV4);
   out.insert(out.begin() + 1, "fib saddr type local accept");
+  if (around.ingress)
+    out.insert(out.begin() + 1,
+               fmt::format("meta skuid {} ip daddr vmap @ingress", around.ingress->user));
   return out;
 }
 
-// After NAT, so that traffic through a Service is judged by the Pod's address.
+// For connections of Pods to the node itself: to the API, the Ingress controller and all else.
+std::vector<std::string> input_rules(ip::Family family, const Surroundings& around) {
+  std::vector<std::string> out{"ct state established,related accept", "iif lo accept"};
+  if (family == ip::Family::kV6) {
+    out.emplace_back(kNeighbourDiscovery);
+    std::string other = around.ipv6_pods.empty() ? "" : "ip6 saddr != " + around.ipv6_pods + " ";
+    if (!around.bridge.empty())
+      out.push_back(fmt::format("iifname \"{}\" {}drop", around.bridge, other));
+    if (around.ipv6_pods.empty()) return out;
+  } else if (!around.services.empty()) {
+    out.push_back("ip daddr " + around.services + " meta l4proto { tcp, udp } th dport 53 accept");
+  }
+  out.push_back(fmt::format("{0} saddr @starting {0} saddr != @known drop", nft_family(family)));
+  out.push_back(fmt::format("{} saddr vmap @egress", nft_family(family)));
+  return out;
+}
+
+// Gives the Ingress controller's packets for other nodes' Pods the address that the kernel chooses
+// for this node's Pods. Marked packets are for a Service, whose rules masquerade them.
+std::string ingress_source_rule(const IngressController& ingress, const ip::Range& node_pods) {
+  return fmt::format(
+      "meta skuid {} ip daddr {} ip daddr != {} meta mark and 0x4000 == 0 snat to {}", ingress.user,
+      ip::cidr_of(ingress.pods), ip::cidr_of(node_pods), ip::text_of(node_pods.first + 1));
+}
+
+// Filters come after NAT, so that traffic through a Service is judged by the Pod's address.
 std::string base_chain(const std::string& table, const char* hook,
-                       const std::vector<std::string>& rules) {
-  std::string out =
-      fmt::format("add chain {0} {1} {{ type filter hook {1} priority 0; }}\n", table, hook);
+                       const std::vector<std::string>& rules, int priority = 0,
+                       const char* type = "filter") {
+  std::string out = fmt::format("add chain {0} {1} {{ type {2} hook {1} priority {3}; }}\n", table,
+                                hook, type, priority);
   for (const std::string& rule : rules)
     out += fmt::format("add rule {} {} {}\n", table, hook, rule);
   return out;
@@ -198,8 +244,9 @@ SharedElements share(std::vector<std::string> elements) {
 }
 
 PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
-                       const std::string& node_range, const AddressLookup& addresses) {
-  return Builder(family, addresses).build(pods, node_range);
+                       const std::string& node_range, const AddressLookup& addresses,
+                       const std::optional<IngressController>& ingress) {
+  return Builder(family, addresses, ingress).build(pods, node_range);
 }
 
 // What is referred to is created first and deleted last.
@@ -245,21 +292,31 @@ std::string update_addresses(const std::string& table, const std::set<std::strin
   return out;
 }
 
-std::string whole(const std::string& table, const std::string& bridge, const std::string& ipv6_pods,
+std::string whole(const std::string& table, const Surroundings& around,
                   const std::vector<PolicyRules>& families) {
+  // IPVS takes the packets for Services from the hook "input" at 98; other NAT begins at 99.
+  constexpr int kAfterIpvs = 110, kBeforeOtherNat = 98;
   std::string out = removal(table);
   std::map<ip::Family, std::vector<std::string>> base{
-      {ip::Family::kV6, ipv6_guard(bridge, ipv6_pods)}};
+      {ip::Family::kV6, ipv6_guard(around.bridge, around.ipv6_pods)}};
   for (ip::Family family : ip::kFamilies)
     out += fmt::format("add table {} {}\n", nft_family(family), table);
   for (const PolicyRules& rules : families) {
     out += changes(table, {}, rules);
     for (std::string& rule : base_rules(rules.family))
       base[rules.family].push_back(std::move(rule));
-    if (rules.family == ip::Family::kV4) out += base_chain("ip " + table, "output", ipvs_rules());
   }
-  for (const auto& [family, rules] : base)
-    out += base_chain(nft_family(family) + " " + table, "forward", rules);
+  for (const auto& [family, rules] : base) {
+    std::string target = nft_family(family) + " " + table;
+    out += base_chain(target, "forward", rules);
+    out += base_chain(target, "input", input_rules(family, around), kAfterIpvs);
+  }
+  out += base_chain("ip " + table, "output", output_rules(around));
+  if (around.ingress && around.node_pods) {
+    out += base_chain("ip " + table, "postrouting",
+                      {ingress_source_rule(*around.ingress, *around.node_pods)}, kBeforeOtherNat,
+                      "nat");
+  }
   return out;
 }
 

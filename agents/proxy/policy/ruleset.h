@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -47,9 +48,28 @@ struct LocalPod {
 using AddressLookup =
     std::function<SharedElements(const std::set<std::string>& keys, ip::Family family)>;
 
+// The cluster's Ingress controller. A node recognizes the packets of its own haproxy by their user,
+// and sends them from its address on the Pods' bridge, by which all nodes recognize them.
+struct IngressController {
+  uint32_t user = 0;
+  ip::Range pods;  // of the cluster, IPv4
+};
+
+// What the tables depend on besides policies and Pods.
+struct Surroundings {
+  std::string bridge;  // the interface behind which the Pods are; may be ""
+  // Pods pass the bridge only with their IPv6 addresses in this range, to which policies apply;
+  // "" : with none.
+  std::string ipv6_pods;
+  std::string services;  // the IPv4 range of Services, in which the node answers DNS; may be ""
+  std::optional<IngressController> ingress;  // absent: its packets count as the node's
+  std::optional<ip::Range> node_pods;        // IPv4
+};
+
 // `node_range`: the addresses of this node's Pods; "" if unknown.
 PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
-                       const std::string& node_range, const AddressLookup& addresses);
+                       const std::string& node_range, const AddressLookup& addresses,
+                       const std::optional<IngressController>& ingress = {});
 
 // Returns the commands of one transaction that turns `from` into `to`; "" : they are equal.
 std::string changes(const std::string& table, const PolicyRules& from, const PolicyRules& to);
@@ -57,10 +77,8 @@ std::string changes(const std::string& table, const PolicyRules& from, const Pol
 // transaction for them; "" : no changes.
 std::string update_addresses(const std::string& table, const std::set<std::string>& changed,
                              const AddressLookup& addresses, PolicyRules* rules);
-// Returns the commands that write the whole tables, whatever the kernel has. `bridge`: the
-// interface behind which the Pods are; may be "". Pods pass it only with their IPv6 addresses in
-// `ipv6_pods`, to which policies apply; "" : with none.
-std::string whole(const std::string& table, const std::string& bridge, const std::string& ipv6_pods,
+// Returns the commands that write the whole tables, whatever the kernel has.
+std::string whole(const std::string& table, const Surroundings& around,
                   const std::vector<PolicyRules>& families);
 
 }  // namespace kubus::proxy
