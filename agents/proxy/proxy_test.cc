@@ -279,14 +279,32 @@ TEST_F(ProxyTest, AClientMovesOnlyWhenItsEndpointIsRemoved) {
       R"({"clusterIP":"10.96.0.9","sessionAffinity":"ClientIP","ports":[{"name":"http","port":80}]})");
   slice("web", {"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"});
   start();
-  EXPECT_EQ(has("cluster_ports", "10.96.0.9 . tcp . 80"), "goto ca");
+  EXPECT_EQ(has("cluster_ports", "10.96.0.9 . tcp . 80"), "goto ca4t10800");
   Elements before = kernel.elements;
-  slice("web", {"10.0.0.1", "10.0.0.2", "10.0.0.4"});
+  slice("web", {"10.0.0.1", "10.0.0.2", "10.0.0.4", "10.0.0.5", "10.0.0.6"});
   for (const auto& [key, value] : before) {
     if (key.map != "cluster_slots" || value.starts_with("10.0.0.3 ")) continue;
     EXPECT_EQ(kernel.elements.at(key), value) << key.key;
   }
-  EXPECT_EQ(count("cluster_slots"), static_cast<size_t>(kSlots));
+  EXPECT_EQ(count("cluster_slots"), 5u);
+}
+
+TEST_F(ProxyTest, LabelsExcludeServicesAndSlices) {
+  auto labelled = [&](const std::string& of_service, const std::string& of_slice) {
+    c.put("services", "d", R"({"metadata":{"name":"web","labels":{")" + of_service + R"(":""}},
+        "spec":{"clusterIP":"10.96.0.9","ports":[{"port":80}]}})");
+    c.store.put(kit::testing::kind("endpointslices", "discovery.k8s.io"), "d",
+                kit::testing::parse(R"({"metadata":{"name":"web-1","labels":{")" + of_slice +
+                                    R"(":"","kubernetes.io/service-name":"web"}},
+        "addressType":"IPv4","endpoints":[{"addresses":["10.0.0.1"]}],"ports":[{"port":80}]})"));
+    c.world.settle();
+    return std::pair(count("cluster_endpoints"), count("cluster_empty"));
+  };
+  using Counts = std::pair<size_t, size_t>;
+  start();
+  EXPECT_EQ(labelled("a", "b"), Counts(1, 0));
+  EXPECT_EQ(labelled("service.kubernetes.io/service-proxy-name", "b"), Counts(0, 0));
+  EXPECT_EQ(labelled("a", "service.kubernetes.io/headless"), Counts(0, 1));
 }
 
 TEST_F(ProxyTest, AnAddressPassesToTheNextServiceThatClaimsIt) {

@@ -96,7 +96,7 @@ class Writer {
     Frontend common{.protocol = to_lower(protocol),
                     .port = port.port().value_or(0),
                     .served_elsewhere = !found.all.empty(),
-                    .affinity = text_of(spec_->session_affinity()) == "ClientIP",
+                    .affinity = affinity_seconds(),
                     .family = family_};
     Frontend inside = common;
     inside.address = cluster_ip_;
@@ -111,6 +111,14 @@ class Writer {
     out_.frontends.push_back(std::move(inside));
     common.port = port.node_port().value_or(0);
     if (common.port > 0) add_outside(common, "", found);
+  }
+
+  int affinity_seconds() const {
+    constexpr int kDefault = 10'800;
+    if (text_of(spec_->session_affinity()) != "ClientIP") return 0;
+    const auto* config = spec_->session_affinity_config();
+    const auto* client = config ? config->client_ip() : nullptr;
+    return client ? std::max(client->timeout_seconds().value_or(kDefault), 1) : kDefault;
   }
 
   // Returns the ready endpoints; if there are none, terminating ones that still serve.
@@ -175,17 +183,12 @@ class Writer {
 }  // namespace
 
 ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here) {
-  return Writer(service, slices, here).run();
-}
-
-const Endpoint& owner_of(int slot, const std::vector<Endpoint>& endpoints) {
-  uint64_t seed = stable_hash(std::to_string(slot));
-  auto weight = [&](const Endpoint& e) {
-    return std::pair(stable_hash(e.address + " . " + std::to_string(e.port), seed), e);
-  };
-  return *std::max_element(
-      endpoints.begin(), endpoints.end(),
-      [&](const Endpoint& a, const Endpoint& b) { return weight(a) < weight(b); });
+  if (service.label("service.kubernetes.io/service-proxy-name")) return {};  // another proxy's
+  std::vector<Object> proxied = slices;
+  std::erase_if(proxied, [](const Object& slice) {
+    return slice.label("service.kubernetes.io/headless").has_value();
+  });
+  return Writer(service, proxied, here).run();
 }
 
 uint64_t stable_hash(std::string_view text, uint64_t seed) {

@@ -28,9 +28,9 @@ struct Frontend {
   // Policy Local: the endpoints for clients outside the cluster, which keep their address. Then
   // `endpoints` is for Pods and the node itself.
   std::optional<std::vector<Endpoint>> outside;
-  bool served_elsewhere = false;     // without endpoints: other nodes have some
-  bool hides_pods = false;           // endpoints see the node's address instead of a Pod's
-  bool affinity = false;             // a client's connections go to one endpoint
+  bool served_elsewhere = false;  // without endpoints: other nodes have some
+  bool hides_pods = false;        // endpoints see the node's address instead of a Pod's
+  int affinity = 0;  // seconds for which an idle client keeps its endpoint; 0: no affinity
   std::vector<std::string> sources;  // disjoint ranges of the clients that may use it; empty: all
   ip::Family family = ip::Family::kV4;  // of all these addresses
   friend bool operator==(const Frontend&, const Frontend&) = default;
@@ -56,11 +56,6 @@ struct Place {
 
 // `slices`: all slices of the Service.
 ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here);
-
-// With session affinity, clients are divided by a hash of their address into slots, and each slot
-// belongs to one endpoint. A client moves only when its endpoint is removed.
-inline constexpr int kSlots = 64;
-const Endpoint& owner_of(int slot, const std::vector<Endpoint>& endpoints);
 
 // A hash that is the same in all versions and on all machines.
 uint64_t stable_hash(std::string_view text, uint64_t seed = 14695981039346656037ull);

@@ -65,7 +65,10 @@ class ChainWriter {
 
   void balance(const Frontend& f, const std::vector<Endpoint>& endpoints,
                std::vector<std::string>* to) {
-    if (f.affinity && endpoints.size() > 1) return balance_by_client(f, endpoints, to);
+    for (size_t i = 0; f.affinity > 0 && i < endpoints.size(); ++i) {
+      to->push_back(fmt::format("-m recent --name {0} --rcheck --seconds {1} --reap -j {0}",
+                                chain_to(f, endpoints[i]), f.affinity));
+    }
     for (size_t left = endpoints.size(); left > 0; --left) {
       std::string chance;
       if (left > 1)
@@ -75,26 +78,15 @@ class ChainWriter {
     }
   }
 
-  // The match "cluster" hashes the client's address into up to 32 groups.
-  void balance_by_client(const Frontend& f, const std::vector<Endpoint>& endpoints,
-                         std::vector<std::string>* to) {
-    constexpr int kGroups = 32;
-    for (int slot = 0; slot < kSlots; ++slot) {
-      to->push_back(fmt::format(
-          "-m cluster --cluster-total-nodes {} --cluster-local-node {} --cluster-hash-seed 1 "
-          "-m cluster --cluster-total-nodes {} --cluster-local-node {} --cluster-hash-seed 2 -j {}",
-          kSlots / kGroups, slot / kGroups + 1, kGroups, slot % kGroups + 1,
-          chain_to(f, owner_of(slot, endpoints))));
-    }
-  }
-
   // An endpoint has a chain, because one that reaches itself must see the node's address.
+  // With session affinity, a list of the same name has its recent clients.
   std::string chain_to(const Frontend& f, const Endpoint& e) {
     std::string chain =
         name_of(level::kEndpoint, fmt::format("{} {} {}", f.protocol, e.address, e.port));
+    std::string note = f.affinity > 0 ? "-m recent --name " + chain + " --set " : "";
     rules.nat.chains[chain] = {
         fmt::format("-s {}/32 {}", e.address, kMark),
-        fmt::format("-p {} -j DNAT --to-destination {}:{}", f.protocol, e.address, e.port)};
+        fmt::format("-p {} {}-j DNAT --to-destination {}:{}", f.protocol, note, e.address, e.port)};
     return chain;
   }
 

@@ -84,7 +84,7 @@ VirtualServers::Servers VirtualServers::servers_of(const std::string& service,
   Servers out;
   for (const Frontend& f : frontends) {
     if (!f.sources.empty()) continue;
-    Server server{service, f.affinity ? "-s rr -p 10800" : "-s rr", {}};
+    Server server{service, f.affinity > 0 ? fmt::format("-s rr -p {}", f.affinity) : "-s rr", {}};
     for (const Endpoint& e : f.outside ? *f.outside : f.endpoints)
       server.endpoints.insert(fmt::format("{}:{}", e.address, e.port));
     if (server.endpoints.empty()) continue;

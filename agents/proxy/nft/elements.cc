@@ -36,6 +36,20 @@ std::vector<Endpoint> ordered(const std::vector<Endpoint>& before,
   return out;
 }
 
+// Returns a different number for each endpoint. It comes from a hash, to be the same after a
+// restart, and leaves the upper half of a connection's mark to other programs. 0 is never used.
+std::map<Endpoint, uint64_t> slots_of(const std::vector<Endpoint>& endpoints) {
+  constexpr uint64_t kSlots = 0xffff;
+  std::map<Endpoint, uint64_t> out;
+  std::set<uint64_t> taken;
+  for (const Endpoint& e : endpoints) {
+    uint64_t slot = 1 + stable_hash(target_of(e)) % kSlots;
+    while (!taken.insert(slot).second) ++slot;
+    out[e] = slot;
+  }
+  return out;
+}
+
 class ElementWriter {
  public:
   explicit ElementWriter(const Numbers& before) : before_(before) {}
@@ -59,17 +73,21 @@ class ElementWriter {
  private:
   // `family`: the prefix of the maps. `kind`: the first letter of the chains.
   void serve(const std::string& family, const std::string& kind, const std::string& key,
-             const std::vector<Endpoint>& endpoints, bool affinity) {
+             const std::vector<Endpoint>& endpoints, int affinity) {
     if (endpoints.empty()) return put(family + "_ports", key, "drop");
     std::string name = family + " " + key;
     auto old = before_.find(name);
     std::vector<Endpoint> list =
         ordered(old == before_.end() ? std::vector<Endpoint>() : old->second, endpoints);
     for (const Endpoint& e : list) put("hairpin", join({e.address, e.address}), "");
-    if (affinity) {
-      put(family + "_ports", key, "goto " + kind + "a");
-      for (int slot = 0; slot < kSlots; ++slot) {
-        put(family + "_slots", join({key, std::to_string(slot)}), target_of(owner_of(slot, list)));
+    if (affinity > 0) {
+      put(family + "_ports", key,
+          "goto " + kind + "a" + std::to_string(list.size()) + "t" + std::to_string(affinity));
+      std::map<Endpoint, uint64_t> slots = slots_of(endpoints);
+      for (size_t i = 0; i < list.size(); ++i) {
+        std::string slot = std::to_string(slots.at(list[i]));
+        put(family + "_picks", join({key, std::to_string(i)}), slot);
+        put(family + "_slots", join({key, slot}), target_of(list[i]));
       }
     } else {
       put(family + "_ports", key, "goto " + kind + std::to_string(list.size()));

@@ -2,7 +2,8 @@
 //
 // A frontend is one element that names a chain by the number of endpoints, and one numbered element
 // for each endpoint; the chain picks a random number. So the cost of a change doesn't depend on the
-// number of Services. With session affinity the number is the slot of the client's address.
+// number of Services. With session affinity the number leads to the endpoint's slot, which the
+// kernel remembers for the client. Slots don't change when other endpoints come and go.
 #pragma once
 
 #include <compare>

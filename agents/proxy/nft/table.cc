@@ -64,6 +64,22 @@ std::string renamed_in(const char* family, const std::string& commands, const st
   return out.append(commands, done);
 }
 
+// `form`: "3" for three endpoints, "a3t60" with session affinity for 60 seconds. `lookup`: of the
+// connection's mark in a map, whose name lacks the ending.
+std::vector<std::string> balancing_rules(const std::string& form, const std::string& lookup) {
+  const std::string pick = "ct mark set numgen random mod ", forward = "dnat {ip} to " + lookup;
+  if (!form.starts_with('a')) return {pick + form, forward + "_endpoints"};
+  size_t seconds = form.find('t') + 1;
+  const std::string client = "{ip} saddr . {ip} daddr . meta l4proto . th dport";
+  const std::string remember =
+      "update @clients {{ " + client + " timeout " + form.substr(seconds) + "s : ct mark }}";
+  // The first rule ends without effect for new clients, and for those whose endpoint is gone.
+  return {"ct mark set " + client + " map @clients " + remember + " " + forward + "_slots",
+          "delete @clients {{ " + client + " : ct mark }}",
+          pick + form.substr(1, seconds - 2) + " ct mark set " + lookup + "_picks", remember,
+          forward + "_slots"};
+}
+
 }  // namespace
 
 std::string table_name(const std::string& cluster, const std::string& id) {
@@ -161,21 +177,18 @@ std::string Table::chain_for(const std::string& value, std::set<std::string>* ch
   std::string chain = value.substr(5);
   if (!chains->insert(chain).second) return "";
   char kind = chain[0];
-  bool node = kind == 'n' || kind == 'm' || kind == 'k', hashed = chain[1] == 'a';
-  bool local = kind == 'l' || kind == 'm';
-  std::string key = node ? "" : "{ip} daddr . ";
-  std::string pick = hashed ? "jhash {ip} saddr mod " + std::to_string(kSlots) + " seed 0x6b756275"
-                            : "numgen random mod " + chain.substr(1);
-  std::string map = fmt::format("{}{}_{}", node ? "node" : "cluster", local ? "_local" : "",
-                                hashed ? "slots" : "endpoints");
+  bool node = kind == 'n' || kind == 'm' || kind == 'k', local = kind == 'l' || kind == 'm';
+  std::string lookup = std::string(node ? "" : "{ip} daddr . ") +
+                       "meta l4proto . th dport . ct mark map @" + (node ? "node" : "cluster") +
+                       (local ? "_local" : "");
   std::string mark = kind == 'c' || kind == 'k'
                          ? "{ip} saddr != {pods} meta mark set meta mark or 0x4000"
                      : kind == 'e' || kind == 'n' ? "meta mark set meta mark or 0x4000"
                                                   : "";
   std::string out = fmt::format("add chain {0} {1}\nflush chain {0} {1}\n", table_, chain);
-  for (const std::string& rule :
-       {mark, "ct mark set " + pick,
-        "dnat {ip} to " + key + "meta l4proto . th dport . ct mark map @" + map}) {
+  std::vector<std::string> rules = balancing_rules(chain.substr(1), lookup);
+  rules.insert(rules.begin(), mark);
+  for (const std::string& rule : rules) {
     if (!rule.empty()) out += fmt::format("add rule {} {} {}\n", table_, chain, expand(rule));
   }
   return out;
@@ -246,6 +259,13 @@ std::string Table::maps() const {
        {"node_endpoints", "node_slots", "node_local_endpoints", "node_local_slots"}) {
     map(name, "type inet_proto . inet_service . mark : {address} . inet_service");
   }
+  for (const char* name : {"cluster_picks", "cluster_local_picks"})
+    map(name, "type {address} . inet_proto . inet_service . mark : mark");
+  for (const char* name : {"node_picks", "node_local_picks"})
+    map(name, "type inet_proto . inet_service . mark : mark");
+  // The kernel fills this one. It isn't emptied: clients keep their endpoints across restarts.
+  out += fmt::format("add map {} clients {{ {}; size 262144; flags dynamic,timeout; }}\n", t,
+                     expand("type {address} . {address} . inet_proto . inet_service : mark"));
   for (const char* name : {"cluster_ports", "cluster_local_ports"})
     map(name, "type {address} . inet_proto . inet_service : verdict");
   for (const char* name : {"node_ports", "node_local_ports"})
