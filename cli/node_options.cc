@@ -2,6 +2,8 @@
 
 #include <filesystem>
 
+#include "schemas/lib/base/range_list.h"
+
 namespace kubus::cli {
 namespace {
 
@@ -29,6 +31,9 @@ void declare_node_options(Options* options) {
       .range(0, UINT16_MAX);
   options->number("ingress-https-port", "PORT", "Port of the node for Ingresses over HTTPS", 443)
       .range(0, UINT16_MAX);
+  options->text("ingress-trusted-proxies", "CIDR,…",
+                "Proxies in front of this node whose X-Forwarded headers name the client and its "
+                "scheme (default: none)");
   options->text("proxy-mode", "MODE",
                 "How the node forwards packets to Services: nftables; iptables for kernels and "
                 "tools that need it; ipvs, which lacks some features",
@@ -68,6 +73,12 @@ RequestedIngress requested_ingress(const Invocation& call) {
 }
 
 Status check_ingress(const Invocation& call, bool node) {
+  std::string proxies = text_given(call, "ingress-trusted-proxies").value_or("");
+  if (!proxies.empty() && (!ip::parse_range_list(proxies) || proxies.find('-') != proxies.npos))
+    return Error(Code::kBadRequest,
+                 "--ingress-trusted-proxies takes networks such as "
+                 "10.0.0.0/8,192.0.2.1/32, not \"" +
+                     proxies + "\"");
   std::optional<std::string> on = text_given(call, "ingress");
   if (on && *on != "on" && *on != "off")
     return Error(Code::kBadRequest, "--ingress takes on or off, not \"" + *on + "\"");
@@ -84,6 +95,7 @@ Status take_node_options(const Invocation& call, ClusterConfig* config) {
   config->network = call.options.text("network");
   config->runtime_endpoint = call.options.text("runtime-endpoint");
   if (Status s = check_runtime_endpoint(config->runtime_endpoint); !s) return s;
+  config->ingress_trusted_proxies = text_given(call, "ingress-trusted-proxies").value_or("");
   config->kubelet_args = call.options.list("kubelet-arg");
   return {};
 }

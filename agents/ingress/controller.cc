@@ -144,7 +144,8 @@ Routing Controller::make_routing(Findings* findings) {
   for (const auto& [key, ingress] : served_) ingresses.push_back(ingress);
   Sources sources{.service = [this](const std::string& key) { return services_->find(key); },
                   .slices = [this](const std::string& key) { return services_->slices_of(key); },
-                  .secret = [this](const std::string& key) { return secrets_.find(key); }};
+                  .secret = [this](const std::string& key) { return secrets_.find(key); },
+                  .passwords = [this](const std::string& key) { return secrets_.object(key); }};
   Routing out = route_ingresses(std::move(ingresses), sources);
   *findings = route_gateways(gateways_.objects(), sources, node_ports_, &out);
   return out;

@@ -5,6 +5,7 @@
 #include "agents/ingress/haproxy/haproxy.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
+#include "services/common/nginx/values.h"
 
 namespace {
 
@@ -19,6 +20,11 @@ std::string haproxy_user() {
 int serve(const bus::HostProgram& program) {
   const OptionValues& given = program.values();
   const bus::Credentials& credentials = program.credentials();
+  std::optional<std::vector<std::string>> trusted = std::vector<std::string>();
+  if (given.has("trusted-proxies")) trusted = nginx::parse_networks(given.text("trusted-proxies"));
+  if (!trusted)
+    return program.fail(Error(Code::kBadRequest, "--trusted-proxies takes addresses and networks"),
+                        2);
   bus::Host host(program.host_options());
   ingress::Haproxy haproxy(host.ports(), bus::socket_watcher(host.loop()), given.text("state"));
   ingress::Controller controller(
@@ -28,7 +34,8 @@ int serve(const bus::HostProgram& program) {
        .settings = {.address = given.text("address"),
                     .http_port = static_cast<uint16_t>(given.number("http-port")),
                     .https_port = static_cast<uint16_t>(given.number("https-port")),
-                    .user = haproxy_user()}});
+                    .user = haproxy_user(),
+                    .trusted_proxies = *trusted}});
   return host.run();
 }
 
@@ -42,6 +49,7 @@ int main(int argc, char** argv) {
   program.options.text("address", "ADDRESS", "IPv4 address of this node, on which haproxy listens");
   program.options.number("http-port", "PORT", "Port for HTTP", 80).range(1, UINT16_MAX);
   program.options.number("https-port", "PORT", "Port for HTTPS", 443).range(1, UINT16_MAX);
+  program.options.text("trusted-proxies", "CIDR,…", "Proxies whose X-Forwarded headers count");
   program.options.flag("remove", "Stop haproxy, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().flag("remove")) {

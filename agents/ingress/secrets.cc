@@ -67,12 +67,16 @@ void Secrets::read(const std::string& name) {
 
 void Secrets::on_read(const std::string& name, const Result<Object>& object) {
   if (object) {
-    found_[name] = read_tls_secret(*object);
+    found_[name] = {read_tls_secret(*object), *object};
   } else if (object.error().code == Code::kNotFound) {
-    found_[name] = {"", "SecretNotFound", "there is no Secret " + name};
+    found_[name] = {{"", "SecretNotFound", "there is no Secret " + name}, {}};
   } else {
     retries_[name] = ports_.clock.after(kReadAgain, [this, name] { read(name); });
-    return;
+    // A Secret that can never be read must not keep all other changes waiting.
+    Code code = object.error().code;
+    if (code != Code::kForbidden && code != Code::kBadRequest && code != Code::kInvalid) return;
+    Found missing{{"", "SecretNotFound", "cannot read the Secret " + name}, {}};
+    if (!found_.emplace(name, std::move(missing)).second) return;
   }
   changed_();
 }

@@ -1,5 +1,5 @@
-// The Secrets with certificates that Ingresses name, kept up to date. No others are read. Loop
-// thread only.
+// The Secrets with certificates and passwords that Ingresses name, kept up to date. No others are
+// read. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -26,9 +26,16 @@ class Secrets {
   // Whether all of them have been read.
   bool complete() const;
   // One of them.
-  TlsSecret find(const std::string& name) const { return found_.at(name); }
+  TlsSecret find(const std::string& name) const { return found_.at(name).tls; }
+  // Empty if it doesn't exist.
+  Object object(const std::string& name) const { return found_.at(name).object; }
 
  private:
+  struct Found {
+    TlsSecret tls;
+    Object object;
+  };
+
   void follow();
   void read(const std::string& name);
   void on_read(const std::string& name, const Result<Object>& object);
@@ -37,7 +44,7 @@ class Secrets {
   kit::Client& client_;
   std::function<void()> changed_;
   std::set<std::string> requested_;
-  std::map<std::string, TlsSecret> found_;
+  std::map<std::string, Found> found_;
   std::map<std::string, std::unique_ptr<bus::Timer>> retries_;
   std::unique_ptr<kit::Feed> feed_;
   std::unique_ptr<bus::Timer> follow_timer_;

@@ -172,6 +172,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
       "ingress", layout, "ingress:" + c.node,
       {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
        std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port)}));
+  if (!c.ingress_trusted_proxies.empty())
+    out->back().argv.insert(out->back().argv.end(),
+                            {"--trusted-proxies", c.ingress_trusted_proxies});
 }
 
 // Also the server of Queues, if there are any and it can run.

@@ -131,6 +131,10 @@ Result<ClusterConfig> read_config(const Layout& layout) {
       if (!s) return malformed(layout, s.error().message);
     }
   }
+  if (o.contains("ingressTrustedProxies")) {
+    if (Status s = take(o, "ingressTrustedProxies", &c.ingress_trusted_proxies); !s)
+      return malformed(layout, s.error().message);
+  }
   if (Status s = take_machines(o, &c); !s) return malformed(layout, s.error().message);
   if (const json::value* args = o.if_contains("kubeletArgs")) {
     if (!args->is_array()) return malformed(layout, "kubeletArgs must be a list");
@@ -167,6 +171,7 @@ Status write_config(const Layout& layout, const ClusterConfig& c) {
     o["nodesPort"] = c.nodes_port;
     o["linkPort"] = c.link_port;
   }
+  if (!c.ingress_trusted_proxies.empty()) o["ingressTrustedProxies"] = c.ingress_trusted_proxies;
   if (c.hollow_windows != 0) o["hollowWindows"] = c.hollow_windows;
   if (c.queues_port != 0) o["queuesPort"] = c.queues_port;
   if (!c.queues_server.empty()) o["queuesServer"] = c.queues_server;

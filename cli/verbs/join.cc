@@ -67,6 +67,8 @@ bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
   config->ingress = true;
   config->ingress_http_port = previous->ingress_http_port;
   config->ingress_https_port = previous->ingress_https_port;
+  if (config->ingress_trusted_proxies.empty())
+    config->ingress_trusted_proxies = previous->ingress_trusted_proxies;
   return true;
 }
 

@@ -212,6 +212,9 @@ Status report_pending(const Invocation& call, const Layout& layout, const Cluste
   add("--address", text_given(call, "address").value_or(config.address) != config.address);
   RequestedIngress ingress = requested_ingress(call);
   add("--ingress", ingress.on.value_or(config.ingress) != config.ingress);
+  add("--ingress-trusted-proxies",
+      text_given(call, "ingress-trusted-proxies").value_or(config.ingress_trusted_proxies) !=
+          config.ingress_trusted_proxies);
   add("--ingress-http-port",
       ingress.http_port.value_or(config.ingress_http_port) != config.ingress_http_port);
   add("--ingress-https-port",
@@ -282,6 +285,8 @@ Result<ClusterConfig> present_config(const Invocation& call, ClusterConfig c, Cl
   c.network = text_given(call, "network").value_or(c.network);
   if (Status s = choose_address(call, &c); !s) return s.error();
   if (call.options.given("schedulable")) c.schedulable = call.options.flag("schedulable");
+  if (auto proxies = text_given(call, "ingress-trusted-proxies"))
+    c.ingress_trusted_proxies = *proxies;
   if (call.options.given("kubelet-arg")) c.kubelet_args = call.options.list("kubelet-arg");
   auto warning = keep_places(requested_ports(call), &c, claims);
   if (!warning) return warning.error();
@@ -408,7 +413,8 @@ extern const Verb kVerb{
     .usage = {"up [options]"},
     .details =
         "A cluster keeps the settings that it was created with. Later, `up` can change only the "
-        "ports, `--address`, `--ingress`, `--proxy-mode`, `--network` between auto and vxlan, "
+        "ports, `--address`, `--ingress`, `--ingress-trusted-proxies`, `--proxy-mode`, `--network` "
+        "between auto and vxlan, "
         "`--load-balancer-range`, `--cloud-provider`, `--queues-server`, `--kubelet-arg` and the "
         "`--keep-…` limits; "
         "add `--restart` if the cluster is running. "

@@ -19,6 +19,8 @@ std::string sample_of(const Condition& c) {
       return "url_param(" + c.name + "),url_dec";
     case Kind::kPath:
       return "path";
+    case Kind::kPlainPath:
+      return "var(txn.plain)";
     case Kind::kShare:
       break;
   }
@@ -29,13 +31,15 @@ std::string sample_of(const Condition& c) {
 std::string acl_of(const Condition& c) {
   std::string out = sample_of(c);
   if (c.kind == Condition::Kind::kShare) return out + " lt " + std::to_string(c.part);
+  if (!c.is_pattern && c.value.empty()) return out + " -m len 0";
   return out +
          (c.is_pattern ? " -m reg -- " + word(whole(c.value)) : " -m str -- " + word(c.value));
 }
 
 }  // namespace
 
-std::string render_choices(const std::map<std::string, std::vector<Option>>& choices) {
+std::string render_choices(const std::map<std::string, std::vector<Option>>& choices,
+                           const std::function<std::string(const Option&)>& target_of) {
   std::map<std::string, std::string> names;  // by ACL
   std::string acls, rules;
   auto name_of = [&](const std::string& acl) {
@@ -47,7 +51,7 @@ std::string render_choices(const std::map<std::string, std::vector<Option>>& cho
   for (const auto& [choice, options] : choices) {
     std::string chosen = ") if { var(txn.backend) -m str " + proxy_name(choice) + " }";
     for (const Option& option : options) {
-      rules += set + proxy_name(option.backend) + chosen;
+      rules += set + target_of(option) + chosen;
       for (const Condition& c : option.conditions) rules += " " + name_of(acl_of(c));
       rules += "\n";
     }

@@ -1,6 +1,7 @@
 // Choices between backends by more than host and path. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -10,6 +11,8 @@
 namespace kubus::ingress {
 
 // The lines of a frontend that replace a choice in the variable txn.backend by a backend.
-std::string render_choices(const std::map<std::string, std::vector<Option>>& choices);
+// `target_of` returns the variable's value for an option.
+std::string render_choices(const std::map<std::string, std::vector<Option>>& choices,
+                           const std::function<std::string(const Option&)>& target_of);
 
 }  // namespace kubus::ingress

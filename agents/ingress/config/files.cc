@@ -4,6 +4,7 @@
 #include <set>
 
 #include "agents/ingress/config/choices.h"
+#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "schemas/lib/base/bytes.h"
 #include "services/common/secrets/sha256.h"
@@ -15,6 +16,10 @@ namespace {
 constexpr const char* kRedirectBackend = "https";
 constexpr const char* kAnyHost = "*";
 constexpr const char* kPathsOf = "@";
+constexpr const char* kNormalizedPathsOf = "@!";
+// As much as nginx takes by default; and room for the headers that haproxy adds.
+constexpr uint64_t kDefaultHeaderBytes = 32 << 10, kAddedHeaderBytes = 2 << 10;
+constexpr int kMaxProxies = 4;  // in a row
 
 constexpr const char* kGlobal = R"(  maxconn 20000
   no strict-limits
@@ -35,12 +40,15 @@ constexpr const char* kDefaults = R"(defaults
   balance roundrobin
   retries 3
   option redispatch 1
+  option idle-close-on-response
 )";
 
 constexpr const char* kLastBackends = R"(backend none
   http-request return status 404 content-type text/plain string "no Ingress or HTTPRoute has this host and path\n"
 backend broken
   http-request return status 500 content-type text/plain string "the HTTPRoute names no valid backend\n"
+backend closed
+  http-request return status 500 content-type text/plain string "this path has a protection that can't be enforced\n"
 )";
 
 std::string encode_host(const std::string& host) {
@@ -72,6 +80,7 @@ class Renderer {
     text += frontends();
     text += kLastBackends;
     text += redirect();
+    text += render_guard_sections(model_);
     Slots blank;
     for (const auto& [backend, servers] : slots) blank[backend].resize(servers.size());
     out_.id = digest_of(text + backends(blank));
@@ -82,8 +91,12 @@ class Renderer {
   }
 
  private:
-  std::string global() const {
+  std::string global() {
     std::string out = kGlobal;
+    uint64_t buffer = std::max(model_.header_bytes, kDefaultHeaderBytes) + kAddedHeaderBytes;
+    out += "  tune.bufsize " + std::to_string(buffer) + "\n";
+    if (needs_script(model_))
+      out += "  lua-load-per-thread " + add_file(kGuardScript, ".lua") + "\n";
     out += std::string("  stats socket unix@") + kAdminSocket +
            " mode 600 level admin expose-fd listeners\n";
     if (settings_.user.empty()) return out;
@@ -92,12 +105,12 @@ class Renderer {
   }
 
   std::string frontends() {
-    const std::string tls = std::string(" ssl crt ") + kDefaultCertificate + " crt-list " +
-                            certificates() + " alpn h2,http/1.1";
+    const std::string tls = " crt-list " + certificates() + " alpn h2,http/1.1";
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n  bind " + settings_.address + ":" + std::to_string(f.port) +
-             (f.tls ? tls : "") + "\n" + routing(f);
+             (f.tls ? " ssl " + default_certificate(f.port) + tls : "") + "\n" + trust() +
+             routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -106,10 +119,61 @@ class Renderer {
     return out;
   }
 
+  // The first certificate of a frontend is its default. This list keeps it from claiming its names.
+  std::string default_certificate(uint16_t port) {
+    auto own = model_.default_certificates.find(port);
+    if (own == model_.default_certificates.end()) return std::string("crt ") + kDefaultCertificate;
+    return "crt-list " + add_file(add_file(own->second, ".pem") + " ingress.invalid\n", ".list");
+  }
+
+  // Behind trusted proxies, the client is the last address in X-Forwarded-For that isn't theirs.
+  std::string trust() const {
+    if (settings_.trusted_proxies.empty()) return "";
+    std::string out = render_networks("trusted", settings_.trusted_proxies) +
+                      "  http-request set-var(txn.proxied) bool(true) if trusted\n"
+                      "  acl proxied var(txn.proxied) -m found\n"
+                      "  acl from_https req.fhdr(x-forwarded-proto) -m str -i https\n";
+    for (int i = 1; i <= kMaxProxies; ++i)
+      out += "  http-request set-src req.hdr_ip(x-forwarded-for,-" + std::to_string(i) +
+             ") if trusted\n";
+    return out;
+  }
+
+  // Whether a request must not get past the backend, or out of its rewritten path, by another
+  // spelling of a path such as //admin, /%61dmin or /x/../admin.
+  bool needs_normal_paths(const std::string& backend) const {
+    if (auto choice = model_.choices.find(backend); choice != model_.choices.end()) {
+      return std::ranges::any_of(choice->second, [&](const Option& o) {
+        return needs_normal_paths(o.backend) ||
+               std::ranges::count(o.conditions, Condition::Kind::kPlainPath, &Condition::kind) > 0;
+      });
+    }
+    auto found = model_.handling.find(backend);
+    if (found == model_.handling.end()) return backend == kClosedBackend;
+    const Guards& g = found->second.guards;
+    return found->second.rewrite || g.external || !g.users.empty() || !g.allowed.empty() ||
+           !g.denied.empty();
+  }
+
+  // The value of txn.backend. With trusted proxies, the request decides between the redirect before
+  // the '+' and the backend after it.
+  std::string target(const Frontend& frontend, const std::string& backend, bool https_only) const {
+    if (!https_only || frontend.tls) return proxy_name(backend);
+    return kRedirectBackend + (settings_.trusted_proxies.empty() ? "" : "+" + proxy_name(backend));
+  }
+
+  std::string choose_redirect(const Frontend& frontend) const {
+    if (frontend.tls || settings_.trusted_proxies.empty()) return "";
+    const std::string set = "  http-request set-var(txn.backend) var(txn.backend),field(";
+    return set + "-1,+) if proxied from_https\n" + set + "1,+)\n";
+  }
+
   // What the requests for one host lead to, as lines of maps.
   struct Paths {
     std::string exact, prefix;
     std::string for_all;  // the backend, if it doesn't depend on the path
+    bool normalized = false;
+    const char* marker() const { return normalized ? kNormalizedPathsOf : kPathsOf; }
   };
 
   // Chooses the backend by the headers that the client sent, and sets its own. Most hosts have one
@@ -118,23 +182,30 @@ class Renderer {
   std::string routing(const Frontend& frontend) {
     std::map<std::string, Paths> hosts;
     std::map<std::string, std::vector<Option>> choices;
+    std::vector<const Route*> routes;
+    bool normalizes = false;
     for (const Route& r : model_.routes) {
       if (r.port != frontend.port && (r.port != 0 || !frontend.for_ingresses)) continue;
+      routes.push_back(&r);
       if (auto choice = model_.choices.find(r.backend); choice != model_.choices.end())
         choices.insert(*choice);
-      add_route(r, r.https_only && !frontend.tls ? kRedirectBackend : proxy_name(r.backend),
-                &hosts[encode_host(r.host)]);
+      if (needs_normal_paths(r.backend)) hosts[encode_host(r.host)].normalized = normalizes = true;
     }
+    for (const Route* r : routes)
+      add_route(*r, target(frontend, r->backend, r->https_only), &hosts[encode_host(r->host)]);
     std::string exact, prefix;
     std::map<std::string, std::string> targets;
     for (const auto& [host, paths] : hosts) {
-      targets[host] = paths.for_all.empty() ? kPathsOf + host : paths.for_all;
+      targets[host] = paths.for_all.empty() ? paths.marker() + host : paths.for_all;
       if (!paths.for_all.empty()) continue;
       exact += paths.exact;
       prefix += paths.prefix;
     }
     std::vector<std::string> lookups = find_host(targets);
-    std::string further = find_path(exact, prefix) + render_choices(choices);
+    std::string further = find_path(exact, prefix, normalizes);
+    further += render_choices(
+        choices, [&](const Option& o) { return target(frontend, o.backend, o.https_only); });
+    further += choose_redirect(frontend);
     // A variable costs each request an allocation.
     if (lookups.size() == 1 && further.empty())
       return headers(frontend) + "  use_backend %[" + lookups[0] + "]\n";
@@ -149,12 +220,12 @@ class Renderer {
   static void add_route(const Route& r, const std::string& backend, Paths* to) {
     bool is_exact = r.match == PathMatch::kExact;
     bool is_first = to->exact.empty() && to->prefix.empty();
-    to->for_all = is_first && !is_exact && r.path == "/" ? backend : "";
-    std::string path = encode_path(r.path);
+    to->for_all = is_first && !is_exact && !to->normalized && r.path == "/" ? backend : "";
+    std::string path = to->normalized ? normalize_path(r.path) : encode_path(r.path);
     // Each request's path gets a slash, too, so that /a doesn't match /ab.
     if (!is_exact && !path.ends_with('/')) path += '/';
     (is_exact ? to->exact : to->prefix) +=
-        kPathsOf + encode_host(r.host) + path + " " + backend + "\n";
+        to->marker() + encode_host(r.host) + path + " " + backend + "\n";
   }
 
   // Returns expressions to try in order for the host whose routes count: by its name, with '*' for
@@ -185,31 +256,52 @@ class Renderer {
     }
     auto any = targets.find(kAnyHost);
     lookups.back() += "," + (any == targets.end() ? kNoBackend : any->second);
-    for (std::string& lookup : lookups) lookup = "req.fhdr(host,1),host_only,lower," + lookup + ")";
+    for (std::string& lookup : lookups)
+      lookup = "req.fhdr(host,1),host_only,lower,rtrim(.)," + lookup + ")";
     return lookups;
   }
 
-  std::string find_path(const std::string& exact, const std::string& prefix) {
+  std::string find_path(const std::string& exact, const std::string& prefix, bool normalizes) {
     if (exact.empty() && prefix.empty()) return "";
     const std::string condition = std::string(" if { var(txn.backend) -m beg ") + kPathsOf + " }\n";
     const std::string find =
         "  http-request set-var(txn.backend) var(txn.backend),concat(,txn.path";
     std::string out = "  http-request set-var(txn.path) path" + condition;
+    if (normalizes) out += normalize();
     if (!exact.empty()) out += find + "),map_str(" + add_file(exact, ".map") + ")" + condition;
     return out + find + ",/),map_beg(" + add_file(prefix, ".map") + "," + kNoBackend + ")" +
            condition;
   }
 
+  // Sets txn.plain to the decoded path, and txn.path as normalize_path() would. The backend gets
+  // the path as the client sent it. Backends differ in how they read dots, so these are refused.
+  static std::string normalize() {
+    const std::string deny = "  http-request deny deny_status 400 if normalized ";
+    return std::string("  acl normalized var(txn.backend) -m beg ") + kNormalizedPathsOf +
+           "\n  http-request set-var(txn.plain) path,url_dec,regsub(/+,/,g) if normalized\n" +
+           deny + "!{ var(txn.plain) -m beg / }\n" + deny + "{ path -m sub %00 }\n" + deny +
+           "{ var(txn.plain) -m reg " + word(R"([/\\]\.\.?([/\\;]|$))") + " }\n" +
+           "  http-request set-var(txn.path) var(txn.plain),url_enc,regsub(%2F,/,g) if "
+           "normalized\n";
+  }
+
   // In the order that costs haproxy least: it searches all headers before each.
   std::string headers(const Frontend& frontend) const {
     std::string port = std::to_string(frontend.port);
-    std::string out =
-        "  http-request set-header X-Forwarded-Host %[req.fhdr(host,1)]\n"
-        "  http-request set-header X-Forwarded-For %[src]\n"
-        "  http-request set-header X-Real-IP %[req.fhdr(x-forwarded-for,1)]\n"
-        "  http-request set-header X-Forwarded-Port " +
-        port + "\n  http-request set-header X-Forwarded-Proto " +
-        (frontend.tls ? "https" : "http") + "\n";
+    auto set = [&](const std::string& name, const std::string& value, bool proxies_may_set) {
+      std::string line = "  http-request set-header " + name + " " + value;
+      if (!proxies_may_set || settings_.trusted_proxies.empty()) return line + "\n";
+      return line + " unless proxied { req.fhdr(" + name + ") -m found }\n";
+    };
+    std::string out = set("X-Forwarded-Host", "%[req.fhdr(host,1)]", true) +
+                      set("X-Forwarded-For", "%[src]", false) +
+                      set("X-Real-IP", "%[req.fhdr(x-forwarded-for,1)]", false);
+    if (!settings_.trusted_proxies.empty())
+      out +=
+          "  http-request set-header X-Forwarded-Port 443 if proxied from_https"
+          " !{ req.fhdr(x-forwarded-port) -m found }\n";
+    out += set("X-Forwarded-Port", port, true) +
+           set("X-Forwarded-Proto", frontend.tls ? "https" : "http", true);
     // For redirects: as clients have to write it.
     if (!model_.handling.empty() && frontend.port != (frontend.tls ? 443 : 80))
       out += "  http-request set-var(txn.port) str(:" + port + ")\n";
@@ -237,7 +329,7 @@ class Renderer {
   std::string backends(const Slots& slots) const {
     std::map<std::string, std::string> handling;
     for (const auto& [backend, how] : model_.handling)
-      handling[proxy_name(backend)] = render_handling(how);
+      handling[proxy_name(backend)] = render_handling(proxy_name(backend), how, settings_);
     std::string out;
     for (const auto& [backend, servers] : slots) {
       out += "backend " + backend + "\n" + handling[backend];

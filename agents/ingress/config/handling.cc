@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/text.h"
+#include "agents/ingress/routing/pattern.h"
 
 namespace kubus::ingress {
 namespace {
@@ -47,22 +49,66 @@ std::string render_redirect(const Redirect& r) {
          std::to_string(r.code) + "\n";
 }
 
-std::string render_timeout(std::chrono::milliseconds timeout) {
-  if (timeout.count() == 0) return "  timeout server 0\n";
-  return "  timeout server " + std::to_string(timeout.count()) + "ms\n  timeout connect " +
-         std::to_string(std::min(timeout, kMaxConnect).count()) + "ms\n";
+std::string render_rewrite(const Rewrite& rewrite) {
+  std::string target = rewrite.target.starts_with('/') ? "" : "/";
+  for (char c : rewrite.target) target += c == '$' ? '\\' : c;
+  const std::string pattern = word(whole(rewrite.pattern));
+  // The route was chosen by the decoded path.
+  std::string out = "  acl rewritable path -m reg -- " + pattern +
+                    "\n  http-request deny deny_status 400 unless rewritable\n";
+  bool has_query = target.find('?') != target.npos;
+  if (has_query)
+    out += "  http-request set-var(txn.query) query\n  http-request set-pathq %[path]\n";
+  out += "  http-request replace-path " + pattern + " " + format(target) + "\n";
+  if (rewrite.target.starts_with('$')) out += "  http-request replace-path ^/(/.*) \\1\n";
+  if (has_query)
+    out += "  http-request set-pathq %[pathq]&%[var(txn.query)] if { var(txn.query) -m found }\n";
+  return out;
+}
+
+std::string render_timeouts(const Handling& h) {
+  auto line = [](const char* name, std::chrono::milliseconds timeout) {
+    return std::string("  timeout ") + name + " " + std::to_string(timeout.count()) + "ms\n";
+  };
+  std::string out = h.timeout ? line("server", *h.timeout) : "";
+  if (h.timeout > std::chrono::hours(1)) out += line("tunnel", *h.timeout);
+  if (h.connect_timeout) return out + line("connect", *h.connect_timeout);
+  if (h.timeout && h.timeout->count() > 0)
+    out += line("connect", std::min(*h.timeout, kMaxConnect));
+  return out;
+}
+
+// Like ingress-nginx, haproxy doesn't verify the certificates of backends.
+const char* render_protocol(nginx::Protocol protocol) {
+  switch (protocol) {
+    case nginx::Protocol::kHttps:
+      return "  default-server ssl verify none\n";
+    case nginx::Protocol::kHttp2:
+      return "  default-server proto h2\n";
+    case nginx::Protocol::kHttp2OverTls:
+      return "  default-server ssl verify none alpn h2\n";
+    case nginx::Protocol::kHttp:
+      break;
+  }
+  return "";
 }
 
 }  // namespace
 
-std::string render_handling(const Handling& h) {
-  std::string out;
-  if (h.timeout) out += render_timeout(*h.timeout);
+std::string render_handling(const std::string& backend, const Handling& h,
+                            const Settings& settings) {
+  std::string out = render_timeouts(h) + render_protocol(h.protocol);
+  out += render_guards(backend, h.guards, settings);
+  if (!h.app_root.empty())
+    out += "  http-request redirect location " + format(h.app_root) + " if { path / }\n";
   out += render_headers("http-request", h.request);
   if (h.path) out += render_path(*h.path);
+  if (h.rewrite) out += render_rewrite(*h.rewrite);
   if (!h.host.empty()) out += "  http-request set-header Host " + format(h.host) + "\n";
   if (h.redirect) out += render_redirect(*h.redirect);
-  return out + render_headers("http-response", h.response);
+  if (h.remote) out += render_remote(*h.remote, settings);
+  // Rules of the first kind apply only to the responses of servers.
+  return out + render_headers(!h.redirect ? "http-response" : "http-after-response", h.response);
 }
 
 }  // namespace kubus::ingress

@@ -3,11 +3,13 @@
 
 #include <string>
 
+#include "agents/ingress/config/files.h"
 #include "agents/ingress/routing/model.h"
 
 namespace kubus::ingress {
 
-// The lines of a backend.
-std::string render_handling(const Handling& handling);
+// The lines of the backend with this name in haproxy, before its servers.
+std::string render_handling(const std::string& backend, const Handling& handling,
+                            const Settings& settings);
 
 }  // namespace kubus::ingress

@@ -1,6 +1,7 @@
 #include "agents/ingress/config/text.h"
 
 #include <algorithm>
+#include <charconv>
 
 namespace kubus::ingress {
 namespace {
@@ -34,6 +35,7 @@ std::string word(std::string_view text) {
 }
 
 std::string format(std::string_view text) {
+  if (text.empty()) return "%[str()]";  // haproxy takes no empty word
   std::string out;
   for (char c : text) out += c == '%' ? "%%" : word({&c, 1});
   return out;
@@ -41,6 +43,23 @@ std::string format(std::string_view text) {
 
 std::string encode_path(std::string_view path) {
   return encode(path, "/-._~!$&'()*+,;=:@%", "%");
+}
+
+std::string normalize_path(std::string_view path) {
+  std::string plain;
+  for (size_t i = 0; i < path.size(); ++i) {
+    auto byte = static_cast<unsigned char>(path[i]);
+    if (byte == '%' && i + 2 < path.size()) {
+      const char* digits = path.data() + i + 1;
+      unsigned char value = 0;
+      if (std::from_chars(digits, digits + 2, value, 16).ptr == digits + 2) {
+        byte = value;
+        i += 2;
+      }
+    }
+    if (byte != '/' || !plain.ends_with('/')) plain += static_cast<char>(byte);
+  }
+  return encode(plain, "/-._~", "%");
 }
 
 std::string proxy_name(std::string_view backend) {

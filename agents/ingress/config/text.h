@@ -16,6 +16,9 @@ std::string format(std::string_view text);
 
 // As clients send it in requests.
 std::string encode_path(std::string_view path);
+// One spelling for all that backends take as the same path: slashes are merged, and all but
+// unreserved characters are percent-encoded.
+std::string normalize_path(std::string_view path);
 
 // The name of one of a Model's backends or choices in haproxy.
 std::string proxy_name(std::string_view backend);

@@ -147,6 +147,7 @@ Status Control::prepare() const {
   fs::create_directories(path(kEmptyDirectory), code);
   if (code) return Error(Code::kInternal, directory_ + ": " + code.message());
   ::chmod(directory_.c_str(), 0700);
+  ::chmod(path(kEmptyDirectory).c_str(), 0755);  // haproxy's user connects to a socket there
   if (fs::exists(path(kDefaultCertificate))) return {};
   auto certificate = make_default_certificate(now_);
   return certificate ? write(kDefaultCertificate, *certificate) : Status(certificate.error());

@@ -173,6 +173,24 @@ TEST_F(HttpRoutesTest, RedirectsAnswer) {
   EXPECT_THAT(ask("GET /port/x"), HasSubstr("location: http://a.example:81/new/x\r\n"));
 }
 
+TEST_F(HttpRoutesTest, RedirectsGetTheHeadersOfFilters) {
+  serve("a.example",
+        R"({"filters":[{"type":"RequestRedirect","requestRedirect":{"hostname":"b.example"}},
+      {"type":"ResponseHeaderModifier","responseHeaderModifier":{"set":[
+      {"name":"Cache-Control","value":"no-store"},{"name":"X-Empty","value":""}]}}]})");
+  EXPECT_THAT(ask("GET /"), HasSubstr("cache-control: no-store\r\n"));
+}
+
+TEST_F(HttpRoutesTest, ARuleWithAnUnknownFilterRefusesItsRequests) {
+  serve("a.example", rule(path("PathPrefix", "/admin"), R"("filters":[{"type":"ExtensionRef",
+      "extensionRef":{"group":"example.com","kind":"Login","name":"staff"}}],)" +
+                                                            to("one")) +
+                         ",{" + to("one") + "}");
+  EXPECT_EQ(body("GET /"), "one");
+  for (const char* line : {"GET /admin", "GET //%61dmin/x"})
+    EXPECT_THAT(ask(line), StartsWith("HTTP/1.1 500 ")) << line;
+}
+
 TEST_F(HttpRoutesTest, SlowResponsesTimeOut) {
   serve("a.example", R"({"timeouts":{"request":"200ms"},)" + to("echo") + "}");
   EXPECT_THAT(ask("GET /"), HasSubstr(" 200 OK"));

@@ -13,9 +13,18 @@ const core::v1::ServicePort* find_port(const Object& service, std::string_view n
   const auto* ports = spec ? spec->ports() : nullptr;
   if (!ports) return nullptr;
   for (const auto* p : *ports) {
+    if (p->protocol() && text_of(p->protocol()) != "TCP") continue;
     if (name.empty() ? p->port() == number : text_of(p->name()) == name) return p;
   }
   return nullptr;
+}
+
+void add_backend(const std::string& name, const core::v1::ServicePort& port,
+                 const std::vector<Object>& slices, Model* to) {
+  to->backends[name] = endpoints_of(slices, text_of(port.name()));
+  std::string_view protocol = text_of(port.app_protocol());
+  if (protocol == "kubernetes.io/h2c") to->handling[name].protocol = nginx::Protocol::kHttp2;
+  if (protocol == "kubernetes.io/wss") to->handling[name].protocol = nginx::Protocol::kHttps;
 }
 
 std::vector<Endpoint> endpoints_of(const std::vector<Object>& slices, std::string_view port) {

@@ -13,8 +13,12 @@ struct ServicePort;
 
 namespace kubus::ingress {
 
-// Returns the Service's port with that name or, if it is empty, number; nullptr: there is none.
+// Returns the Service's TCP port with that name or, if it is empty, number; nullptr: there is none.
 const core::v1::ServicePort* find_port(const Object& service, std::string_view name, int number);
+
+// Adds a backend for that port of a Service, with the protocol that its appProtocol names.
+void add_backend(const std::string& name, const core::v1::ServicePort& port,
+                 const std::vector<Object>& slices, Model* to);
 
 // Returns the ready ones, in order; if there are none, terminating ones that still serve. `port`:
 // the name of the Service's port.

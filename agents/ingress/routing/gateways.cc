@@ -77,7 +77,7 @@ class GatewayRouter {
       if (gateway.empty()) continue;
       if (!rules) rules = read_rules(route, sources_, objects_.grants);
       ParentFindings found{i, rules->conditions};
-      bool valid = found.conditions[0].holds;
+      bool valid = found.conditions[0].holds || !rules->matches.empty();  // closed rules count
       Finding attached = attach(gateway, parent, route, valid ? &hosts : nullptr);
       if (!attached.holds) found.conditions[0] = std::move(attached);
       out_.routes[joined_name(route)].push_back(std::move(found));
@@ -156,6 +156,13 @@ class GatewayRouter {
   }
 
   void add_certificates(const Listener& listener) {
+    // On the port for Ingresses, only a listener for all hosts has the default certificate.
+    if (listener.tls && (listener.host.empty() || listener.port != ports_.https)) {
+      std::string& pem = to_.model.default_certificates[listener.port];
+      if (pem.empty() || (listener.host.empty() && !for_all_hosts_.contains(listener.port)))
+        pem = listener.certificates.front();
+      if (listener.host.empty()) for_all_hosts_.insert(listener.port);
+    }
     std::string host = (listener.host.starts_with('.') ? "*" : "") + listener.host;
     auto& all = to_.model.certificates;
     bool known = !host.empty() && std::any_of(all.begin(), all.end(), [&](const Certificate& c) {
@@ -192,6 +199,7 @@ class GatewayRouter {
   Routing& to_;
   std::vector<Listener> listeners_;
   std::map<Host, std::vector<HttpMatch>> hosts_;
+  std::set<uint16_t> for_all_hosts_;  // ports with such an HTTPS listener
   Findings out_;
 };
 

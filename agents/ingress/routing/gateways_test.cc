@@ -194,6 +194,22 @@ TEST_F(GatewaysTest, RulesThatHaproxyCannotServeAreDropped) {
   EXPECT_EQ(routes(), "80 / shop/web/80\n");
 }
 
+TEST_F(GatewaysTest, PortsHaveTheirProtocolsAndListenersTheirCertificates) {
+  world.secrets["shop/cert"].pem = "PEM";
+  world.services["shop/web"] = testing::object_of(
+      schema::builtin_kind("", "services"),
+      testing::meta("web") + R"("spec":{"ports":[{"name":"quic","port":80,"protocol":"UDP"},
+          {"name":"http","port":80,"appProtocol":"kubernetes.io/h2c"}]}})");
+  gateway(
+      "g",
+      R"({"name":"a","port":8443,"protocol":"HTTPS","tls":{"certificateRefs":[{"name":"cert"}]}})");
+  route("r", R"("parentRefs":[{"name":"g"}],"rules":[{"backendRefs":[{"name":"web","port":80}]}])");
+  run();
+  EXPECT_FALSE(routing.model.backends["shop/web/80"].empty());
+  EXPECT_EQ(routing.model.handling["shop/web/80"].protocol, nginx::Protocol::kHttp2);
+  EXPECT_EQ(routing.model.default_certificates[8443], "PEM");
+}
+
 TEST_F(GatewaysTest, TheOldestRouteAndIngressesComeFirst) {
   ingresses = {testing::ingress(
       "i", R"("rules":[)" + testing::rule("a.b", testing::path("/i", "api")) + "]")};

@@ -19,6 +19,20 @@ using namespace gateway::v1;
 using Kind = Condition::Kind;
 
 constexpr const char* kPattern = "RegularExpression";
+constexpr size_t kMaxConditions = 48;  // haproxy takes 64 words in a line
+
+// Whether the rule has a filter without which its requests must not be served, by another rule.
+bool may_protect(const HTTPRouteRule& rule) {
+  auto any = [](const auto* filters) {
+    return filters && std::any_of(filters->begin(), filters->end(), [](const HTTPRouteFilter* f) {
+             return text_of(f->type()) != "RequestMirror";
+           });
+  };
+  const auto* refs = rule.backend_refs();
+  return any(rule.filters()) ||
+         (refs && std::any_of(refs->begin(), refs->end(),
+                              [&](const HTTPBackendRef* ref) { return any(ref->filters()); }));
+}
 
 size_t count(const HttpMatch& match, Kind kind) {
   return static_cast<size_t>(std::count_if(match.conditions.begin(), match.conditions.end(),
@@ -51,8 +65,10 @@ class RuleReader {
     const auto* rules = route_.as<HTTPRoute>()->spec()->rules();
     size_t dropped = 0, all = rules ? rules->size() : 0;
     for (rule_ = 0; rule_ < all; ++rule_) {
-      std::string wrong = read(*rules->Get(static_cast<unsigned>(rule_)));
+      const HTTPRouteRule& rule = *rules->Get(static_cast<unsigned>(rule_));
+      std::string wrong = read(rule, false);
       if (wrong.empty()) continue;
+      if (may_protect(rule)) read(rule, true);
       dropped_ += (dropped_.empty() ? "" : "; ") + std::to_string(rule_ + 1) + ": " + wrong +
                   " isn't supported";
       ++dropped;
@@ -71,8 +87,9 @@ class RuleReader {
       out_.conditions.push_back({"PartiallyInvalid", true, "UnsupportedValue", message});
   }
 
-  // Returns what isn't supported; "": the rule was added.
-  std::string read(const HTTPRouteRule& rule) {
+  // Returns what isn't supported; "": the rule was added. `closed`: adds its valid matches only to
+  // refuse their requests.
+  std::string read(const HTTPRouteRule& rule, bool closed) {
     std::vector<HttpMatch> matches;
     size_t all = rule.matches() ? rule.matches()->size() : 0;
     for (match_ = 0; match_ < std::max<size_t>(all, 1); ++match_) {
@@ -83,12 +100,21 @@ class RuleReader {
                       .match = match_};
       std::string wrong;
       if (all > 0) wrong = read(*rule.matches()->Get(static_cast<unsigned>(match_)), &match);
-      if (wrong.empty()) wrong = add_backends(rule, &match);
+      if (closed && !wrong.empty()) continue;
+      if (closed) close(&match);
+      if (!closed && wrong.empty()) wrong = add_backends(rule, &match);
       if (!wrong.empty()) return wrong;
       matches.push_back(std::move(match));
     }
     out_.matches.insert(out_.matches.end(), matches.begin(), matches.end());
     return "";
+  }
+
+  static void close(HttpMatch* match) {
+    match->options = {{{}, kClosedBackend}};
+    for (Condition& c : match->conditions) {
+      if (c.kind == Kind::kPath) c.kind = Kind::kPlainPath;
+    }
   }
 
   static std::string read(const HTTPRouteMatch& from, HttpMatch* to) {
@@ -121,6 +147,8 @@ class RuleReader {
     };
     add_all(from.headers(), Kind::kHeader);
     add_all(from.query_params(), Kind::kParameter);
+    if (to->conditions.size() > kMaxConditions) return "a match with so many conditions";
+    if (to->path.size() > kMaxPathBytes) return "a path of this length";
     return wrong;
   }
 
@@ -157,7 +185,10 @@ class RuleReader {
       if (!wrong.empty()) return wrong;
       bool differs = changes || (ref.filters() && ref.filters()->size() > 0);
       std::string name = add_service(ref, differs ? place + "." + std::to_string(i) : "");
-      if (differs && name != kBrokenBackend) out_.backends.handling[name] = std::move(own);
+      if (differs && name != kBrokenBackend) {
+        own.protocol = out_.backends.handling[name].protocol;
+        out_.backends.handling[name] = std::move(own);
+      }
       backends.emplace_back(std::move(name), ref.weight().value_or(1));
     }
     match->options = divide(backends);
@@ -191,7 +222,7 @@ class RuleReader {
       return refuse("BackendNotFound",
                     "the Service " + service + " has no port " + std::to_string(number));
     std::string name = service + "/" + std::to_string(number) + place;
-    out_.backends.backends[name] = endpoints_of(sources_.slices(service), text_of(port->name()));
+    add_backend(name, *port, sources_.slices(service), &out_.backends);
     return name;
   }
 

@@ -5,7 +5,10 @@
 #include <optional>
 #include <tuple>
 
+#include "agents/ingress/routing/annotated.h"
 #include "agents/ingress/routing/endpoints.h"
+#include "agents/ingress/routing/filters.h"
+#include "agents/ingress/routing/pattern.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -20,10 +23,6 @@ using networking::v1::IngressTLS;
 
 constexpr std::string_view kClassAnnotation = "kubernetes.io/ingress.class";
 constexpr std::string_view kDefaultClass = "ingressclass.kubernetes.io/is-default-class";
-// Annotations of ingress-nginx: manifests that were written for it keep their meaning or get a
-// warning.
-constexpr std::string_view kNginx = "nginx.ingress.kubernetes.io/";
-constexpr std::string_view kRedirect = "nginx.ingress.kubernetes.io/ssl-redirect";
 
 const IngressSpec* spec_of(const Object& ingress) {
   return ingress.as<networking::v1::Ingress>()->spec();
@@ -34,7 +33,7 @@ std::string in_quotes(std::string_view text) {
 }
 
 // Whether `pattern` is the host, or a wildcard for it.
-bool covers(std::string_view pattern, std::string_view host) {
+bool is_name_for(std::string_view pattern, std::string_view host) {
   if (pattern == host) return true;
   size_t dot = host.find('.');
   return pattern.starts_with("*.") && dot != host.npos && pattern.substr(1) == host.substr(dot);
@@ -46,8 +45,13 @@ class Router {
 
   Routing run(const std::vector<Object>& ingresses) {
     for (const Object& ingress : ingresses) {
+      annotated_.try_emplace(joined_name(ingress), ingress, sources_, &out_);
       enter(ingress);
-      check_annotations();
+      if (!uses_patterns() || !spec_->rules()) continue;
+      for (const auto* rule : *spec_->rules()) patterns_[to_lower(text_of(rule->host()))];
+    }
+    for (const Object& ingress : ingresses) {
+      enter(ingress);
       add_rules();
       add_certificates();
     }
@@ -56,6 +60,7 @@ class Router {
       enter(ingress);
       add_default_backend();
     }
+    add_choices();
     for (auto& [place, claim] : claims_) out_.model.routes.push_back(std::move(claim.route));
     return std::move(out_);
   }
@@ -65,39 +70,89 @@ class Router {
     Route route;
     std::string ingress;
   };
+  struct PatternRoute {
+    size_t length;  // of the path as the Ingress has it
+    Option option;
+  };
 
   void enter(const Object& ingress) {
     ingress_ = ingress;
     key_ = joined_name(ingress);
     spec_ = spec_of(ingress);
+    own_ = &annotated_.at(key_);
   }
 
   void report(const char* reason, std::string message) {
     out_.problems.insert({key_, reason, std::move(message)});
   }
 
-  void check_annotations() {
-    if (!ingress_.meta().annotations()) return;
-    for (const auto* a : *ingress_.meta().annotations()) {
-      std::string_view name = text_of(a->key());
-      if (name.starts_with(kNginx) && name != kRedirect)
-        report("Unsupported", "the annotation " + std::string(name) + " has no effect");
-    }
+  bool uses_patterns() const {
+    return own_->annotations().use_regex || !own_->annotations().rewrite_target.empty();
   }
 
   void add_rules() {
     if (!spec_->rules()) return;
     for (const auto* rule : *spec_->rules()) {
       if (!rule->http() || !rule->http()->paths()) continue;
-      std::string host = to_lower(text_of(rule->host()));
-      for (const auto* p : *rule->http()->paths()) {
-        std::string path = string_of(p->path());
-        PathMatch match =
-            text_of(p->path_type()) == "Exact" ? PathMatch::kExact : PathMatch::kPrefix;
-        if (path.empty()) path = "/";
-        auto backend = backend_of(p->backend());
-        if (backend) add({host, match, std::move(path), *backend, is_https_only(host)}, true);
+      for (const auto* p : *rule->http()->paths()) add_path(to_lower(text_of(rule->host())), *p);
+    }
+  }
+
+  void add_path(const std::string& host, const networking::v1::HTTPIngressPath& from) {
+    std::string path = string_of(from.path());
+    if (path.empty()) path = "/";
+    if (path.size() > kMaxPathBytes)
+      return report("Unsupported",
+                    "a path has more than " + std::to_string(kMaxPathBytes) + " bytes");
+    bool exact = text_of(from.path_type()) == "Exact";
+    // As with ingress-nginx, the annotations of one Ingress count for all that have its hosts.
+    bool is_pattern = !exact && path != "/" && patterns_.contains(host) &&
+                      (uses_patterns() || path.find_first_of("([*+?|$\\") != path.npos);
+    std::string pattern = is_pattern ? "(?is)(?:" + path + ").*" : ".*";
+    if (is_pattern) {
+      std::string wrong = is_printable(path) ? check_pattern(path) : "it has control characters";
+      if (wrong.empty()) wrong = check_pattern(pattern);
+      if (!wrong.empty())
+        return report("InvalidPath", "the regular expression " + in_quotes(path) + ": " + wrong);
+    }
+    auto service = backend_of(from.backend());
+    if (!service) return;
+    Route route{host, exact ? PathMatch::kExact : PathMatch::kPrefix, path,
+                own_->backend_for(*service, host, path, pattern),
+                is_https_only(host) && !is_acme_path(path)};
+    is_pattern ? add_pattern(route, std::move(pattern)) : add(std::move(route), true);
+  }
+
+  void add_pattern(const Route& route, std::string pattern) {
+    auto [owner, is_new] = pattern_owners_.try_emplace({route.host, route.path}, key_);
+    auto plain = claims_.find({route.host, PathMatch::kPrefix, route.path});
+    if (plain != claims_.end()) return report_conflict(plain->second.ingress, route);
+    if (!is_new) return report_conflict(owner->second, route);
+    Condition condition{
+        .kind = Condition::Kind::kPlainPath, .value = std::move(pattern), .is_pattern = true};
+    patterns_[route.host].push_back(
+        {route.path.size(), {{std::move(condition)}, route.backend, route.https_only}});
+  }
+
+  // As with ingress-nginx, longer paths come first, whether they are regular expressions or not.
+  void add_choices() {
+    for (auto& [host, patterns] : patterns_) {
+      if (patterns.empty()) continue;
+      std::ranges::stable_sort(patterns, std::greater(), &PatternRoute::length);
+      add({host, PathMatch::kPrefix, "/", kNoBackend}, false);
+    }
+    for (auto& [place, claim] : claims_) {
+      Route& route = claim.route;
+      auto patterns = patterns_.find(route.host);
+      if (route.match == PathMatch::kExact || patterns == patterns_.end()) continue;
+      std::vector<Option> options;
+      for (const PatternRoute& p : patterns->second) {
+        if (p.length >= route.path.size()) options.push_back(p.option);
       }
+      if (options.empty()) continue;
+      options.push_back({{}, route.backend, std::exchange(route.https_only, false)});
+      route.backend = "choice/" + std::to_string(out_.model.choices.size());
+      out_.model.choices[route.backend] = std::move(options);
     }
   }
 
@@ -111,7 +166,9 @@ class Router {
     for (size_t i = 0; !alone && i < spec_->rules()->size(); ++i)
       hosts.insert(to_lower(text_of(spec_->rules()->Get(static_cast<unsigned>(i))->host())));
     for (const std::string& host : hosts)
-      add({host, PathMatch::kPrefix, "/", *backend, is_https_only(host)}, alone);
+      add({host, PathMatch::kPrefix, "/", own_->backend_for(*backend, host, "/", ".*"),
+           is_https_only(host)},
+          alone);
   }
 
   // `reports`: whether it is a problem if another Ingress has the place.
@@ -121,17 +178,22 @@ class Router {
       route.path.pop_back();
     auto place = std::make_tuple(route.host, route.match, route.path);
     auto [claim, is_new] = claims_.try_emplace(std::move(place), Claim{route, key_});
-    if (is_new || !reports || claim->second.ingress == key_) return;
-    report("Conflict", "the Ingress " + claim->second.ingress + " has the host " +
-                           in_quotes(route.host) + " with the path " + in_quotes(route.path));
+    if (!is_new && reports) report_conflict(claim->second.ingress, route);
+  }
+
+  void report_conflict(const std::string& owner, const Route& route) {
+    if (owner == key_) return;
+    report("Conflict", "the Ingress " + owner + " has the host " + in_quotes(route.host) +
+                           " with the path " + in_quotes(route.path));
   }
 
   bool is_https_only(const std::string& host) const {
-    if (!spec_->tls() || ingress_.annotation(kRedirect) == "false") return false;
+    if (own_->annotations().force_ssl_redirect) return true;
+    if (!spec_->tls() || !own_->annotations().ssl_redirect) return false;
     return std::any_of(spec_->tls()->begin(), spec_->tls()->end(), [&](const IngressTLS* tls) {
       std::vector<std::string> hosts = strings_of(tls->hosts());
       return hosts.empty() || std::any_of(hosts.begin(), hosts.end(), [&](const std::string& h) {
-               return covers(to_lower(h), host);
+               return is_name_for(to_lower(h), host);
              });
     });
   }
@@ -167,12 +229,13 @@ class Router {
     if (port.empty() && wanted->port()) port = std::to_string(wanted->port()->number().value_or(0));
     std::string name = service + "/" + port;
     out_.services.insert(service);
-    out_.model.backends[name] = find_endpoints(service, port, wanted->port());
+    out_.model.backends[name];
+    add_endpoints(name, service, port, wanted->port());
     return name;
   }
 
-  std::vector<Endpoint> find_endpoints(const std::string& key, const std::string& port,
-                                       const networking::v1::ServiceBackendPort* wanted) {
+  void add_endpoints(const std::string& name, const std::string& key, const std::string& port,
+                     const networking::v1::ServiceBackendPort* wanted) {
     Object service = sources_.service(key);
     if (!service) {
       report("ServiceNotFound", "there is no Service " + key);
@@ -181,11 +244,10 @@ class Router {
     } else if (const auto* found = wanted ? find_port(service, text_of(wanted->name()),
                                                       wanted->number().value_or(0))
                                           : nullptr) {
-      return endpoints_of(sources_.slices(key), text_of(found->name()));
+      add_backend(name, *found, sources_.slices(key), &out_.model);
     } else {
       report("PortNotFound", "the Service " + key + " has no port " + port);
     }
-    return {};
   }
 
   const Sources& sources_;
@@ -193,6 +255,10 @@ class Router {
   std::string key_;
   const IngressSpec* spec_ = nullptr;
   std::map<std::tuple<std::string, PathMatch, std::string>, Claim> claims_;
+  std::map<std::string, Annotated> annotated_;
+  Annotated* own_ = nullptr;
+  std::map<std::string, std::vector<PatternRoute>> patterns_;  // by the hosts that can have some
+  std::map<std::pair<std::string, std::string>, std::string> pattern_owners_;  // by host and path
   std::set<std::string> certified_;
   Routing out_;
 };
@@ -216,6 +282,9 @@ bool is_served(const Object& ingress, const std::vector<Object>& classes) {
 
 std::vector<std::string> secrets_of(const Object& ingress) {
   std::vector<std::string> out;
+  std::string_view passwords =
+      nginx::password_secret(ingress.annotation(nginx::kAuthSecret).value_or(""), ingress.ns());
+  if (!passwords.empty()) out.push_back(std::string(ingress.ns()) + "/" + std::string(passwords));
   const auto* tls = spec_of(ingress)->tls();
   for (size_t i = 0; tls && i < tls->size(); ++i) {
     std::string_view name = text_of(tls->Get(static_cast<unsigned>(i))->secret_name());

@@ -21,7 +21,7 @@ constexpr std::string_view kController = "kubus.io/ingress";
 // Ingresses only.
 bool is_served(const Object& ingress, const std::vector<Object>& classes);
 
-// The Secrets with its certificates, as NAMESPACE/NAME.
+// The Secrets with its certificates and passwords, as NAMESPACE/NAME.
 std::vector<std::string> secrets_of(const Object& ingress);
 
 struct TlsSecret {
@@ -34,6 +34,7 @@ struct Sources {
   std::function<Object(const std::string&)> service;  // empty if it doesn't exist
   std::function<std::vector<Object>(const std::string&)> slices;
   std::function<TlsSecret(const std::string&)> secret;
+  std::function<Object(const std::string&)> passwords;  // a Secret; empty if it doesn't exist
 };
 
 // Why a part of an Ingress isn't served; for an Event.

@@ -108,14 +108,14 @@ TEST_F(IngressesTest, ProblemsNameTheirCause) {
           rule("a.b", path("/1", "none") + "," + path("/2", "web", "Exact", "81") + "," +
                           path("/3", "out") + R"(,{"path":"/4","pathType":"Exact","backend":{}})") +
           "]",
-      R"(,"annotations":{"nginx.ingress.kubernetes.io/rewrite-target":"/"})")});
+      R"(,"annotations":{"nginx.ingress.kubernetes.io/enable-cors":"true"})")});
   EXPECT_EQ(problems_of(r),
             "shop/a PortNotFound: the Service shop/web has no port 81\n"
             "shop/a SecretNotFound: shop/none\n"
             "shop/a ServiceNotFound: there is no Service shop/none\n"
             "shop/a Unsupported: backends must be Services\n"
             "shop/a Unsupported: the Service shop/out has the type ExternalName\n"
-            "shop/a Unsupported: the annotation nginx.ingress.kubernetes.io/rewrite-target has no "
+            "shop/a Unsupported: the annotation nginx.ingress.kubernetes.io/enable-cors has no "
             "effect\n");
   EXPECT_EQ(r.model.routes.size(), 3u) << "their requests get 503, not another Ingress";
   EXPECT_TRUE(r.services.contains("shop/none")) << "it may come";

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "services/common/nginx/annotations.h"
+
 namespace kubus::ingress {
 
 struct Endpoint {
@@ -22,9 +24,13 @@ enum class PathMatch : uint8_t {
   kPrefix,  // by parts: /a matches /a, /a/ and /a/b, but not /ab
 };
 
-// Backends that always exist: they answer 404 and 500.
+// Backends that always exist: they answer 404, 500 and 500.
 constexpr const char* kNoBackend = "none";
 constexpr const char* kBrokenBackend = "broken";
+constexpr const char* kClosedBackend = "closed";  // for a protection that can't be enforced
+
+// Longer lines in its maps would make haproxy refuse the whole configuration.
+constexpr size_t kMaxPathBytes = 4096;
 
 // Sends the requests for a host and path to a backend. Of several that match, the one for the most
 // specific host counts, then an exact path, then the longest prefix.
@@ -41,7 +47,8 @@ struct Route {
 
 // What a request must have besides its host and path.
 struct Condition {
-  enum class Kind : uint8_t { kMethod, kHeader, kParameter, kPath, kShare };
+  // kPlainPath: the path without percent-encoding and repeated slashes.
+  enum class Kind : uint8_t { kMethod, kHeader, kParameter, kPath, kPlainPath, kShare };
   Kind kind = Kind::kMethod;
   std::string name;              // of the header or query parameter
   std::string value;             // the whole value
@@ -54,6 +61,7 @@ struct Condition {
 struct Option {
   std::vector<Condition> conditions;
   std::string backend;
+  bool https_only = false;
   friend auto operator<=>(const Option&, const Option&) = default;
 };
 
@@ -61,17 +69,50 @@ struct HeaderChange {
   enum class Kind : uint8_t { kSet, kAdd, kRemove };
   Kind kind = Kind::kSet;
   std::string name, value;
+  friend bool operator==(const HeaderChange&, const HeaderChange&) = default;
 };
 
 struct PathChange {
   std::optional<std::string> prefix;  // which `text` replaces; nullopt: it replaces the whole path
   std::string text;
+  friend bool operator==(const PathChange&, const PathChange&) = default;
 };
 
 struct Redirect {
   std::string scheme, host;  // "": that of the request
   uint16_t port = 0;         // 0: that of the scheme, or of the request if it has no other scheme
   int code = 302;
+  friend bool operator==(const Redirect&, const Redirect&) = default;
+};
+
+struct Rewrite {
+  std::string pattern;  // for the whole path
+  std::string target;   // $1 to $9 are the pattern's groups
+  friend bool operator==(const Rewrite&, const Rewrite&) = default;
+};
+
+struct User {
+  std::string name, hash;  // as in a file of htpasswd
+  friend bool operator==(const User&, const User&) = default;
+};
+
+// A request must pass all of them.
+struct Guards {
+  std::vector<std::string> allowed, denied;  // networks of clients; none allowed: all are
+  uint64_t max_body_bytes = 0;               // 0: no limit
+  std::vector<User> users;                   // none: no password is necessary
+  std::string realm;
+  std::optional<nginx::ExternalAuth> external;
+  std::string external_backend;  // leads to that server
+  friend bool operator==(const Guards&, const Guards&) = default;
+};
+
+// A server that isn't an endpoint of a Service.
+struct Remote {
+  std::string host;  // "": this node's port for Ingresses
+  uint16_t port = 0;
+  bool tls = false, is_name = false;
+  friend bool operator==(const Remote&, const Remote&) = default;
 };
 
 // How requests to a backend, and their responses, differ from those of others.
@@ -81,6 +122,13 @@ struct Handling {
   std::optional<PathChange> path;
   std::optional<Redirect> redirect;                  // the response; there are no endpoints then
   std::optional<std::chrono::milliseconds> timeout;  // for the response; 0: none
+  std::optional<std::chrono::milliseconds> connect_timeout;
+  nginx::Protocol protocol = nginx::Protocol::kHttp;
+  Guards guards;
+  std::optional<Rewrite> rewrite;
+  std::string app_root;          // where requests for "/" are redirected; "": nowhere
+  std::optional<Remote> remote;  // instead of endpoints
+  friend bool operator==(const Handling&, const Handling&) = default;
 };
 
 struct Certificate {
@@ -96,6 +144,9 @@ struct Model {
   std::map<std::string, std::vector<Option>> choices;
   std::vector<Certificate> certificates;  // each host once
   std::map<uint16_t, bool> listeners;     // further ports, and whether they use TLS
+  // By port: for clients that name no host, or one without a certificate.
+  std::map<uint16_t, std::string> default_certificates;
+  uint64_t header_bytes = 0;  // the most that an Ingress requests for the headers of a message
 };
 
 }  // namespace kubus::ingress

@@ -19,6 +19,13 @@ std::string message_of(int error) {
   return reinterpret_cast<const char*>(text.data());
 }
 
+std::unique_ptr<pcre2_code, FreeCode> compile(const std::string& text, uint32_t options,
+                                              int* error) {
+  size_t at = 0;
+  return std::unique_ptr<pcre2_code, FreeCode>(pcre2_compile(
+      reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), options, error, &at, nullptr));
+}
+
 }  // namespace
 
 std::string whole(const std::string& pattern) {
@@ -26,18 +33,32 @@ std::string whole(const std::string& pattern) {
 }
 
 std::string check_pattern(const std::string& pattern) {
-  // A pattern with unbalanced parentheses could be valid only between those of whole().
+  // A pattern with unbalanced parentheses could be valid only between those of whole(). haproxy
+  // captures groups for rewrites, and not for conditions.
   for (const std::string& text : {pattern, whole(pattern)}) {
-    int error = 0;
-    size_t at = 0;
-    std::unique_ptr<pcre2_code, FreeCode> code(
-        pcre2_compile(reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), PCRE2_NO_AUTO_CAPTURE,
-                      &error, &at, nullptr));
-    if (!code) return message_of(error);
-    error = pcre2_jit_compile(code.get(), PCRE2_JIT_COMPLETE);
-    if (error != 0 && error != PCRE2_ERROR_JIT_BADOPTION) return message_of(error);
+    for (uint32_t options : {PCRE2_NO_AUTO_CAPTURE, 0u}) {
+      int error = 0;
+      auto code = compile(text, options, &error);
+      if (!code) return message_of(error);
+      error = pcre2_jit_compile(code.get(), PCRE2_JIT_COMPLETE);
+      if (error != 0 && error != PCRE2_ERROR_JIT_BADOPTION) return message_of(error);
+    }
   }
   return "";
+}
+
+Pattern::Pattern(const std::string& pattern) {
+  int error = 0;
+  code_ = compile(whole(pattern), PCRE2_DOLLAR_ENDONLY, &error);
+}
+
+bool Pattern::matches(const std::string& text) const {
+  pcre2_match_data* data = pcre2_match_data_create(1, nullptr);
+  int found =
+      pcre2_match(static_cast<const pcre2_code*>(code_.get()),
+                  reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), 0, 0, data, nullptr);
+  pcre2_match_data_free(data);
+  return found >= 0;
 }
 
 }  // namespace kubus::ingress

@@ -1,6 +1,7 @@
 // Regular expressions, which haproxy evaluates by PCRE2.
 #pragma once
 
+#include <memory>
 #include <string>
 
 namespace kubus::ingress {
@@ -10,5 +11,15 @@ std::string whole(const std::string& pattern);
 // Returns why haproxy would refuse whole(pattern), and with it a whole configuration; "": it
 // wouldn't.
 std::string check_pattern(const std::string& pattern);
+
+// A valid regular expression for whole texts.
+class Pattern {
+ public:
+  explicit Pattern(const std::string& pattern);
+  bool matches(const std::string& text) const;
+
+ private:
+  std::shared_ptr<void> code_;
+};
 
 }  // namespace kubus::ingress

@@ -22,19 +22,23 @@ inline sockaddr_in loopback(uint16_t port) {
   return out;
 }
 
-// A process that answers every request with its name, and what it got if `repeats`.
+// A process that answers every request with its name, and what it got if `repeats`. `head`: the
+// status and the headers.
 class Server {
  public:
-  explicit Server(const std::string& name, bool repeats = false) {
+  explicit Server(const std::string& name, bool repeats = false,
+                  const std::string& head = "200 OK\r\nX-Own: own",
+                  uint32_t address = INADDR_LOOPBACK) {
     int listener = ::socket(AF_INET, SOCK_STREAM, 0);
     sockaddr_in at = loopback(0);
+    at.sin_addr.s_addr = htonl(address);
     socklen_t size = sizeof at;
     ::bind(listener, reinterpret_cast<sockaddr*>(&at), size);
     ::listen(listener, 16);
     ::getsockname(listener, reinterpret_cast<sockaddr*>(&at), &size);
     port = ntohs(at.sin_port);
     pid_ = ::fork();
-    if (pid_ == 0) serve(listener, "HTTP/1.0 200 OK\r\nX-Own: own\r\n\r\n" + name, repeats);
+    if (pid_ == 0) serve(listener, "HTTP/1.0 " + head + "\r\n\r\n" + name, repeats);
     ::close(listener);
   }
   ~Server() { ::kill(pid_, SIGKILL); }
@@ -46,7 +50,7 @@ class Server {
   [[noreturn]] static void serve(int listener, const std::string& answer, bool repeats) {
     while (true) {
       int client = ::accept(listener, nullptr, nullptr);
-      char request[4096];
+      char request[1 << 18];
       ssize_t size = ::read(client, request, sizeof request);
       std::string all = answer + (repeats && size > 0 ? "\n" + std::string(request, size) : "");
       if (size > 0 && all.find("GET /slow") == all.npos)

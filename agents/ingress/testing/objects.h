@@ -57,6 +57,7 @@ struct World {
   std::map<std::string, Object> services;
   std::map<std::string, std::vector<Object>> slices;
   std::map<std::string, TlsSecret> secrets;
+  std::map<std::string, Object> passwords;
 
   // A Service with port 80, called "http", and an endpoint for each address.
   void add(const std::string& name, const std::vector<std::string>& addresses) {
@@ -86,6 +87,10 @@ struct World {
             [this](const std::string& key) {
               auto found = secrets.find(key);
               return found == secrets.end() ? TlsSecret{"", "SecretNotFound", key} : found->second;
+            },
+        .passwords =
+            [this](const std::string& key) {
+              return passwords.contains(key) ? passwords.at(key) : Object();
             }};
   }
 };

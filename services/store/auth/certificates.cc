@@ -5,6 +5,7 @@
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/networking/v1/networking_generated.h"
+#include "services/common/nginx/annotations.h"
 
 namespace kubus::store {
 namespace {
@@ -36,6 +37,8 @@ bool is_certificate(std::string_view ns, std::string_view name, const View& view
   static const schema::KindInfo& kGateways =
       schema::builtin_kind("gateway.networking.k8s.io", "gateways");
   auto ingress_refers = [&](const Object& ingress) {
+    auto passwords = ingress.annotation(nginx::kAuthSecret);
+    if (passwords && nginx::password_secret(*passwords, ns) == name) return true;
     const auto* spec = ingress.as<networking::v1::Ingress>()->spec();
     return spec && any_of(spec->tls(), [&](const networking::v1::IngressTLS* tls) {
              return text_of(tls->secret_name()) == name;

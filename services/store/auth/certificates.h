@@ -7,7 +7,8 @@
 
 namespace kubus::store {
 
-// Whether an Ingress or a Gateway names the Secret as a certificate.
+// Whether an Ingress or a Gateway names the Secret as a certificate, or an Ingress for its
+// passwords.
 bool is_certificate(std::string_view ns, std::string_view name, const View& view);
 
 }  // namespace kubus::store

@@ -13,6 +13,7 @@
 #include "services/store/kinds/pod_security.h"
 #include "services/store/kinds/pod_update.h"
 #include "services/store/kinds/values.h"
+#include "services/store/kinds/warnings_of_routes.h"
 
 namespace kubus::store {
 namespace {
@@ -118,6 +119,8 @@ void add_warnings(Scope& s, const Draft& draft) {
   for (std::string& w : kinds::warnings(*draft.kind, before, draft.now.get_object()))
     s.out->warnings.push_back(std::move(w));
   Stage stage(s, *draft.kind, draft.ns, draft.name);
+  for (std::string& w : kinds::route_warnings(stage.context(), draft.now.get_object()))
+    s.out->warnings.push_back(std::move(w));
   kinds::SecurityNotes notes =
       kinds::security_notes(stage.context(), before, draft.now.get_object());
   if (!notes.warning.empty()) s.out->warnings.push_back(std::move(notes.warning));

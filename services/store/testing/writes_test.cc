@@ -55,6 +55,37 @@ TEST(Create, WarnsAboutProbableMistakes) {
   }
 }
 
+TEST(Create, WarnsAboutRoutesThatAreNotServedAsWritten) {
+  StoreWorld w;
+  ASSERT_TRUE(w.create("ingressclasses", "",
+                       R"({"metadata":{"name":"own"},"spec":{"controller":"kubus.io/ingress"}})"));
+  ASSERT_TRUE(w.create("ingressclasses", "",
+                       R"({"metadata":{"name":"other"},"spec":{"controller":"example.com/x"}})"));
+  ASSERT_TRUE(w.create("secrets", "default", R"({"metadata":{"name":"users"}})"));
+  auto warnings = [](const Got& got) {
+    std::string out = got ? "" : got.message();
+    for (const std::string& text : got.outcome.warnings) out += text + "\n";
+    return out;
+  };
+  auto of_class = [&](const std::string& name) {
+    return warnings(w.create("ingresses", "default", R"({"metadata":{"name":")" + name + R"(",
+        "annotations":{"nginx.ingress.kubernetes.io/auth-type":"digest",
+                       "nginx.ingress.kubernetes.io/auth-secret":"users"}},
+        "spec":{"defaultBackend":{"service":{"name":"s","port":{"number":80}}},
+                "ingressClassName":")" + name + "\"}}"));
+  };
+  EXPECT_EQ(of_class("other"), "");
+  EXPECT_NE(of_class("nginx").find("there is no IngressClass \"nginx\""), std::string::npos);
+  EXPECT_NE(of_class("own").find("auth-type]: only \"basic\" is supported, so Kubus refuses"),
+            std::string::npos);
+  EXPECT_TRUE(w.get("secrets", "default", "users", "ingress:n1"));
+  EXPECT_EQ(warnings(w.create("httproutes", "default", R"({"metadata":{"name":"r"},"spec":{
+      "parentRefs":[{"name":"g"}],"rules":[{"filters":[{"type":"ExtensionRef",
+      "extensionRef":{"group":"example.com","kind":"Login","name":"staff"}}]}]}})")),
+            "spec.rules[0].filters[0]: Kubus has no extensions, so it refuses the requests of this "
+            "rule\n");
+}
+
 TEST(Create, RefusesAnExistingName) {
   StoreWorld w;
   ASSERT_TRUE(w.create("configmaps", "default", R"({"metadata":{"name":"a"}})"));

@@ -1,0 +1,165 @@
+#include "agents/ingress/config/guards.h"
+
+#include <algorithm>
+
+#include "agents/ingress/config/text.h"
+
+namespace kubus::ingress {
+namespace {
+
+// The script's requests go through a frontend on this socket, which finds their servers.
+constexpr const char* kAuthSocket = "auth.sock";
+constexpr std::string_view kApr1 = "$apr1$", kSha1 = "{SHA}", kPlainPassword = "{PLAIN}";
+
+// Whether crypt(3), and so a userlist, knows the hash.
+bool is_for_userlist(const User& user) {
+  return !user.hash.starts_with(kApr1) && !user.hash.starts_with('{');
+}
+
+std::string render_template(const nginx::Template& pieces) {
+  using Kind = nginx::Piece::Kind;
+  static const std::map<Kind, const char*> kSamples{
+      {Kind::kScheme, "%[req.fhdr(x-forwarded-proto,1)]"},
+      {Kind::kHost, "%[req.fhdr(host,1),host_only,lower]"},
+      {Kind::kHostAndPort, "%[req.fhdr(host,1)]"},
+      {Kind::kUri, "%[pathq]"},
+      {Kind::kEscapedUri, "%[pathq,url_enc]"},
+      {Kind::kMethod, "%[method]"}};
+  std::string out;
+  for (const nginx::Piece& p : pieces)
+    out += p.kind == Kind::kText ? format(p.text) : kSamples.at(p.kind);
+  return out;
+}
+
+// Returns an ACL for the password of a user that isn't in the userlist.
+std::string password_acl(const std::string& hash) {
+  if (hash.starts_with(kSha1))
+    return "http_auth_pass,sha1,base64 -m str -- " + word(hash.substr(kSha1.size()));
+  if (hash.starts_with(kPlainPassword))
+    return "http_auth_pass -m str -- " + word(hash.substr(kPlainPassword.size()));
+  size_t last = hash.rfind('$');
+  return "lua.apr1(" + word(hash.substr(kApr1.size(), last - kApr1.size())) + ") -m str -- " +
+         word(hash.substr(last + 1));
+}
+
+std::string render_passwords(const std::string& backend, const Guards& guards) {
+  const std::string admit = "  http-request set-var(txn.user) bool(true) if ";
+  std::string out;
+  if (std::ranges::any_of(guards.users, is_for_userlist))
+    out += admit + "{ http_auth(" + backend + ") }\n";
+  for (size_t i = 0; i < guards.users.size(); ++i) {
+    const User& user = guards.users[i];
+    if (is_for_userlist(user)) continue;
+    std::string name = "user" + std::to_string(i), password = "password" + std::to_string(i);
+    out += "  acl " + name + " http_auth_user -m str -- " + word(user.name) + "\n";
+    out += "  acl " + password + " " + password_acl(user.hash) + "\n";
+    out += admit + name + " " + password + "\n";
+  }
+  return out + "  http-request auth realm " + word(guards.realm) +
+         " unless { var(txn.user) -m found }\n";
+}
+
+// The script sets txn.auth_status. If it fails, the request is refused.
+std::string render_external(const Guards& guards, const Settings& settings) {
+  const nginx::ExternalAuth& auth = *guards.external;
+  // With a user, haproxy's root is the empty directory.
+  std::string socket =
+      (settings.user.empty() ? kEmptyDirectory : ".") + std::string("/") + kAuthSocket;
+  std::string host = auth.host + (auth.port == 0 ? "" : ":" + std::to_string(auth.port));
+  std::string copied = ",";
+  for (const std::string& name : auth.headers) copied += name + ",";
+  auto when = [](const char* status) {
+    return std::string(" if { var(txn.auth_status) -m int ") + status + " }\n";
+  };
+  std::string out =
+      "  http-request set-var-fmt(txn.auth_path) " + render_template(auth.path) + "\n";
+  out += "  http-request lua.authorize " + socket + " " + proxy_name(guards.external_backend) +
+         " " + word(auth.method) + " " + word(host) + " " + word(copied) + "\n";
+  if (!auth.sign_in.empty())
+    out += "  http-request redirect location " + render_template(auth.sign_in) + when("401");
+  out +=
+      "  http-request return status 401 content-type text/plain string \"unauthorized\\n\""
+      " hdr WWW-Authenticate %[var(txn.auth_challenge)]" +
+      when("401");
+  out += "  http-request deny" + when("403");
+  return out +
+         "  http-request deny deny_status 500 unless { var(txn.auth_status) -m int 200:299 }\n"
+         "  http-response lua.add_cookies\n";
+}
+
+}  // namespace
+
+std::string render_networks(const std::string& name, const std::vector<std::string>& networks) {
+  constexpr size_t kPerLine = 32;  // haproxy takes 64 words
+  std::string out;
+  for (size_t i = 0; i < networks.size(); ++i) {
+    if (i % kPerLine == 0) out += "  acl " + name + " src";
+    out += " " + word(networks[i]);
+    if ((i + 1) % kPerLine == 0 || i + 1 == networks.size()) out += "\n";
+  }
+  return out;
+}
+
+std::string render_guards(const std::string& backend, const Guards& guards,
+                          const Settings& settings) {
+  std::string out =
+      render_networks("denied", guards.denied) + render_networks("allowed", guards.allowed);
+  if (!guards.denied.empty()) out += "  http-request deny if denied\n";
+  if (!guards.allowed.empty()) out += "  http-request deny unless allowed\n";
+  if (guards.max_body_bytes > 0)
+    out += "  http-request deny deny_status 413 if { req.hdr_val(content-length) gt " +
+           std::to_string(guards.max_body_bytes) + " }\n";
+  if (!guards.users.empty()) out += render_passwords(backend, guards);
+  if (guards.external) out += render_external(guards, settings);
+  return out;
+}
+
+std::string render_remote(const Remote& remote, const Settings& settings) {
+  // Not by number: such servers are slots.
+  const std::string server = "  server remote ";
+  if (remote.host.empty()) {
+    uint16_t port = remote.tls ? settings.https_port : settings.http_port;
+    return server + settings.address + ":" + std::to_string(port) + "\n";
+  }
+  // Names are resolved for each request, so that a slow one can't delay a reload.
+  std::string out = remote.is_name ? "  http-request do-resolve(txn.remote,node,ipv4) str("
+                                   : "  http-request set-var(txn.remote) ipv4(";
+  out += word(remote.host) + ")\n";
+  out += "  http-request deny deny_status 503 unless { var(txn.remote) -m found }\n";
+  // An Ingress must not reach what only the node can.
+  out +=
+      "  http-request deny deny_status 503 if { var(txn.remote) -m ip 0.0.0.0/8 127.0.0.0/8 "
+      "169.254.0.0/16 } !{ var(txn.remote) -m ip " +
+      settings.address + " }\n";
+  return out + "  http-request set-dst var(txn.remote)\n" + server +
+         "0.0.0.0:" + std::to_string(remote.port) +
+         (remote.tls && remote.is_name ? " sni str(" + word(remote.host) + ")\n" : "\n");
+}
+
+std::string render_guard_sections(const Model& model) {
+  std::string out;
+  bool asks = false, resolves = false;
+  for (const auto& [backend, handling] : model.handling) {
+    asks |= handling.guards.external.has_value();
+    resolves |= handling.remote && handling.remote->is_name;
+    std::string users;
+    for (const User& user : handling.guards.users) {
+      if (is_for_userlist(user))
+        users += "  user " + word(user.name) + " password " + word(user.hash) + "\n";
+    }
+    if (!users.empty()) out += "userlist " + proxy_name(backend) + "\n" + users;
+  }
+  if (resolves) out += "resolvers node\n  parse-resolv-conf\n";
+  if (!asks) return out;
+  return out + "frontend auth\n  bind unix@" + kEmptyDirectory + "/" + kAuthSocket +
+         " mode 666\n  use_backend %[req.fhdr(x-kubus-auth,1)]\n";
+}
+
+bool needs_script(const Model& model) {
+  return std::ranges::any_of(model.handling, [](const auto& entry) {
+    const Guards& guards = entry.second.guards;
+    return guards.external || !std::ranges::all_of(guards.users, is_for_userlist);
+  });
+}
+
+}  // namespace kubus::ingress

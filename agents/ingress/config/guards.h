@@ -1,0 +1,27 @@
+// Which requests may reach a backend: by address, password, size and an external server. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "agents/ingress/config/files.h"
+#include "agents/ingress/routing/model.h"
+
+namespace kubus::ingress {
+
+// Lines that define the ACL `name` for clients in these networks.
+std::string render_networks(const std::string& name, const std::vector<std::string>& networks);
+
+// The lines of the backend with this name in haproxy.
+std::string render_guards(const std::string& backend, const Guards& guards,
+                          const Settings& settings);
+// The lines of a backend for an external server that isn't a Service.
+std::string render_remote(const Remote& remote, const Settings& settings);
+// The sections that these lines need.
+std::string render_guard_sections(const Model& model);
+
+// Whether they need the Lua script, too.
+bool needs_script(const Model& model);
+extern const char* const kGuardScript;
+
+}  // namespace kubus::ingress

@@ -1,0 +1,213 @@
+// Ingresses with annotations in a real haproxy, from their JSON to requests.
+#include <gmock/gmock.h>
+
+#include <boost/json.hpp>
+
+#include "agents/ingress/testing/haproxy.h"
+#include "agents/ingress/testing/objects.h"
+#include "schemas/lib/codec/scalars.h"
+
+namespace kubus::ingress {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+struct AnnotationsTest : testing::HaproxyTest {
+  using Given = std::map<std::string, std::string>;
+
+  AnnotationsTest() {
+    add_server("echo", "200 OK");
+    add("/", {});
+  }
+  void add_server(const std::string& name, const std::string& head) {
+    servers[name] = std::make_unique<testing::Server>(name, true, head);
+    world.add(name, {"10.0.0.1"});
+  }
+  // An Ingress with one path of the host a.example.
+  void add(const std::string& path, const Given& given, const std::string& service = "echo") {
+    boost::json::object annotations;
+    for (const auto& [name, value] : given)
+      annotations["nginx.ingress.kubernetes.io/" + name] = value;
+    ingresses.push_back(testing::ingress(
+        "i" + std::to_string(ingresses.size()),
+        R"("rules":[)" +
+            testing::rule("a.example", testing::path(path, service, "ImplementationSpecific")) +
+            "]",
+        R"(,"annotations":)" + boost::json::serialize(annotations)));
+  }
+  void passwords(const std::string& file) {
+    world.passwords["shop/users"] = testing::object_of(
+        schema::builtin_kind("", "secrets"),
+        testing::meta("users") + R"("data":{"auth":")" + codec::base64(as_bytes(file)) + "\"}}");
+  }
+  // Returns the reasons of problems.
+  std::string serve() {
+    Routing routing = route_ingresses(ingresses, world.sources());
+    model = std::move(routing.model);
+    for (auto& [name, endpoints] : model.backends) {
+      std::string service =
+          name.starts_with("auth/") ? name.substr(name.rfind('/') + 1) : name.substr(5);
+      endpoints = {{"127.0.0.1", servers.at(service.substr(0, service.find_first_of("./")))->port}};
+    }
+    apply();
+    std::string out;
+    for (const Problem& p : routing.problems) out += p.reason + " ";
+    return out;
+  }
+  std::string ask(const std::string& path, const std::string& headers = "") const {
+    return exchange("GET " + path, "Host: a.example\r\n" + headers, settings.http_port);
+  }
+  int status(const std::string& path, const std::string& headers = "") const {
+    return std::stoi(ask(path, headers).substr(9, 3));
+  }
+  int status_as(const std::string& credentials) const {
+    return status("/admin",
+                  "Authorization: Basic " + codec::base64(as_bytes(credentials)) + "\r\n");
+  }
+
+  std::map<std::string, std::unique_ptr<testing::Server>> servers;
+  testing::World world;
+  std::vector<Object> ingresses;
+};
+
+TEST_F(AnnotationsTest, SourceRangesHoldForEverySpellingOfAPath) {
+  add("/admin", {{"whitelist-source-range", "192.0.2.0/24"}});
+  add("/a b+c", {{"denylist-source-range", "127.0.0.1"}});
+  add("/local", {{"allowlist-source-range", "192.0.2.0/24, 127.0.0.0/8"}});
+  add("/closed", {{"auth-tls-secret", "shop/ca"}});
+  EXPECT_EQ(serve(), "Unsupported ");
+  for (const char* path :
+       {"/admin", "//admin", "/%61dmin/x", "/%2fadmin", "/admin%2Fx", "/a%20b%2bc"})
+    EXPECT_EQ(status(path), 403) << path;
+  for (const char* path : {"/x/../admin", "/./admin", "/x/%2e%2e/admin", "/%zz", "/admin%00"})
+    EXPECT_EQ(status(path), 400) << path;
+  EXPECT_EQ(status("/admin", "X-Forwarded-For: 192.0.2.1\r\n"), 403);
+  EXPECT_EQ(status("/closed"), 500);
+  EXPECT_THAT(ask("/local/a%2Fb//c?d"), HasSubstr("GET /local/a%2Fb//c?d HTTP"));
+  EXPECT_EQ(get("a.example.", "/admin"), "HTTP/1.1 403 Forbidden");
+}
+
+TEST_F(AnnotationsTest, PasswordsOfHtpasswdAreChecked) {
+  add("/admin", {{"auth-type", "basic"}, {"auth-secret", "users"}, {"auth-realm", "Staff only"}});
+  EXPECT_EQ(serve(), "SecretNotFound ");
+  EXPECT_EQ(status("/admin"), 500);
+  passwords(
+      "apr:$apr1$Cif.4MV8$u.piH3PB4kpvsIJkSY5gv0\r\n"
+      "sha:{SHA}Hp6GSV5RJoig/S21VOmNCfv1KgA=\n"
+      "crypt:$5$4AHL9YYg68lkO0Jz$gCEENChO4wui.2cgE7KzJGQs82W2hqCfOI7IqiA4vKB\n"
+      "bcrypt:$2y$05$abcdefghijklmnopqrstuuh39n9Kvq6hvAbkKX6MsuNURBOW51q2i\n"
+      "} # \"${HOME}:{PLAIN}a long example password\n"
+      "slow:$2y$31$abcdefghijklmnopqrstuuabcdefghijklmnopqrstuvwxyzabcde\n"
+      "odd:$9$x if TRUE\nnone:\n");
+  EXPECT_EQ(serve(), "InvalidPasswords ");
+  EXPECT_THAT(ask("/admin"), AllOf(HasSubstr(" 401 "), HasSubstr("Basic realm=\"Staff only\"")));
+  for (std::string user : {"apr", "sha", "crypt", "bcrypt", "} # \"${HOME}"}) {
+    EXPECT_EQ(status_as(user + ":a long example password"), 200) << user;
+    EXPECT_EQ(status_as(user + ":other"), 401) << user;
+    EXPECT_EQ(status_as(user + ":"), 401) << user;
+  }
+  for (const char* credentials : {"none:", "slow:x", "x:a long example password"})
+    EXPECT_EQ(status_as(credentials), 401) << credentials;
+}
+
+TEST_F(AnnotationsTest, AnExternalServerDecides) {
+  add_server("yes", "204 No Content\r\nX-User: ann\r\nX-Other: 1\r\nSet-Cookie: s=2");
+  add_server("who", "401 Unauthorized\r\nWWW-Authenticate: Bearer");
+  add_server("no", "403 Forbidden");
+  add_server("odd", "302 Found");
+  for (std::string name : {"yes", "who", "no", "odd"})
+    add("/" + name, {{"auth-url", "http://" + name + ".shop.svc.cluster.local/check"},
+                     {"auth-response-headers", "X-User, X-Group"}});
+  add("/login", {{"auth-url", "http://who.shop/"}, {"auth-signin", "https://$host/start"}});
+  add("/oauth2", {}, "yes");
+  add("/here", {{"auth-url", "http://$host/oauth2/auth"}});
+  add("/loop", {{"auth-url", "http://$host/loop"}});
+  add("/address", {{"auth-url", "http://127.0.0.1:" + std::to_string(servers["yes"]->port)}});
+  testing::Server local("local", false, "200 OK", INADDR_LOOPBACK + 1);
+  add("/loopback", {{"auth-url", "http://127.0.0.2:" + std::to_string(local.port)}});
+  EXPECT_EQ(serve(), "");
+  EXPECT_THAT(ask("/yes", "X-User: eve\r\nX-Group: eve\r\n"),
+              AllOf(HasSubstr("x-user: ann\r\n"), HasSubstr("set-cookie: s=2\r\n"),
+                    Not(HasSubstr("eve")), Not(HasSubstr("x-other"))));
+  EXPECT_THAT(ask("/who"), AllOf(HasSubstr(" 401 "), HasSubstr("www-authenticate: Bearer")));
+  EXPECT_THAT(
+      ask("/login/a?b&c"),
+      HasSubstr("location: https://a.example/start?rd=http://a.example%2Flogin%2Fa%3Fb%26c\r"));
+  for (auto [path, expected] : {std::pair("/no", 403),
+                                {"/odd", 500},
+                                {"/here", 200},
+                                {"/loop", 500},
+                                {"/address", 200},
+                                {"/loopback", 500}})
+    EXPECT_EQ(status(path), expected) << path;
+  servers.erase("yes");
+  EXPECT_EQ(status("/yes", "X-Kubus-Auth: shop:echo:80\r\n"), 500);
+}
+
+TEST_F(AnnotationsTest, PathsAreRewrittenByRegularExpressions) {
+  add("/api(/|$)(.*)", {{"use-regex", "true"}, {"rewrite-target", "/$2"}});
+  add("/api/longer/than/it", {});
+  add("/q/(.*)", {{"rewrite-target", "/index.php?p=$1&%20"}});
+  add("/all(/.*)", {{"rewrite-target", "$1"}, {"upstream-vhost", "b.example"}});
+  add("/bad)(", {{"use-regex", "true"}});
+  add("/x' } # ${HOME} if", {{"rewrite-target", "/if"}});
+  EXPECT_EQ(serve(), "InvalidPath ");
+  for (auto [from, to] : {std::pair("/api", "/"),
+                          {"/API/users/a%20b?x", "/users/a%20b?x"},
+                          {"/apix", "/apix"},
+                          {"/api/longer/than/it", "/api/longer/than/it"},
+                          {"/q/a?b", "/index.php?p=a&%20&b"},
+                          {"/q/a", "/index.php?p=a&%20"},
+                          {"/all/x", "/x"}})
+    EXPECT_THAT(ask(from), HasSubstr(std::string("GET ") + to + " HTTP")) << from;
+  EXPECT_THAT(ask("/all/x"), HasSubstr("host: b.example"));
+}
+
+TEST_F(AnnotationsTest, LimitsChange) {
+  add("/small", {{"proxy-body-size", "1k"}, {"proxy-buffer-size", "64k"}});
+  add("/patient", {{"proxy-read-timeout", "7200"}, {"backend-protocol", "GRPCS"}});
+  serve();
+  EXPECT_EQ(status("/small", "Content-Length: 1025\r\n"), 413);
+  EXPECT_EQ(status("/small", "Cookie: " + std::string(50'000, 'x') + "\r\n"), 200);
+  EXPECT_THAT(make_plan({}, model, settings).files.texts.at(kMainFile),
+              AllOf(HasSubstr("timeout server 7200000ms"), HasSubstr("ssl verify none alpn h2")));
+}
+
+TEST_F(AnnotationsTest, TrustedProxiesNameTheClientAndItsScheme) {
+  settings.trusted_proxies = {"127.0.0.1/32", "10.0.0.0/8"};
+  add("/admin", {{"whitelist-source-range", "192.0.2.0/24"}, {"force-ssl-redirect", "true"}});
+  add("/.well-known/acme-challenge/x", {{"force-ssl-redirect", "true"}});
+  serve();
+  const std::string secure = "X-Forwarded-Proto: https\r\nX-Forwarded-For: ";
+  EXPECT_EQ(status("/admin"), 308);
+  EXPECT_EQ(status("/.well-known/acme-challenge/x"), 200);
+  EXPECT_EQ(status("/admin", secure + "192.0.2.1, 198.51.100.1\r\n"), 403);
+  EXPECT_THAT(
+      ask("/admin", secure + "198.51.100.1, 192.0.2.1, 10.0.0.1\r\n"),
+      AllOf(HasSubstr("x-forwarded-for: 192.0.2.1\r\n"), HasSubstr("x-forwarded-proto: https\r\n"),
+            HasSubstr("x-forwarded-port: 443\r\n")));
+  settings.trusted_proxies = {"10.0.0.0/8"};
+  serve();
+  EXPECT_EQ(status("/admin", secure + "192.0.2.1\r\n"), 308);
+}
+
+TEST_F(AnnotationsTest, AnIdleConnectionSurvivesAReload) {
+  serve();
+  int fd = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in at = testing::loopback(settings.http_port);
+  ASSERT_EQ(::connect(fd, reinterpret_cast<sockaddr*>(&at), sizeof at), 0);
+  for (const char* path : {"/1", "/2"}) {
+    const std::string request = "GET / HTTP/1.1\r\nHost: none\r\n\r\n";
+    ::send(fd, request.data(), request.size(), MSG_NOSIGNAL);
+    char answer[1024];
+    EXPECT_GT(::read(fd, answer, sizeof answer), 0) << path;
+    add(path, {});
+    serve();
+  }
+  ::close(fd);
+}
+
+}  // namespace
+}  // namespace kubus::ingress

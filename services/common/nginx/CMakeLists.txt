@@ -1,0 +1,1 @@
+component(nginx DEPS kubus_base kubus_validation)

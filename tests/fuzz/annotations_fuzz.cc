@@ -1,0 +1,37 @@
+// Annotations of ingress-nginx: a name without the domain and its value on each line. No text that
+// is read from them has a control character, and a closed Ingress has a warning.
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "services/common/nginx/annotations.h"
+#include "tests/fuzz/input.h"
+
+namespace {
+
+void check_text(const std::string& text) {
+  KUBUS_CHECK(std::ranges::all_of(text, [](char c) { return c >= ' ' && c != '\x7f'; }));
+}
+
+}  // namespace
+
+int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  std::map<std::string, std::string_view> given;
+  for (kubus::fuzz::Input in(data, size); !in.empty();) {
+    std::string name = "nginx.ingress.kubernetes.io/" + std::string(in.word());
+    given[name] = in.line();
+  }
+  kubus::nginx::Annotations a =
+      kubus::nginx::read_annotations({given.begin(), given.end()}, "shop");
+  KUBUS_CHECK(a.closed == std::ranges::any_of(a.warnings, &kubus::nginx::Warning::closes));
+  for (const std::string& text : {a.password_secret, a.realm, a.rewrite_target, a.app_root,
+                                  a.upstream_host, a.forwarded_prefix})
+    check_text(text);
+  for (const auto* list : {&a.allowed, &a.denied}) std::ranges::for_each(*list, check_text);
+  if (!a.auth) return 0;
+  check_text(a.auth->host);
+  std::ranges::for_each(a.auth->headers, check_text);
+  for (const auto* pieces : {&a.auth->path, &a.auth->sign_in})
+    std::ranges::for_each(*pieces, check_text, &kubus::nginx::Piece::text);
+  return 0;
+}
