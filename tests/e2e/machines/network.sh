@@ -108,6 +108,18 @@ spec:
 YAML
 eventually_gone 20 ask b "${ip[c]}"
 expect "c sees ${ip[a]}" ask a "${ip[c]}"
+if [[ -x /usr/sbin/haproxy ]]; then
+  say "an Ingress has all addresses, and a policy admits it from every machine or from none"
+  kubus apply -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: c}, spec: {defaultBackend: {service: {name: local, port: {number: 80}}}}}'
+  machines=(10.77.0.1 10.77.0.2 10.78.0.3)
+  listed() { kubus get ingress c -o json | sed -n 's/.*"ip": "\(.*\)"/\1/p' | xargs; }
+  eventually 30 "${machines[*]}" listed
+  through() { on router curl -sS -m "$2" --noproxy '*' "http://$1/cgi-bin/who"; }
+  for machine in "${machines[@]}"; do refuse "timed out" through "$machine" 1; done
+  kubus patch networkpolicy only-a -p '{"spec":{"ingress":[{"from":[{"namespaceSelector":{"matchLabels":{"kubernetes.io/metadata.name":"kube-system"}}}]}]}}' >/dev/null
+  for machine in "${machines[@]}"; do eventually 20 "c sees" through "$machine" 3; done
+  kubus delete ingress c >/dev/null
+fi
 kubus delete networkpolicy only-a >/dev/null
 eventually 20 "c sees ${ip[b]}" ask b "${ip[c]}"
 
