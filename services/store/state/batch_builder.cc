@@ -63,11 +63,17 @@ void BatchBuilder::begin() {
   batch->time_ns = latest.time_ns = std::max(context_.ports.clock.wall_ns(), latest.time_ns);
   batch->memory = open_->arena;
   open_->batch = std::move(batch);
+  context_.tables.set_open_lanes([this](std::string_view key, uint64_t limit) -> const LaneEntry* {
+    if (limit < open_->batch->number) return nullptr;
+    auto at = open_->lanes.find(key);
+    return at == open_->lanes.end() ? nullptr : &at->second.entry;
+  });
 }
 
 void BatchBuilder::abandon() {
   if (!open_) return;
   context_.tables.overlay().undo(open_->batch.get(), 0);
+  context_.tables.set_open_lanes(nullptr);
   open_.reset();
   context_.latest = before_;
 }
@@ -76,6 +82,7 @@ OpenBatch BatchBuilder::finish() {
   if (open_->batch->first != before_.revision.next())
     put(Keyspace::kMeta, kMetaJumped, context_.jump_due);
   for (const auto& [key, touched] : open_->lanes) put(Keyspace::kLanes, key, encode(touched.entry));
+  context_.tables.set_open_lanes(nullptr);
   open_->batch->bytes = open_->arena->bytes();
   OpenBatch finished = *std::move(open_);
   open_.reset();

@@ -60,6 +60,7 @@ std::optional<ObjectEntry> Tables::entry(Keyspace space, std::string_view key,
 }
 
 LaneEntry Tables::lane(std::string_view key, uint64_t limit) const {
+  if (const LaneEntry* open = open_lane_ ? open_lane_(key, limit) : nullptr) return *open;
   auto value = peek(Keyspace::kLanes, key, limit);
   return value ? decode_lane(*value) : LaneEntry();
 }

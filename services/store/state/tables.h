@@ -3,6 +3,7 @@
 // this folder.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -42,6 +43,10 @@ class Tables {
   Payload payload_of(const Merged& at) const;
   std::optional<ObjectEntry> entry(Keyspace space, std::string_view key, uint64_t limit) const;
   LaneEntry lane(std::string_view key, uint64_t limit) const;
+  // The open batch adds its lanes to the overlay only when it is closed. Until then lane() gets
+  // them from `find`, which returns nullptr if a reader with that limit sees no change of the lane.
+  using FindOpenLane = std::function<const LaneEntry*(std::string_view key, uint64_t limit)>;
+  void set_open_lanes(FindOpenLane find) { open_lane_ = std::move(find); }
 
   // The event of that revision's record, which lies in `value`.
   Payload event_of(Revision revision, const Payload& value, const Record& record,
@@ -54,6 +59,7 @@ class Tables {
   std::shared_ptr<const Snapshot> snapshot_;
   Applied applied_, compacted_;  // as the snapshot has them
   Overlay overlay_;
+  FindOpenLane open_lane_;  // not set: no batch is open
   mutable EventCache events_;
 };
 

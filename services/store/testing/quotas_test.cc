@@ -58,6 +58,31 @@ TEST_F(Quotas, BoundObjectsAndShowWhatIsUsed) {
   EXPECT_TRUE(pod("b"));
 }
 
+TEST_F(Quotas, CountThemselves) {
+  ASSERT_TRUE(limit(R"("resourcequotas":"2")"));
+  EXPECT_EQ(used(), "resourcequotas=1");
+  ASSERT_TRUE(limit(R"("pods":"1")", "", "second"));
+  EXPECT_EQ(used(), "resourcequotas=2");
+  EXPECT_EQ(limit(R"("pods":"1")", "", "third").code(), Code::kForbidden);
+}
+
+TEST_F(Quotas, CountObjectsOfTheSameBatch) {
+  wire::RequestT all;
+  auto create = [&](const char* resource, const std::string& object) {
+    wire::RequestT one = StoreWorld::request(wire::Verb::Create, resource, "default", "");
+    one.operations[0]->object = StoreWorld::encode(resource, parse(object));
+    all.operations.push_back(std::move(one.operations[0]));
+  };
+  for (int i = 0; i < 6; ++i) {
+    create("configmaps", R"({"metadata":{"name":"m)" + std::to_string(i) + R"("}})");
+    if (i == 2)
+      create("resourcequotas", R"({"metadata":{"name":"q"},"spec":{"hard":{"configmaps":"4"}}})");
+  }
+  w.call(std::move(all));
+  EXPECT_EQ(w.list("configmaps", "default").items.size(), 4u);
+  EXPECT_EQ(used(), "configmaps=4");
+}
+
 TEST_F(Quotas, CountComputeResourcesOfLivingPods) {
   ASSERT_TRUE(limit(R"("requests.cpu":"1","limits.memory":"1Gi","requests.example.com/gpu":"1")"));
   EXPECT_EQ(pod("x", R"("requests":{"cpu":"1"})").message(),
