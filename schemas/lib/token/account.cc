@@ -63,6 +63,7 @@ Result<AccountToken> read_account(const json::object& claims) {
   };
   note("credential-id", "JTI=" + text_field(claims, "jti"));
   note("node-name", text_field(object_field(about, "node"), "name"));
+  note("node-uid", text_field(object_field(about, "node"), "uid"));
   note("pod-name", out.pod);
   note("pod-uid", out.pod_uid);
   return out;

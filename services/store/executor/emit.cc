@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/admission/pass.h"
 #include "services/store/auth/escalation.h"
+#include "services/store/auth/node_restriction.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/aggregate.h"
 #include "services/store/kinds/indexed.h"
@@ -119,6 +120,14 @@ Status heed_brake(const Scope& s, ChangeType type, const Draft& draft, ByteView 
   return s.env.brake.admit(write, s.view(), s.env.ports);
 }
 
+Status check_node_restriction(const Scope& s, const Draft& draft) {
+  std::string_view node = s.caller.identity == nullptr ? s.env.authorizer.node_of(s.caller.actor)
+                                                       : node_of_user(*s.caller.identity);
+  if (node.empty()) return {};
+  return check_node_write({node, *draft.kind, draft.name, draft.old.if_object(),
+                           draft.now.get_object(), s.subresource == "status"});
+}
+
 Status charge_quotas(const Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
   if (!draft.kind->namespaced) return {};
   bool deleted = type == ChangeType::kDeleted;
@@ -146,6 +155,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   std::string_view node = kinds::node_of(kind, draft.name, value);
   if (Status st = check_sizes(draft, bytes, node); !st) return st.error();
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
+  if (Status st = check_node_restriction(s, draft); !st) return st.error();
   if (Status st = heed_admission(s, type, draft, bytes); !st) return st.error();
   if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
   if (Status st = charge_quotas(s, type, draft, bytes); !st) return st.error();

@@ -2,10 +2,12 @@
 // nothing.
 #include <algorithm>
 
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/token.h"
+#include "services/store/auth/node_restriction.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
@@ -20,7 +22,8 @@ using kinds::text_in;
 constexpr int64_t kDefaultSeconds = 3600, kMinSeconds = 600, kMaxSeconds = int64_t{1} << 32;
 
 struct Bound {
-  std::string pod, uid, node;
+  Object pod;
+  std::string node;
 };
 
 Error invalid(const std::string& field, const std::string& why) {
@@ -50,7 +53,48 @@ Result<Bound> bound_pod(Scope& s, const json::object& ref) {
   const auto* spec = pod.as<core::v1::Pod>()->spec();
   if (text_of(spec->service_account_name()) != s.name)
     return invalid("spec.boundObjectRef.name", "the Pod uses another service account");
-  return Bound{std::string(name), std::string(pod.uid()), std::string(text_of(spec->node_name()))};
+  return Bound{pod, string_of(spec->node_name())};
+}
+
+// Whether a projected volume of the Pod has a token for the audience.
+bool needs_audience(const Object& pod, std::string_view audience) {
+  const json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
+  for (const json::value& volume : array_in(kinds::object_of(spec), "volumes")) {
+    const json::object& projected = object_in(kinds::object_of(volume), "projected");
+    for (const json::value& source : array_in(projected, "sources")) {
+      const json::object& wanted = object_in(kinds::object_of(source), "serviceAccountToken");
+      if (text_in(wanted, "audience") == audience) return true;
+    }
+  }
+  return false;
+}
+
+// A node gets only the tokens that the Pods on it need.
+Status check_node_request(const Scope& s, const std::optional<Bound>& bound,
+                          const json::array& audiences) {
+  std::string_view node = s.caller.identity == nullptr ? s.env.authorizer.node_of(s.caller.actor)
+                                                       : node_of_user(*s.caller.identity);
+  if (node.empty()) return {};
+  auto refused = [&](const std::string& why) {
+    return forbidden(
+        s.caller.identity == nullptr ? s.caller.actor : text_of(s.caller.identity->user()),
+        {"create", s.kind->group, s.kind->resource, s.subresource, s.ns, s.name}, why);
+  };
+  if (!bound || bound->node != node)
+    return refused("a node can request tokens for its own Pods only");
+  for (const json::value& v : audiences) {
+    std::string_view audience = kinds::text_of(v);
+    if (audience != token::kIssuer && !needs_audience(bound->pod, audience))
+      return refused("no volume of the Pod has the audience " + in_quotes(audience));
+  }
+  return {};
+}
+
+json::object node_claim(const Scope& s, const std::string& name) {
+  static const schema::KindInfo& kNodes = schema::builtin_kind("", "nodes");
+  json::object out{{"name", name}};
+  if (Stored node = s.find(kNodes, "", name)) out["uid"] = node.object(kNodes).uid();
+  return out;
 }
 
 json::object claims_of(Scope& s, const Object& account, const json::array& audiences,
@@ -58,8 +102,8 @@ json::object claims_of(Scope& s, const Object& account, const json::array& audie
   json::object about{{"namespace", s.ns},
                      {"serviceaccount", {{"name", s.name}, {"uid", account.uid()}}}};
   if (bound) {
-    about["pod"] = json::object{{"name", bound->pod}, {"uid", bound->uid}};
-    if (!bound->node.empty()) about["node"] = json::object{{"name", bound->node}};
+    about["pod"] = json::object{{"name", bound->pod.name()}, {"uid", bound->pod.uid()}};
+    if (!bound->node.empty()) about["node"] = node_claim(s, bound->node);
   }
   return {{"aud", audiences},
           {"exp", now + seconds},
@@ -87,14 +131,8 @@ Status run_token(Scope& s, const json::object& request) {
     if (!found) return found.error();
     bound = *std::move(found);
   }
-  // A kubelet can request tokens for the Pods on its node only.
-  std::string_view node =
-      s.caller.identity == nullptr ? s.env.authorizer.node_of(s.caller.actor) : std::string_view();
-  if (!node.empty() && (!bound || bound->node != node))
-    return forbidden(s.caller.actor,
-                     {"create", s.kind->group, s.kind->resource, s.subresource, s.ns, s.name},
-                     "a node can request tokens for its own Pods only");
   json::array audiences = array_in(spec, "audiences");
+  if (Status st = check_node_request(s, bound, audiences); !st) return st;
   if (audiences.empty()) audiences.emplace_back(token::kIssuer);
   Stage stage(s, *s.kind, s.ns, s.name);
   int64_t now = stage.context().now_unix_seconds;

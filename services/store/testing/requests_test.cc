@@ -368,6 +368,43 @@ TEST(Actors, KubeletsAreRestrictedToTheirNode) {
   EXPECT_EQ(w.remove("pods", "default", "other", me).code(), Code::kForbidden);
 }
 
+TEST(Actors, KubeletsCannotAttractPods) {
+  StoreWorld w;
+  const std::string me = "kubelet:n1";
+  auto labels = [](const std::string& all) {
+    return R"({"metadata":{"name":"n1","labels":{)" + all + "}}}";
+  };
+  auto refused = [&](const std::string& patch, const char* subresource = "") {
+    return w.patch("nodes", "", "n1", patch, subresource, me).code() == Code::kForbidden;
+  };
+  EXPECT_EQ(w.create("nodes", "", labels(R"("node-role.kubernetes.io/db":"")"), me).code(),
+            Code::kForbidden);
+  ASSERT_TRUE(w.create("nodes", "", R"({"metadata":{"name":"n1"},"spec":{"taints":[
+                                        {"key":"own","effect":"NoSchedule"}]}})",
+                       me));
+  ASSERT_TRUE(w.patch("nodes", "", "n1", labels(R"("node-restriction.kubernetes.io/low":"")")));
+  for (const char* subresource : {"", "status"}) {
+    for (const char* label : {R"("node-restriction.kubernetes.io/low":null)",
+                              R"("a.node-restriction.kubernetes.io/pci":"true")",
+                              R"("node-role.kubernetes.io/control-plane":"")", R"("k8s.io/x":"")"})
+      EXPECT_TRUE(refused(labels(label), subresource)) << label << " " << subresource;
+    EXPECT_TRUE(refused(R"({"metadata":{"annotations":{"kubus.io/control-plane-tainted":""}}})",
+                        subresource));
+  }
+  EXPECT_TRUE(refused(R"({"spec":{"taints":null}})"));
+  EXPECT_TRUE(refused(R"({"metadata":{"ownerReferences":[
+                         {"apiVersion":"v1","kind":"Node","name":"gone","uid":"u"}]}})"));
+  EXPECT_TRUE(w.patch("nodes", "", "n1", labels(R"("disk":"ssd","topology.kubernetes.io/zone":"a",
+                      "node.kubernetes.io/pool":"b","notkubernetes.io/c":"")"),
+                      "", me));
+  EXPECT_TRUE(w.patch("nodes", "", "n1", R"({"status":{"capacity":{"cpu":"2"}}})", "status", me));
+  w.create_pod("mine", "n1");
+  EXPECT_EQ(w.patch("pods", "default", "mine", R"({"metadata":{"labels":{"app":"payments"}}})",
+                    "status", me)
+                .code(),
+            Code::kForbidden);
+}
+
 TEST(Actors, KubeletsMaintainTheVolumesOnTheirDisk) {
   StoreWorld w;
   auto volume = [&](const std::string& name, const std::string& node, const std::string& claim) {

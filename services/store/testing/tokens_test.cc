@@ -103,6 +103,15 @@ TEST_F(TokensTest, AKubeletGetsTokensForItsOwnPodsOnly) {
   json::object about = claims(good).at("kubernetes.io").as_object();
   EXPECT_EQ(about.at("pod").at("name"), "mine");
   EXPECT_EQ(about.at("node").at("name"), "n1");
+  EXPECT_EQ(about.at("node").at("uid"), world_.get("nodes", "", "n1").at("metadata.uid"));
+  ASSERT_TRUE(world_.create("pods", "default", R"({"metadata":{"name":"vault"},"spec":{
+    "nodeName":"n1","containers":[{"name":"c","image":"i"}],"volumes":[{"name":"v","projected":{
+    "sources":[{"serviceAccountToken":{"audience":"vault","path":"t"}}]}}]}})"));
+  auto for_vault = [&](const std::string& pod) {
+    return ask("default", R"({"audiences":["vault"],)" + bound(pod).substr(1));
+  };
+  EXPECT_TRUE(world_.call(for_vault("vault"), "kubelet:n1"));
+  EXPECT_EQ(world_.call(for_vault("mine"), "kubelet:n1").code(), Code::kForbidden);
   EXPECT_EQ(world_.call(ask("default", bound("other")), "kubelet:n1").code(), Code::kForbidden);
   EXPECT_EQ(world_.call(ask("default", "{}"), "kubelet:n1").code(), Code::kForbidden);
   EXPECT_EQ(world_.call(ask("default", bound("mine")), "kubelet:n3").code(), Code::kForbidden);

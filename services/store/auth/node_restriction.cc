@@ -1,0 +1,119 @@
+#include "services/store/auth/node_restriction.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "services/store/auth/roles.h"
+#include "services/store/kinds/kinds.h"
+#include "services/store/kinds/values.h"
+
+namespace kubus::store {
+namespace {
+
+namespace json = boost::json;
+using kinds::array_in;
+using kinds::object_in;
+
+constexpr std::array<std::string_view, 11> kKubeletLabels = {
+    "beta.kubernetes.io/arch",
+    "beta.kubernetes.io/instance-type",
+    "beta.kubernetes.io/os",
+    "failure-domain.beta.kubernetes.io/region",
+    "failure-domain.beta.kubernetes.io/zone",
+    "kubernetes.io/arch",
+    "kubernetes.io/hostname",
+    "kubernetes.io/os",
+    "node.kubernetes.io/instance-type",
+    "topology.kubernetes.io/region",
+    "topology.kubernetes.io/zone"};
+
+// Records that the control plane's taint was added once. A node that set it would get no taint.
+constexpr std::string_view kTaintedAnnotation = "kubus.io/control-plane-tainted";
+
+bool is_reserved_label(std::string_view key) {
+  size_t slash = key.find('/');
+  if (slash == std::string_view::npos) return false;
+  std::string domain = "." + std::string(key.substr(0, slash));
+  if (!domain.ends_with(".kubernetes.io") && !domain.ends_with(".k8s.io")) return false;
+  return !domain.ends_with(".kubelet.kubernetes.io") && !domain.ends_with(".node.kubernetes.io") &&
+         std::find(kKubeletLabels.begin(), kKubeletLabels.end(), key) == kKubeletLabels.end();
+}
+
+// Returns the reserved labels that are added, changed or removed: "a, b".
+std::string changed_reserved_labels(const json::object& before, const json::object& after) {
+  std::set<std::string_view> keys;
+  for (const json::object* labels : {&before, &after}) {
+    for (const auto& label : *labels) {
+      if (is_reserved_label(label.key()) && !kinds::same(before, after, label.key()))
+        keys.insert(label.key());
+    }
+  }
+  std::string out;
+  for (std::string_view key : keys) out.append(out.empty() ? "" : ", ").append(key);
+  return out;
+}
+
+// Each of these functions returns the forbidden action; "" if there is none.
+
+std::string forbidden_on_node(const NodeWrite& w) {
+  static const json::object kNothing;
+  if (w.name != w.node) return "modify another node";
+  const json::object& before = w.before == nullptr ? kNothing : *w.before;
+  const json::object &was = object_in(before, "metadata"), &is = object_in(w.after, "metadata");
+  std::string labels = changed_reserved_labels(object_in(was, "labels"), object_in(is, "labels"));
+  if (!labels.empty()) return "set or remove these labels: " + labels;
+  if (!kinds::same(object_in(was, "annotations"), object_in(is, "annotations"), kTaintedAnnotation))
+    return "modify the annotation " + std::string(kTaintedAnnotation);
+  if (w.before != nullptr && array_in(was, "ownerReferences") != array_in(is, "ownerReferences"))
+    return "modify ownerReferences";
+  if (w.of_status) return "";
+  const json::object &old_spec = object_in(before, "spec"), &spec = object_in(w.after, "spec");
+  if (kinds::has(spec, "configSource") && !kinds::same(old_spec, spec, "configSource"))
+    return "set configSource";
+  bool taints = w.before != nullptr && array_in(old_spec, "taints") != array_in(spec, "taints");
+  return taints ? "modify taints" : "";
+}
+
+std::string forbidden_on_pod(const NodeWrite& w) {
+  if (w.before == nullptr) return "create Pods";
+  if (kinds::text_in(object_in(w.after, "spec"), "nodeName") != w.node)
+    return "modify Pods of other nodes";
+  if (object_in(object_in(*w.before, "metadata"), "labels") !=
+      object_in(object_in(w.after, "metadata"), "labels"))
+    return "modify the labels of Pods";
+  for (const char* key : {"resourceClaimStatuses", "extendedResourceClaimStatus"}) {
+    if (!kinds::same(object_in(*w.before, "status"), object_in(w.after, "status"), key))
+      return std::string("modify status.") + key;
+  }
+  return "";
+}
+
+std::string forbidden_action(const NodeWrite& w) {
+  std::string_view resource = w.kind.resource;
+  if (resource == "nodes") return forbidden_on_node(w);
+  if (resource == "pods") return forbidden_on_pod(w);
+  if (resource == "leases" &&
+      kinds::text_in(object_in(w.after, "metadata"), "namespace") != "kube-node-lease")
+    return "modify leases outside of kube-node-lease";
+  bool named_as_node = resource == "leases" || resource == "csinodes";
+  return named_as_node && w.name != w.node ? "modify the objects of another node" : "";
+}
+
+}  // namespace
+
+std::string_view node_of_user(const wire::Identity& user) {
+  constexpr std::string_view kPrefix = "system:node:";
+  Subject subject = subject_of(user);
+  bool node = subject.user.starts_with(kPrefix) && subject.in_group("system:nodes");
+  return node ? subject.user.substr(kPrefix.size()) : std::string_view();
+}
+
+Status check_node_write(const NodeWrite& write) {
+  std::string action = forbidden_action(write);
+  if (action.empty()) return {};
+  return kinds::forbidden(write.kind, write.name,
+                          "node \"" + std::string(write.node) + "\" is not allowed to " + action);
+}
+
+}  // namespace kubus::store

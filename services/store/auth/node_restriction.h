@@ -1,0 +1,33 @@
+// Limits on the content of a node's writes, as in Kubernetes' NodeRestriction: a node must not
+// attract Pods, because it could then read their Secrets.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string_view>
+
+#include "schemas/lib/base/result.h"
+#include "schemas/lib/schema/registry.h"
+
+namespace kubus::wire {
+struct Identity;
+}
+
+namespace kubus::store {
+
+// Returns NAME for the user system:node:NAME in the group system:nodes; "" for other users.
+std::string_view node_of_user(const wire::Identity& user);
+
+struct NodeWrite {
+  std::string_view node;  // that writes
+  const schema::KindInfo& kind;
+  std::string_view name;
+  const boost::json::object* before;  // null: a create
+  const boost::json::object& after;
+  bool of_status = false;  // the spec is unchanged, and `before` may lack it
+};
+
+// Returns kForbidden if the write concerns another node, or changes a field that only the control
+// plane may set: the taints, owners and reserved labels of its Node, the labels and claims of Pods.
+Status check_node_write(const NodeWrite& write);
+
+}  // namespace kubus::store
