@@ -74,6 +74,7 @@ Status run_eviction(Scope& s, const json::object& eviction) {
   Transaction::Savepoint before = s.tx->savepoint();
   size_t claims = s.env.allocator.savepoint();
   Status done = spend_disruption(s, draft);
+  if (done) done = mark_evicted(s, &draft);
   if (done) done = remove_gracefully(s, &draft, remove);
   if (dry_run) {
     s.tx->rollback(before);

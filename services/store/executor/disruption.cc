@@ -136,4 +136,27 @@ Status spend_disruption(Scope& s, const Draft& pod) {
                           });
 }
 
+Status mark_evicted(Scope& s, Draft* pod) {
+  const json::object* known = condition_in(pod->old.get_object(), "DisruptionTarget");
+  if (known != nullptr && text_in(*known, "status") == "True") return {};
+  auto with_condition = [&](const json::object& o) {
+    json::object status = object_in(o, "status");
+    json::array others;
+    for (const json::value& v : array_in(status, "conditions")) {
+      if (text_in(object_of(v), "type") != "DisruptionTarget") others.push_back(v);
+    }
+    others.push_back(
+        json::object{{"type", "DisruptionTarget"},
+                     {"status", "True"},
+                     {"reason", "EvictionByEvictionAPI"},
+                     {"message", "evicted through the eviction API"},
+                     {"lastTransitionTime", codec::format_time(s.tx->time_ns() / kSecond)}});
+    status["conditions"] = std::move(others);
+    return status;
+  };
+  Status done = write_own_status({s.env, *s.tx, s.origin, *s.kind, s.ns, s.name, s.admission},
+                                 with_condition);
+  return done ? load(s, pod) : done;
+}
+
 }  // namespace kubus::store

@@ -9,4 +9,7 @@ namespace kubus::store {
 // now; kInternal: the Pod has several.
 Status spend_disruption(Scope& s, const Draft& pod);
 
+// Gives the Pod the condition DisruptionTarget, unless it has it, and loads it again.
+Status mark_evicted(Scope& s, Draft* pod);
+
 }  // namespace kubus::store

@@ -297,6 +297,21 @@ TEST(Eviction, ObeysTheDeleteOptions) {
   EXPECT_EQ(now.text("metadata.deletionTimestamp"), "");
 }
 
+TEST(Eviction, MarksThePodAsDisrupted) {
+  StoreWorld w;
+  w.create_pod("p", "n1");
+  w.create_pod("q", "n1");
+  ASSERT_TRUE(evict(w, "p", boost::json::object()));
+  ASSERT_TRUE(w.remove("pods", "default", "q"));
+  Got evicted = w.get("pods", "default", "p");
+  EXPECT_NE(evicted.text("metadata.deletionTimestamp"), "");
+  boost::json::value last = evicted.at("status.conditions").as_array().back();
+  EXPECT_EQ(last.at("type"), "DisruptionTarget");
+  EXPECT_EQ(last.at("status"), "True");
+  EXPECT_EQ(last.at("reason"), "EvictionByEvictionAPI");
+  EXPECT_NE(w.get("pods", "default", "q").at("status.conditions"), evicted.at("status.conditions"));
+}
+
 TEST(Eviction, OrphansDependentsOnRequest) {
   StoreWorld w;
   auto finalizers_after = [&](const char* pod, const boost::json::value& options) {
