@@ -138,19 +138,18 @@ std::optional<std::string> Object::field(std::string_view path) const {
   const schema::TypeInfo* type = kind_->type;
   // Selectors have their own name for the successful Pods of a Job.
   if (path == "status.successful") path = "status.succeeded";
+  // An Event's source is its component, which events.k8s.io has in another field.
+  if (path == "source" && kind_->kind == "Event") {
+    auto component = field("source.component");
+    return component && !component->empty() ? component : field("reportingComponent");
+  }
   while (true) {
     size_t dot = path.find('.');
     const FieldInfo* f = type->find(path.substr(0, dot));
     if (!f || f->is_list || f->is_map) return std::nullopt;
-    if (dot == std::string_view::npos) {
-      // An Event's source is selected by its component.
-      if (f->kind != ValueKind::kTable) return scalar_text(*table, *f);
-      path = "component";
-      if (!f->type->find(path)) return std::nullopt;
-    } else {
-      if (f->kind != ValueKind::kTable) return std::nullopt;
-      path.remove_prefix(dot + 1);
-    }
+    if (dot == std::string_view::npos) return scalar_text(*table, *f);
+    if (f->kind != ValueKind::kTable) return std::nullopt;
+    path.remove_prefix(dot + 1);
     table = table->GetPointer<const flatbuffers::Table*>(f->voffset);
     if (!table) return std::nullopt;
     type = f->type;

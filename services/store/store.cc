@@ -159,6 +159,11 @@ void Store::serve() {
   FirstObjects first{
       allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
       allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
+  for (ip::Family family : ip::kFamilies) {
+    std::string range = allocator_->cluster_ip_range(family);
+    if (!range.empty()) first.service_ranges.push_back(std::move(range));
+  }
+  first.now_unix_seconds = ports_.clock.wall_seconds();
   std::string id = ports_.random.uuid();
   if (state_->must_jump()) {
     intake_->push_own(announce_restore(state_->latest().revision(), ports_.clock.wall_seconds(),

@@ -20,6 +20,7 @@ constexpr const char* kAggregate = "rbac.authorization.k8s.io/aggregate-to-";
 
 constexpr const char* kRead = "get list watch";
 constexpr const char* kWrite = "create delete deletecollection patch update";
+constexpr const char* kReport = "create patch update";
 constexpr const char* kReadWrite = "create delete deletecollection get list patch update watch";
 
 // One rule of a role. Words are separated by spaces.
@@ -57,6 +58,78 @@ constexpr Rule kRules[] = {
      "certificatesigningrequests/selfnodeclient"},
     {"system:certificates.k8s.io:kubelet-serving-approver", "approve", "certificates.k8s.io", "signers",
      "kubernetes.io/kubelet-serving"},
+    {"system:certificates.k8s.io:legacy-unknown-approver", "approve", "certificates.k8s.io", "signers",
+     "kubernetes.io/legacy-unknown"},
+
+    // Kubus' own components have fixed roles. Add-ons bind these to their service accounts.
+    {"system:heapster", kRead, "", "events namespaces nodes pods"},
+    {"system:heapster", kRead, "extensions", "deployments"},
+    {"system:kube-aggregator", kRead, "", "endpoints services"},
+    {"system:kube-dns", "list watch", "", "endpoints services"},
+    {"system:kubelet-api-admin", "get list proxy watch", "", "nodes"},
+    {"system:kubelet-api-admin", "*", "",
+     "nodes/configz nodes/healthz nodes/log nodes/metrics nodes/pods nodes/proxy nodes/stats"},
+    {"system:node-problem-detector", "get", "", "nodes"},
+    {"system:node-problem-detector", "patch", "", "nodes/status"},
+    {"system:node-problem-detector", kReport, "", "events"},
+    {"system:node-proxier", "list watch", "", "endpoints services"},
+    {"system:node-proxier", kRead, "", "nodes"},
+    {"system:node-proxier", kReport, "", "events"},
+    {"system:node-proxier", "list watch", "discovery.k8s.io", "endpointslices"},
+    {"system:node-proxier", "list watch", "networking.k8s.io", "servicecidrs"},
+    {"system:persistent-volume-provisioner", "create delete get list watch", "", "persistentvolumes"},
+    {"system:persistent-volume-provisioner", "get list update watch", "", "persistentvolumeclaims"},
+    {"system:persistent-volume-provisioner", "create patch update watch", "", "events"},
+    {"system:persistent-volume-provisioner", kRead, "storage.k8s.io", "storageclasses"},
+    {"system:volume-scheduler", "get list patch update watch", "", "persistentvolumeclaims persistentvolumes"},
+    {"system:volume-scheduler", kRead, "storage.k8s.io", "storageclasses"},
+
+    {"system:kube-scheduler", kRead, "",
+     "namespaces nodes persistentvolumeclaims persistentvolumes pods replicationcontrollers services"},
+    {"system:kube-scheduler", "delete", "", "pods"},
+    {"system:kube-scheduler", "create", "", "bindings pods/binding"},
+    {"system:kube-scheduler", "patch update", "", "pods/status"},
+    {"system:kube-scheduler", "update", "", "pods/finalizers"},
+    {"system:kube-scheduler", kReport, "", "events"},
+    {"system:kube-scheduler", kRead, "apps", "replicasets statefulsets"},
+    {"system:kube-scheduler", "create", "authentication.k8s.io", "tokenreviews"},
+    {"system:kube-scheduler", "create", "authorization.k8s.io", "subjectaccessreviews"},
+    {"system:kube-scheduler", "create", "coordination.k8s.io", "leases"},
+    {"system:kube-scheduler", "get list update watch", "coordination.k8s.io", "leases", "kube-scheduler"},
+    {"system:kube-scheduler", kReadWrite, "coordination.k8s.io", "leasecandidates"},
+    {"system:kube-scheduler", kRead, "policy", "poddisruptionbudgets"},
+    {"system:kube-scheduler", kRead, "resource.k8s.io", "deviceclasses resourceclaims resourceclaims/status resourceslices"},
+    {"system:kube-scheduler", "create delete", "resource.k8s.io", "resourceclaims"},
+    {"system:kube-scheduler", "patch update", "resource.k8s.io", "resourceclaims resourceclaims/binding resourceclaims/status"},
+    {"system:kube-scheduler", kRead, "storage.k8s.io", "csidrivers csinodes csistoragecapacities volumeattachments"},
+
+    {"system:kube-controller-manager", "list watch", "*", "*"},
+    {"system:kube-controller-manager", "get", "", "configmaps namespaces"},
+    {"system:kube-controller-manager", "create get update", "", "secrets serviceaccounts"},
+    {"system:kube-controller-manager", "delete", "", "secrets"},
+    {"system:kube-controller-manager", "create", "", "serviceaccounts/token"},
+    {"system:kube-controller-manager", kReport, "", "events"},
+    {"system:kube-controller-manager", "create", "authentication.k8s.io", "tokenreviews"},
+    {"system:kube-controller-manager", "create", "authorization.k8s.io", "subjectaccessreviews"},
+    {"system:kube-controller-manager", "create", "coordination.k8s.io", "leases"},
+    {"system:kube-controller-manager", "get update", "coordination.k8s.io", "leases", "kube-controller-manager"},
+
+    {"system:node", kRead, "", "configmaps nodes pods secrets services"},
+    {"system:node", "get", "", "endpoints persistentvolumeclaims persistentvolumeclaims/status persistentvolumes serviceaccounts"},
+    {"system:node", "create", "", "nodes pods pods/eviction serviceaccounts/token"},
+    {"system:node", "patch update", "", "nodes nodes/status persistentvolumeclaims/status pods/status"},
+    {"system:node", "delete", "", "pods"},
+    {"system:node", kReport, "", "events"},
+    {"system:node", "create", "authentication.k8s.io", "tokenreviews"},
+    {"system:node", "create", "authorization.k8s.io", "localsubjectaccessreviews subjectaccessreviews"},
+    {"system:node", "create get list watch", "certificates.k8s.io", "certificatesigningrequests"},
+    {"system:node", "create delete get patch update", "coordination.k8s.io", "leases"},
+    {"system:node", kRead, "node.k8s.io", "runtimeclasses"},
+    {"system:node", "get", "resource.k8s.io", "resourceclaims"},
+    {"system:node", "deletecollection", "resource.k8s.io", "resourceslices"},
+    {"system:node", kRead, "storage.k8s.io", "csidrivers"},
+    {"system:node", "create delete get patch update", "storage.k8s.io", "csinodes"},
+    {"system:node", "get", "storage.k8s.io", "volumeattachments"},
 
     {"system:aggregate-to-view", kRead, "",
      "bindings configmaps endpoints events limitranges namespaces namespaces/status persistentvolumeclaims"
@@ -104,7 +177,8 @@ constexpr Aggregated kAggregated[] = {{"view", "edit"}, {"edit", "admin"}, {"adm
 
 // Bindings have the names of their roles.
 struct Binding {
-  const char *role, *groups;
+  const char *role, *subjects;
+  const char* subject_kind = "Group";
 };
 constexpr Binding kBindings[] = {
     {"cluster-admin", "system:masters"},
@@ -112,7 +186,11 @@ constexpr Binding kBindings[] = {
     {"system:discovery", "system:authenticated"},
     // Programs that scrape /metrics without a role worked before there were roles.
     {"system:monitoring", "system:authenticated system:monitoring"},
+    {"system:kube-controller-manager", "system:kube-controller-manager", "User"},
+    {"system:kube-scheduler", "system:kube-scheduler", "User"},
     {"system:node-bootstrapper", "system:bootstrappers"},
+    {"system:node-proxier", "system:kube-proxy", "User"},
+    {"system:volume-scheduler", "system:kube-scheduler", "User"},
     {"system:public-info-viewer", "system:authenticated system:unauthenticated"},
     {"system:service-account-issuer-discovery", "system:serviceaccounts"},
 };
@@ -131,6 +209,9 @@ json::object rule_of(const Rule& r) {
     return out;
   }
   out["apiGroups"] = json::array{r.group};
+  // Reviews name the group of the request, and Events are served in two.
+  if (std::string_view(r.resources) == "events")
+    out["apiGroups"] = json::array{"", "events.k8s.io"};
   out["resources"] = words(r.resources);
   if (*r.names != 0) out["resourceNames"] = words(r.names);
   return out;
@@ -165,14 +246,24 @@ void add_roles(const schema::KindInfo& kind, std::vector<DefaultObject>* out) {
 void add_bindings(const schema::KindInfo& kind, std::vector<DefaultObject>* out) {
   for (const Binding& b : kBindings) {
     json::array subjects;
-    for (const json::value& group : words(b.groups))
-      subjects.push_back(json::object{{"kind", "Group"}, {"apiGroup", kGroup}, {"name", group}});
+    for (const json::value& name : words(b.subjects))
+      subjects.push_back(
+          json::object{{"kind", b.subject_kind}, {"apiGroup", kGroup}, {"name", name}});
     out->push_back(
         {&kind,
          {{"metadata", meta_of(b.role, "")},
           {"subjects", std::move(subjects)},
           {"roleRef", {{"kind", "ClusterRole"}, {"apiGroup", kGroup}, {"name", b.role}}}}});
   }
+}
+
+// Charts of API extensions bind this Role to their service accounts.
+DefaultObject authentication_reader() {
+  json::object meta = meta_of("extension-apiserver-authentication-reader", "");
+  meta["namespace"] = "kube-system";
+  json::object rule = rule_of({"", kRead, "", "configmaps", "extension-apiserver-authentication"});
+  return {&schema::builtin_kind(kGroup, "roles"),
+          {{"metadata", std::move(meta)}, {"rules", json::array{std::move(rule)}}}};
 }
 
 // Returns the elements of both lists, those of `now` first; nullopt if `now` has all.
@@ -209,6 +300,7 @@ std::vector<DefaultObject> default_roles() {
   std::vector<DefaultObject> out;
   add_roles(schema::builtin_kind(kGroup, "clusterroles"), &out);
   add_bindings(schema::builtin_kind(kGroup, "clusterrolebindings"), &out);
+  out.push_back(authentication_reader());
   return out;
 }
 
@@ -216,9 +308,10 @@ std::vector<RoleRepair> missing_default_roles(const View& view) {
   std::vector<RoleRepair> out;
   for (DefaultObject& d : default_roles()) {
     std::string name(text_in(object_in(d.object, "metadata"), "name"));
-    Stored known = view.find(*d.kind, "", name);
+    std::string ns(text_in(object_in(d.object, "metadata"), "namespace"));
+    Stored known = view.find(*d.kind, ns, name);
     if (!known) {
-      out.push_back({RoleRepair::Action::kCreate, d.kind, name, std::move(d.object)});
+      out.push_back({RoleRepair::Action::kCreate, d.kind, ns, name, std::move(d.object)});
       continue;
     }
     Object object = known.object(*d.kind);
@@ -226,9 +319,9 @@ std::vector<RoleRepair> missing_default_roles(const View& view) {
     json::value value = codec::to_value(*d.kind, known.bytes.view());
     const json::object& now = value.get_object();
     if (object_in(now, "roleRef") != object_in(d.object, "roleRef")) {
-      out.push_back({RoleRepair::Action::kReplace, d.kind, name, std::move(d.object)});
+      out.push_back({RoleRepair::Action::kReplace, d.kind, ns, name, std::move(d.object)});
     } else if (json::object patch = repair_of(now, d.object); !patch.empty()) {
-      out.push_back({RoleRepair::Action::kPatch, d.kind, name, std::move(patch)});
+      out.push_back({RoleRepair::Action::kPatch, d.kind, ns, name, std::move(patch)});
     }
   }
   return out;

@@ -1,4 +1,4 @@
-// The ClusterRoles and ClusterRoleBindings that every cluster has. Tools and manifests refer to
+// The roles and bindings that every cluster has. Tools and manifests refer to
 // them by name.
 #pragma once
 
@@ -22,7 +22,7 @@ std::vector<DefaultObject> default_roles();
 struct RoleRepair {
   enum class Action : uint8_t { kCreate, kPatch, kReplace } action;
   const schema::KindInfo* kind;
-  std::string name;
+  std::string ns, name;
   boost::json::object object;  // whole, or a merge patch
 };
 

@@ -75,6 +75,13 @@ Result<json::value> canonical_after(Scope& s, const schema::KindInfo& body, json
   return doc;
 }
 
+// Ansible patches a scale with the apiVersion and kind of its workload, which Kubernetes ignores.
+void drop_type_of(const schema::KindInfo& workload, json::value* patch) {
+  json::object* members = patch->if_object();
+  if (members == nullptr || kinds::text_in(*members, "kind") != workload.kind) return;
+  for (const char* key : {"apiVersion", "kind"}) members->erase(key);
+}
+
 // If the patch makes the object invalid, reports the patch as invalid, not the input as malformed.
 Error blame_patch(const Scope& s, const Error& e) {
   if (e.code != Code::kBadRequest) return e;
@@ -91,6 +98,7 @@ Status run_patch(Scope& s) {
   std::string_view text = as_text(bytes_of(s.op.patch()));
   auto patch = codec::parse_json(text, &problems, s.memory);
   if (!patch) return patch.error();
+  if (s.subresource == "scale") drop_type_of(*s.kind, &*patch);
   Draft draft(s.memory);
   bool owners = text.find("managedFields") != std::string_view::npos;
   auto fields = owners ? patch::FieldsForm::kShown : patch::FieldsForm::kOpaque;

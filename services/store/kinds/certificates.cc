@@ -165,7 +165,7 @@ std::string signing_problem(const pki::SignerRules& rules, const json::object& s
 
 Status admit_approval(Context& ctx, const json::object& before, json::object& after) {
   json::object status = object_in(before, "status");
-  json::array conditions = combined(after, before);
+  json::array conditions = array_in(object_in(after, "status"), "conditions");
   json::value now(codec::format_time(ctx.now_unix_seconds));
   for (json::value& v : conditions) {
     json::object* c = v.if_object();

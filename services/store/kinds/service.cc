@@ -304,9 +304,10 @@ class Service final : public KindBehaviour {
         continue;
       }
       std::string range = ctx.allocator.cluster_ip_range(family);
-      std::string why = outcome == Outcome::kTaken        ? "another Service has this address"
-                        : outcome == Outcome::kOutOfRange ? "is not in the range " + range
-                                                          : "no address is left in " + range;
+      std::string why = outcome == Outcome::kTaken ? "provided IP is already allocated"
+                        : outcome == Outcome::kOutOfRange
+                            ? "provided IP is not in the valid range " + range
+                            : "no address is left in " + range;
       errors->invalid("spec.clusterIPs", wanted ? json::value(addresses) : json::value(), why);
       return;
     }
@@ -357,10 +358,12 @@ class Service final : public KindBehaviour {
       kept->insert(number);
       return;
     }
-    std::string why = outcome == Outcome::kTaken ? "another Service has this port"
-                      : outcome == Outcome::kOutOfRange
-                          ? "must be in the range " + ctx.allocator.node_port_range()
-                          : "no port is left in " + ctx.allocator.node_port_range();
+    // Clients match the beginning of these texts.
+    std::string why =
+        outcome == Outcome::kTaken ? "provided port is already allocated"
+        : outcome == Outcome::kOutOfRange
+            ? "provided port is not in the valid range " + ctx.allocator.node_port_range()
+            : "no port is left in " + ctx.allocator.node_port_range();
     errors->invalid(path, wanted, why);
   }
 };

@@ -150,10 +150,10 @@ void add_merge_patch(const schema::KindInfo& kind, const std::string& ns, const 
 
 void add_role_repair(const RoleRepair& repair, wire::RequestT* request) {
   if (repair.action == RoleRepair::Action::kPatch)
-    return add_merge_patch(*repair.kind, "", repair.name, repair.object, request);
+    return add_merge_patch(*repair.kind, repair.ns, repair.name, repair.object, request);
   if (repair.action == RoleRepair::Action::kReplace)
-    add(wire::Verb::Delete, *repair.kind, "", repair.name, request);
-  add_create(*repair.kind, "", repair.object, request);
+    add(wire::Verb::Delete, *repair.kind, repair.ns, repair.name, request);
+  add_create(*repair.kind, repair.ns, repair.object, request);
 }
 
 // Creates or corrects default/kubernetes of that kind.
@@ -163,6 +163,26 @@ void ensure(const View& view, const schema::KindInfo& kind, json::object wanted,
   if (!known) return add_create(kind, "default", wanted, request);
   if (contains(codec::to_value(kind, known.bytes.view()), wanted)) return;
   add_merge_patch(kind, "default", kApi, wanted, request);
+}
+
+// The ServiceCIDR shows the ranges of the store's options. Its ranges are immutable, so other
+// options replace it.
+void ensure_service_cidr(const View& view, const FirstObjects& options, wire::RequestT* request) {
+  const auto& kind = schema::builtin_kind("networking.k8s.io", "servicecidrs");
+  json::array cidrs(options.service_ranges.begin(), options.service_ranges.end());
+  json::object wanted{{"metadata", {{"name", kApi}}}, {"spec", {{"cidrs", std::move(cidrs)}}}};
+  Stored known = view.find(kind, "", kApi);
+  if (known && contains(codec::to_value(kind, known.bytes.view()), wanted)) return;
+  if (known) add(wire::Verb::Delete, kind, "", kApi, request);
+  add_create(kind, "", wanted, request);
+  json::object ready{{"type", "Ready"},
+                     {"status", "True"},
+                     {"reason", "Ready"},
+                     {"message", "Services get their addresses from these ranges"},
+                     {"lastTransitionTime", codec::format_time(options.now_unix_seconds)}};
+  json::object status{{"conditions", json::array{std::move(ready)}}};
+  add_merge_patch(kind, "", kApi, {{"status", std::move(status)}}, request);
+  request->operations.back()->subresource = "status";
 }
 
 bool reachable(const std::string& address) {
@@ -199,6 +219,7 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
   if (options.ingress && !view.head({&gateway, "", "", ""}))
     add_create(gateway, "", gateway_class(), &request);
   for (const RoleRepair& repair : missing_default_roles(view)) add_role_repair(repair, &request);
+  ensure_service_cidr(view, options, &request);
   ensure(view, core("services"), api_service(options), &request);
   if (!view.find(core("services"), "kube-system", kDns))
     add_create(core("services"), "kube-system", dns_service(options), &request);

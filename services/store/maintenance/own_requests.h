@@ -17,12 +17,14 @@ struct FirstObjects {
   std::string dns_service_ip;    // of Service kube-system/kube-dns; "": any
   bool ingress = false;          // whether to create the classes of Kubus' own Ingress controller
   std::string reserved_address;  // for token::kFirstMachineAnnotation; "": it stays as it is
+  std::vector<std::string> service_ranges = {};  // of ServiceCIDR kubernetes, IPv4 first
+  int64_t now_unix_seconds = 0;
 };
 
 // Returns a request that creates what `view` lacks of a cluster's first objects: namespaces, the
 // system's PriorityClasses, the default StorageClass, IngressClass, GatewayClass and roles, the
-// Services of the API and of DNS; and repairs the roles and the API's endpoint. nullopt: all is
-// there.
+// Services of the API and of DNS, the ServiceCIDR; and repairs the roles and the API's endpoint.
+// nullopt: all is there.
 std::optional<Payload> first_objects(const View& view, const FirstObjects& options,
                                      const std::string& id);
 // Returns a request for each namespace that publishes another certificate of the CA than `ca`, as

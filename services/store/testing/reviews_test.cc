@@ -100,6 +100,15 @@ TEST_F(Certificates, AreIssuedWhenTheirRequestsAreApproved) {
   EXPECT_THAT(std::string(as_text(*pem)), HasSubstr("BEGIN CERTIFICATE"));
 }
 
+TEST_F(Certificates, KeepOtherConditionsThatAreSentToTheirApproval) {
+  ASSERT_TRUE(w.create("certificatesigningrequests", "", request("client auth")));
+  Got got = w.patch("certificatesigningrequests", "", "jane",
+                    R"({"status":{"conditions":[{"type":"Seen","status":"True"}]}})", "approval");
+  ASSERT_TRUE(got) << got.message();
+  EXPECT_THAT(boost::json::serialize(got.at("status.conditions")), HasSubstr("Seen"));
+  EXPECT_EQ(got.text("status.certificate"), "");
+}
+
 TEST_F(Certificates, AreNotIssuedForOtherUsages) {
   ASSERT_TRUE(w.create("certificatesigningrequests", "", request("server auth")));
   Got approved = approve();

@@ -32,6 +32,26 @@ TEST_F(RolesTest, GrantInTheirNamespace) {
       "in the namespace \"kube-system\"");
 }
 
+TEST_F(RolesTest, OfKubernetesComponentsAreCreatedAtEachStart) {
+  const char* reader = "extension-apiserver-authentication-reader";
+  ASSERT_TRUE(w.remove("clusterroles", "", "system:node-proxier"));
+  ASSERT_TRUE(w.remove("roles", "kube-system", reader));
+  w.restart();
+  w.world.run_for(std::chrono::seconds(1));
+  EXPECT_TRUE(w.may("system:kube-proxy", List, "endpointslices", ""));
+  EXPECT_FALSE(w.may("system:kube-proxy", List, "secrets", ""));
+  EXPECT_TRUE(w.get("roles", "kube-system", reader));
+  EXPECT_TRUE(w.get("clusterroles", "", "system:kubelet-api-admin"));
+}
+
+TEST_F(RolesTest, DoNotLiftTheRestrictionOfNodes) {
+  w.grant("system:node:n1", "", "all", R"({"verbs":["*"],"apiGroups":[""],"resources":["*"]})");
+  w.create_pod("other", "n2");
+  wire::RequestT r = w.request(Delete, "pods", "default", "other");
+  r.on_behalf_of = identity("system:node:n1", {"system:nodes"});
+  EXPECT_THAT(w.call(std::move(r), "gateway").message(), HasSubstr("Pods of other nodes"));
+}
+
 TEST_F(RolesTest, GrantInTheWholeCluster) {
   w.grant("jane", "", "reader", kReadPods);
   EXPECT_TRUE(w.may("jane", List, "pods", ""));

@@ -246,6 +246,61 @@ TEST(Scale, IsReadAndWrittenAsScale) {
   EXPECT_EQ(w.get("deployments", "default", "d").at("metadata.generation"), 2);
 }
 
+TEST(Scale, AcceptsAPatchWithTheKindOfItsWorkload) {
+  StoreWorld w;
+  w.create("deployments", "default", kDeployment);
+  wire::RequestT r = StoreWorld::request(wire::Verb::Patch, "deployments", "default", "d");
+  std::string_view text = R"({"apiVersion":"apps/v1","kind":"Deployment","spec":{"replicas":4}})";
+  r.operations[0]->subresource = "scale";
+  r.operations[0]->patch_type = wire::PatchType::Strategic;
+  r.operations[0]->patch.assign(text.begin(), text.end());
+  Got scaled = w.call(std::move(r));
+  ASSERT_TRUE(scaled) << scaled.message();
+  EXPECT_EQ(w.get("deployments", "default", "d").at("spec.replicas"), 4);
+  EXPECT_FALSE(w.patch("deployments", "default", "d", R"({"kind":"Pod"})", "scale"));
+}
+
+TEST(KubernetesEvents, AreSelectedByTheirSourceOrElseTheirController) {
+  StoreWorld w;
+  auto create = [&](const std::string& name, const std::string& more) {
+    ASSERT_TRUE(w.create("events", "default",
+                         R"({"involvedObject":{"namespace":"default"},"metadata":{"name":")" +
+                             name + "\"}," + more + "}"));
+  };
+  create("old", R"("source":{"component":"a"},"reportingComponent":"b")");
+  create("new", R"("reportingComponent":"a")");
+  EXPECT_EQ(w.list("events", "default", "", "source=a").items.size(), 2u);
+  EXPECT_EQ(w.list("events", "default", "", "source=b").items.size(), 0u);
+}
+
+TEST(ServiceCidr, ShowsTheRangeOfServicesAndReturnsAfterARestart) {
+  StoreWorld w;
+  ASSERT_TRUE(w.remove("servicecidrs", "", "kubernetes"));
+  w.restart();
+  w.world.run_for(std::chrono::seconds(1));
+  Got cidr = w.get("servicecidrs", "", "kubernetes");
+  EXPECT_EQ(cidr.at("spec.cidrs"), parse(R"(["10.96.0.0/16"])"));
+  EXPECT_EQ(cidr.at("status.conditions").at(0).at("status"), "True");
+  w.restart();
+  w.world.run_for(std::chrono::seconds(1));
+  EXPECT_EQ(w.get("servicecidrs", "", "kubernetes").object, cidr.object);
+}
+
+TEST(NodePorts, AreRefusedInTheWordsThatClientsMatch) {
+  StoreWorld w;
+  auto create = [&](const std::string& port) {
+    return w.create("services", "default",
+                    R"({"metadata":{"generateName":"s"},"spec":{"type":"NodePort","ports":[
+                        {"port":80,"nodePort":)" +
+                        port + "}]}}");
+  };
+  ASSERT_TRUE(create("30001"));
+  EXPECT_NE(create("30001").message().find("30001: provided port is already allocated"),
+            std::string::npos);
+  EXPECT_NE(create("80").message().find("80: provided port is not in the valid range"),
+            std::string::npos);
+}
+
 Got patch_as(StoreWorld& w, wire::PatchType type, std::string_view resource, std::string_view name,
              std::string_view text, wire::FieldValidation mode = wire::FieldValidation::Warn) {
   wire::RequestT r = StoreWorld::request(wire::Verb::Patch, resource, "default", name);
