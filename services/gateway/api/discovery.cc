@@ -173,8 +173,8 @@ std::string resource_list(const Groups& groups, const std::string& group,
 
 std::string version_document() {
   return json::serialize(json::object{{"major", "1"},
-                                      {"minor", "35"},
-                                      {"gitVersion", "v1.35.0+kubus"},
+                                      {"minor", "36"},
+                                      {"gitVersion", "v1.36.0+kubus"},
                                       {"gitCommit", ""},
                                       {"gitTreeState", "clean"},
                                       {"buildDate", "1970-01-01T00:00:00Z"},

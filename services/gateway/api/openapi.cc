@@ -223,7 +223,7 @@ struct OpenApi::Documents {
     json::object both;
     for (auto& [prefix, p] : paths) {
       json::object document{{"openapi", "3.0.0"},
-                            {"info", {{"title", "Kubus"}, {"version", "v1.35.0"}}},
+                            {"info", {{"title", "Kubus"}, {"version", "v1.36.0"}}},
                             {"paths", std::move(p)},
                             {"components", {{"schemas", std::move(schemas[prefix])}}}};
       v3[prefix] = json::serialize(document);
