@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "schemas/bus/envelope_generated.h"
@@ -82,10 +83,22 @@ constexpr const VerbInfo* verb_named(std::string_view name) {
   return nullptr;
 }
 
-// Whether a subresource of Pods is a byte stream, which is connected to.
+// Whether a subresource of Pods or Services is a byte stream, which is connected to.
 constexpr bool is_stream(std::string_view subresource) {
   return subresource == "log" || subresource == "exec" || subresource == "attach" ||
-         subresource == "portforward";
+         subresource == "portforward" || subresource == "proxy";
+}
+
+// A connect to subresource proxy names its target as [SCHEME:]NAME[:PORT], and has the method of
+// its HTTP request as the only word of `command`; the kubelet gets the Pod's address there. Returns
+// the verb that the method needs the permission for; nullopt if the method isn't served.
+constexpr std::optional<Verb> proxy_verb(std::string_view method) {
+  if (method == "GET" || method == "HEAD" || method == "OPTIONS") return Verb::Get;
+  if (method == "POST") return Verb::Create;
+  if (method == "PUT") return Verb::Update;
+  if (method == "PATCH") return Verb::Patch;
+  if (method == "DELETE") return Verb::Delete;
+  return std::nullopt;
 }
 
 }  // namespace kubus::wire

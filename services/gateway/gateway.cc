@@ -23,6 +23,7 @@
 #include "services/gateway/streams/messages.h"
 #include "services/gateway/streams/process.h"
 #include "services/gateway/streams/protocols.h"
+#include "services/gateway/streams/proxy.h"
 #include "services/gateway/watch/watcher.h"
 
 namespace kubus::gateway {
@@ -206,30 +207,35 @@ void Gateway::on_answer(Exchange& exchange, const ResourcePath& path, const std:
 }
 
 // The store authorizes the request and issues a ticket for the kubelet. A dry run only authorizes:
-// for upgrades that are not served, and for ports, each connection of which gets its own ticket.
+// for redirects, for upgrades that are not served, and for ports, each connection of which gets its
+// own ticket.
 void Gateway::handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePath& path) {
   const HttpRequest& r = exchange->request();
   bool forward = path.subresource == "portforward";
+  bool proxy = path.subresource == "proxy", redirect = proxy && lacks_proxy_slash(r);
   Status upgrade = forward                     ? check_forward_upgrade(r)
+                   : proxy                     ? Status()
                    : path.subresource == "log" ? check_log_upgrade(r)
                                                : check_process_upgrade(r);
   auto request = connect_request(r, path, ports_.clock.wall_ns());
   if (!request) return answer_error(*exchange, request.error(), path);
-  request->dry_run = forward || !upgrade;
-  client_.call(
-      *std::move(request), [this, exchange, path, forward, upgrade](Result<kit::Answer> answer) {
-        Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-        if (status) status = upgrade;
-        if (!status) {
-          failures_.Increment();
-          return answer_error(*exchange, status.error(), path);
-        }
-        if (forward) return forward_ports(exchange, path);
-        auto ticket = stream::ticket_of(answer->outcome());
-        if (!ticket) return answer_error(*exchange, ticket.error(), path);
-        if (path.subresource == "log") return answer_log(dialer_, *ticket, exchange, path);
-        answer_process(dialer_, *ticket, exchange, path);
-      });
+  request->dry_run = forward || redirect || !upgrade;
+  client_.call(*std::move(request), [this, exchange, path, forward, proxy, redirect,
+                                     upgrade](Result<kit::Answer> answer) {
+    Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+    if (status) status = upgrade;
+    if (!status) {
+      failures_.Increment();
+      return answer_error(*exchange, status.error(), path);
+    }
+    if (forward) return forward_ports(exchange, path);
+    if (redirect) return redirect_to_proxy_slash(*exchange);
+    auto ticket = stream::ticket_of(answer->outcome());
+    if (!ticket) return answer_error(*exchange, ticket.error(), path);
+    if (proxy) return answer_proxy(ports_.clock, dialer_, *ticket, exchange, path);
+    if (path.subresource == "log") return answer_log(dialer_, *ticket, exchange, path);
+    answer_process(dialer_, *ticket, exchange, path);
+  });
 }
 
 void Gateway::forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path) {

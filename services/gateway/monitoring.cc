@@ -43,6 +43,10 @@ class Monitoring::Measured final : public Exchange {
     count(101);
     return inner_->upgrade(protocol);
   }
+  std::shared_ptr<WebSocket> switch_protocols(Headers headers) override {
+    count(101);
+    return inner_->switch_protocols(std::move(headers));
+  }
 
   const HttpRequest& request() const override { return inner_->request(); }
   void set_peer(Peer peer) override { inner_->set_peer(std::move(peer)); }

@@ -59,6 +59,19 @@ reach() { printf 'GET / HTTP/1.0\r\n\r\n' | busybox nc -w 5 127.0.0.1 "$port"; }
 for _ in 1 2 3; do expect "through a stream" reach; done
 kill "$forward"
 
+if command -v kubectl >/dev/null; then
+  say "kubectl reaches the Pod through the proxy subresource and over SPDY"
+  k=(kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache")
+  expect "through a stream" "${k[@]}" get --raw /api/v1/namespaces/default/pods/tool:8080/proxy/
+  refuse "refused" "${k[@]}" get --raw /api/v1/namespaces/default/pods/tool:8081/proxy/
+  KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false "${k[@]}" exec -i tool -- cat <"$work/big" | cmp - "$work/big"
+  KUBECTL_PORT_FORWARD_WEBSOCKETS=false "${k[@]}" port-forward tool :8080 >"$work/spdy" &
+  forward=$!
+  until_says Forwarding cat "$work/spdy"
+  expect "through a stream" curl -sS -m 20 "http://$(grep -om1 '127.0.0.1:[0-9]*' "$work/spdy")/"
+  kill "$forward"
+fi
+
 say "a client that doesn't read uses bounded memory and delays no event"
 "$bin/kubus" exec tool -- sh -c 'while true; do echo flood; done' > >(read -r _; read -rt 5 <> <(:) || true) 2>/dev/null &
 slow=$!

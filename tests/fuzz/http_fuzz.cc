@@ -1,10 +1,11 @@
 // Requests to the gateway: "METHOD TARGET\nheader: value\n…\n\nBODY". A translated request must be
-// well-formed.
+// well-formed. The body of a proxied request also serves as a page whose links are rewritten.
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/requests.h"
+#include "services/gateway/streams/proxy_text.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -28,6 +29,15 @@ gateway::HttpRequest read(fuzz::Input in, bool* well) {
   return r;
 }
 
+void check_proxy(const gateway::HttpRequest& r) {
+  gateway::ProxyUrl url = gateway::proxy_url(r);
+  KUBUS_CHECK(r.target.ends_with(url.path + url.query) && !url.prefix.starts_with("//"));
+  (void)gateway::proxied_head(r, url);
+  (void)gateway::rewrite_links(r.body, url);
+  // Without a prefix and a host, every link stays as it is.
+  KUBUS_CHECK(gateway::rewrite_links(r.body, {}) == r.body);
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -40,6 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto path = gateway::parse_resource_path(r.segments, kinds);
   if (!path) return 0;
   KUBUS_CHECK(path->kind != nullptr);
+  if (path->subresource == "proxy") check_proxy(r);
   std::string verb = gateway::verb_of(r, *path);
   if (verb.empty() || verb == "watch") return 0;
   auto request = gateway::translate(r, *path, verb, kinds);

@@ -1,6 +1,9 @@
 #include "agents/kubelet/stream/stream_service.h"
 
+#include <algorithm>
+
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/ip.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -30,6 +33,18 @@ LogOptions log_options(const wire::ConnectT& c) {
 
 std::string in_pod(const wire::StreamCommandT& c) {
   return "container \"" + c.container + "\" in pod \"" + c.name + "\"";
+}
+
+// Rejects unspecified, loopback, link-local and multicast addresses, and IPv4 inside IPv6: services
+// of the machine or of its cloud answer there.
+bool is_proxyable(const std::string& text) {
+  auto address = ip::parse_address(text);
+  if (!address) return false;
+  for (const char* range : {"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4", "::/64",
+                            "fe80::/10", "ff00::/8"}) {
+    if (ip::parse_range(range)->contains(*address)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -67,6 +82,7 @@ void StreamService::serve(const Command& command, Opened opened) {
   }
   if (command->operation == "log") return serve_log(*command, *view, std::move(opened));
   if (command->operation == "portforward") return serve_port(command, *view, std::move(opened));
+  if (command->operation == "proxy") return serve_proxy(command, *view, std::move(opened));
   if (command->operation == "exec" || command->operation == "attach")
     return serve_process(command, *view, std::move(opened));
   opened->end({Error(Code::kMethodNotAllowed, "this kubelet doesn't serve " + command->operation)});
@@ -127,6 +143,23 @@ void StreamService::serve_port(const Command& c, const PodWorkers::View& view, O
   if (!sandbox || !sandbox->ready)
     return opened->end({Error(Code::kBadRequest, "pod \"" + c->name + "\" is not running")});
   runtime_.open_port(sandbox->id, c->connect->port, joiner(hold(std::move(opened))));
+}
+
+// Unlike a forwarded port, this doesn't reach what listens on the Pod's loopback interface. Users
+// can write the addresses in the API, so the runtime must confirm the one in the command.
+void StreamService::serve_proxy(const Command& c, const PodWorkers::View& view, Opened opened) {
+  const SandboxStatus* sandbox = view.observed.sandbox();
+  std::string address = c->connect->command.empty() ? "" : c->connect->command[0];
+  if (!sandbox || !sandbox->ready || address.empty())
+    return opened->end({Error(Code::kUnavailable, "pod \"" + c->name + "\" is not running")});
+  std::vector<std::string> own = sandbox->ips;
+  if (own.empty()) own = {identity_.address, identity_.ipv6_address};
+  if (std::find(own.begin(), own.end(), address) == own.end() || !is_proxyable(address)) {
+    return opened->end(
+        {Error(Code::kBadRequest,
+               "the address " + address + " is not allowed for pod \"" + c->name + "\"")});
+  }
+  host_.dial(address, c->connect->port, joiner(hold(std::move(opened))));
 }
 
 // ---- logs ----

@@ -1,5 +1,6 @@
-// Serves byte streams on the store's command: logs, exec, attach and forwarded ports. The store has
-// authorized each one; only the holder of the ticket can connect. Loop thread only.
+// Serves byte streams on the store's command: logs, exec, attach, forwarded ports and proxied
+// connections. The store has authorized each one; only the holder of the ticket can connect. Loop
+// thread only.
 #pragma once
 
 #include <functional>
@@ -46,6 +47,7 @@ class StreamService {
   OnRuntimeStream joiner(std::shared_ptr<Waiting> waiting);
   void serve_process(const Command& c, const PodWorkers::View& view, Opened opened);
   void serve_port(const Command& c, const PodWorkers::View& view, Opened opened);
+  void serve_proxy(const Command& c, const PodWorkers::View& view, Opened opened);
   // Finds the run whose log is requested.
   Result<const ContainerStatus*> run_of(const wire::StreamCommandT& c,
                                         const PodWorkers::View& view) const;

@@ -25,6 +25,11 @@ struct FakeHost final : stream::StreamHost {
     accepts[a.ticket] = std::move(accept);
     return {};
   }
+  void dial(const std::string& address, int port, Dialed done) override {
+    dialed.push_back(address + ":" + std::to_string(port));
+    done(Error(Code::kUnavailable, "refused"));
+  }
+  std::vector<std::string> dialed;
   const std::string& endpoint() const override { return text; }
   const std::string& public_key() const override { return text; }
   std::map<std::string, Accept> accepts;
@@ -121,6 +126,27 @@ class StreamServiceTest : public testing::Test {
   std::optional<stream::End> end_;
   bool opened_ = false;
 };
+
+TEST_F(StreamServiceTest, AProxyReachesOnlyTheAddressesOfItsPod) {
+  auto attempt = [&](const std::string& address, std::vector<std::string> own) {
+    view_.observed.sandboxes.resize(1);
+    view_.observed.sandboxes[0].ready = true;
+    view_.observed.sandboxes[0].ips = std::move(own);
+    wire::ConnectT to;
+    to.command = {address};
+    to.port = 80;
+    command("proxy", std::move(to));
+    connect();
+    return end_.value().status.error().code;
+  };
+  EXPECT_EQ(attempt("fd00::7", {"10.244.0.7", "fd00::7"}), Code::kUnavailable);
+  EXPECT_EQ(attempt("192.0.2.1", {}), Code::kUnavailable) << "on the node's network";
+  EXPECT_EQ(attempt("192.0.2.1", {"10.244.0.7"}), Code::kBadRequest);
+  EXPECT_EQ(attempt("10.244.0.8", {"10.244.0.7"}), Code::kBadRequest);
+  for (const char* address : {"127.0.0.2", "::1", "169.254.7.7", "fe80::1", "::ffff:7f00:1"})
+    EXPECT_EQ(attempt(address, {address}), Code::kBadRequest) << address;
+  EXPECT_EQ(door_.dialed, (std::vector<std::string>{"fd00::7:80", "192.0.2.1:80"}));
+}
 
 TEST_F(StreamServiceTest, ALogIsSentAndFollowedToItsEnd) {
   log(0, "one");

@@ -24,6 +24,9 @@ class StreamHost {
   // Admits the client with that ticket once, within `valid`. Returns kTooManyRequests, or kTimeout
   // if the ticket has expired.
   virtual Status expect(const Admission& admission, bus::Duration valid, Accept accept) = 0;
+  // Opens a TCP connection from this machine, as a stream (tcp.h). The caller checks the address.
+  using Dialed = std::function<void(Result<std::unique_ptr<Stream>>)>;
+  virtual void dial(const std::string& address, int port, Dialed done) = 0;
   // What clients connect to, and the public key that identifies it.
   virtual const std::string& endpoint() const = 0;
   virtual const std::string& public_key() const = 0;

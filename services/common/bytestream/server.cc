@@ -6,6 +6,7 @@
 
 #include "services/common/bytestream/flow.h"
 #include "services/common/bytestream/keys.h"
+#include "services/common/bytestream/tcp.h"
 #include "services/common/bytestream/zmq_socket.h"
 
 namespace kubus::stream {
@@ -168,14 +169,19 @@ Result<std::unique_ptr<StreamServer>> StreamServer::open(boost::asio::io_context
                                                          bus::Ports ports, ServerOptions options) {
   auto impl = std::make_unique<Impl>(loop, ports, std::move(options));
   if (Status s = impl->start(); !s) return s.error();
-  return std::unique_ptr<StreamServer>(new StreamServer(std::move(impl)));
+  return std::unique_ptr<StreamServer>(new StreamServer(loop, std::move(impl)));
 }
 
-StreamServer::StreamServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+StreamServer::StreamServer(boost::asio::io_context& loop, std::unique_ptr<Impl> impl)
+    : loop_(loop), impl_(std::move(impl)) {}
 StreamServer::~StreamServer() = default;
 
 Status StreamServer::expect(const Admission& admission, bus::Duration valid, Accept accept) {
   return impl_->expect(admission, valid, std::move(accept));
+}
+
+void StreamServer::dial(const std::string& address, int port, Dialed done) {
+  dial_tcp(loop_, address, port, std::move(done));
 }
 
 const std::string& StreamServer::endpoint() const {

@@ -29,13 +29,15 @@ class StreamServer final : public StreamHost {
   StreamServer(const StreamServer&) = delete;
 
   Status expect(const Admission& admission, bus::Duration valid, Accept accept) override;
+  void dial(const std::string& address, int port, Dialed done) override;
   const std::string& endpoint() const override;
   const std::string& public_key() const override;
   size_t streams() const;
 
  private:
   struct Impl;
-  explicit StreamServer(std::unique_ptr<Impl> impl);
+  StreamServer(boost::asio::io_context& loop, std::unique_ptr<Impl> impl);
+  boost::asio::io_context& loop_;
   std::unique_ptr<Impl> impl_;
 };
 

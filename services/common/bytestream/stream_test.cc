@@ -1,14 +1,21 @@
 // Tests encrypted streams over real sockets on loopback.
 #include <gtest/gtest.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <optional>
+#include <thread>
 
 #include "bus/host/loop_clock.h"
 #include "bus/sim/world.h"
+#include "services/common/bytestream/bridge.h"
 #include "services/common/bytestream/client.h"
 #include "services/common/bytestream/keys.h"
 #include "services/common/bytestream/server.h"
+#include "services/common/bytestream/tls.h"
+#include "services/common/pki/pki.h"
 
 namespace kubus::stream {
 namespace {
@@ -86,6 +93,60 @@ class Streams : public ::testing::Test {
   std::unique_ptr<StreamServer> server_;
   std::unique_ptr<StreamClient> client_ = std::make_unique<StreamClient>(loop_, ports_);
 };
+
+// Serves one connection with TLS: reads `size` bytes and sends them back.
+void echo_over_tls(int listener, size_t size) {
+  pki::KeyPair keys = *pki::make_authority("pod", 1'700'000'000);
+  std::string pem = keys.certificate_pem + keys.key_pem, all(size, 0);
+  BIO* text = BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));
+  X509* certificate = PEM_read_bio_X509(text, nullptr, nullptr, nullptr);
+  EVP_PKEY* key = PEM_read_bio_PrivateKey(text, nullptr, nullptr, nullptr);
+  SSL_CTX* context = SSL_CTX_new(TLS_server_method());
+  SSL_CTX_use_cert_and_key(context, certificate, key, nullptr, 1);
+  SSL* ssl = SSL_new(context);
+  int socket = ::accept(listener, nullptr, nullptr);
+  SSL_set_fd(ssl, socket);
+  EXPECT_EQ(SSL_accept(ssl), 1);
+  size_t n = 0;
+  for (size_t at = 0; at < size && SSL_read_ex(ssl, &all[at], size - at, &n) == 1;) at += n;
+  SSL_write_ex(ssl, all.data(), size, &n);
+  ::close(socket);
+  SSL_free(ssl);
+  SSL_CTX_free(context);
+  EVP_PKEY_free(key);
+  X509_free(certificate);
+  BIO_free(text);
+}
+
+TEST_F(Streams, CarryTlsToATcpPort) {
+  boost::asio::ip::tcp::acceptor pod(loop_, {boost::asio::ip::address_v4::loopback(), 0});
+  std::string sent;
+  for (int i = 0; sent.size() < 4 * kWindowBytes; ++i) sent += std::to_string(i);
+  std::jthread server(echo_over_tls, pod.native_handle(), sent.size());
+  Ticket t = ticket();
+  Side client, node;
+  ASSERT_TRUE(expect(t, &node));
+  client.stream = connect_tls(*client_, t, client.handlers());
+  client.stream->write(Channel::kIn, sent);
+  EXPECT_TRUE(run([&] { return node.stream != nullptr; }));
+  std::unique_ptr<Bridge> bridge;
+  server_->dial("127.0.0.1", pod.local_endpoint().port(), [&](Result<std::unique_ptr<Stream>> tcp) {
+    node.stream->open();
+    bridge = std::make_unique<Bridge>(std::move(node.stream), *std::move(tcp), nullptr);
+  });
+  EXPECT_TRUE(run([&] { return client.end.has_value(); }));
+  EXPECT_TRUE(client.opened && client.end && client.end->status);
+  EXPECT_TRUE(client.text == sent) << client.text.size();
+}
+
+TEST_F(Streams, ReportAClosedTcpPort) {
+  boost::asio::ip::tcp::socket bound(loop_, {boost::asio::ip::address_v4::loopback(), 0});
+  std::string error;
+  server_->dial("127.0.0.1", bound.local_endpoint().port(),
+                [&](Result<std::unique_ptr<Stream>> tcp) { error = tcp.error().message; });
+  ASSERT_TRUE(run([&] { return !error.empty(); }));
+  EXPECT_NE(error.find("refused"), std::string::npos) << error;
+}
 
 TEST_F(Streams, CarryBytesBothWaysAndTheResult) {
   Side client, server;

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "services/common/http/tunnel.h"
 #include "services/common/http/websocket.h"
 
 namespace kubus::http {
@@ -129,6 +130,11 @@ class ExchangeImpl : public Exchange {
   std::shared_ptr<WebSocket> upgrade(std::string_view protocol) override {
     complete_ = true;
     return connection_->upgrade(request_, protocol);
+  }
+
+  std::shared_ptr<WebSocket> switch_protocols(Headers headers) override {
+    complete_ = true;
+    return connection_->tunnel(head_text(101, "", headers, true) + "\r\n");
   }
 
   void on_room(std::function<void()> f) override {
@@ -340,6 +346,17 @@ std::shared_ptr<WebSocket> Connection::upgrade(const HttpRequest& request,
   buffer_ = {};
   never_expire();
   return accept_websocket(std::move(stream_), request, protocol, shared_from_this());
+}
+
+std::shared_ptr<WebSocket> Connection::tunnel(std::string head) {
+  gone_ = true;
+  on_gone_ = on_room_ = nullptr;
+  std::string early(static_cast<const char*>(buffer_.cdata().data()), buffer_.size());
+  buffer_ = {};
+  never_expire();
+  auto socket = open_tunnel(std::move(stream_), std::move(early), shared_from_this());
+  socket->send(std::move(head));
+  return socket;
 }
 
 void Connection::close() {

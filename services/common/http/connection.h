@@ -68,6 +68,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void on_written(ErrorCode code, size_t bytes);
   void answered();
   std::shared_ptr<WebSocket> upgrade(const HttpRequest& request, std::string_view protocol);
+  std::shared_ptr<WebSocket> tunnel(std::string head);
   void discard_input();
   void expire_after(Clock::duration time) { deadline_ = Clock::now() + time; }
   void never_expire() { deadline_ = Clock::time_point::max(); }

@@ -36,6 +36,7 @@ struct Peer {
 
 struct HttpRequest {
   std::string method;
+  std::string target;                 // path and query as they were sent
   std::string path;                   // decoded, without query, without a trailing slash
   std::vector<std::string> segments;  // of the path, each decoded
   std::multimap<std::string, std::string, std::less<>> query;    // decoded
@@ -106,6 +107,9 @@ class Exchange {
   // Accepts the requested upgrade, which ends the exchange. `protocol`: the chosen subprotocol, or
   // "".
   virtual std::shared_ptr<WebSocket> upgrade(std::string_view protocol) = 0;
+  // Accepts an upgrade to another protocol with "101" and the headers, which ends the exchange. The
+  // result carries the connection's bytes without frames.
+  virtual std::shared_ptr<WebSocket> switch_protocols(Headers headers) = 0;
   // Called once when the client goes away before the answer is complete.
   virtual void on_gone(std::function<void()> f) = 0;
 };

@@ -142,6 +142,28 @@ void answer_sizes(const std::shared_ptr<Exchange>& e) {
              {});
 }
 
+TEST_F(ServerTest, AnotherProtocolGetsTheBytesOfTheConnection) {
+  std::shared_ptr<WebSocket> socket;
+  std::string heard;
+  serve([&](const std::shared_ptr<Exchange>& e) {
+    socket = e->switch_protocols({{"Upgrade", e->request().header("upgrade")}});
+    WebSocket::Handlers h;
+    h.message = [&](std::string_view part, bool) {
+      if (!heard.append(part).ends_with('.')) return;
+      socket->send(heard + std::string(1 << 20, 'x'));
+      std::exchange(socket, nullptr)->close();
+    };
+    socket->listen(std::move(h));
+  });
+  Client client(server->port());
+  client.write("POST /a HTTP/1.1\r\nUpgrade: echo\r\n\r\nearly ");
+  EXPECT_EQ(client.read_until("\r\n\r\n"),
+            "HTTP/1.1 101 Switching Protocols\r\nUpgrade: echo\r\n\r\n");
+  client.write("late.");
+  client.write("unread");
+  EXPECT_TRUE(client.read_all() == "early late." + std::string(1 << 20, 'x'));
+}
+
 TEST_F(ServerTest, ANewCertificateIsUsedWithoutARestart) {
   serve(answer_sizes);
   Client before(server->port());

@@ -46,6 +46,7 @@ bool split(std::string_view text, char by, F&& part) {
 }  // namespace
 
 bool parse_target(std::string_view target, HttpRequest* out) {
+  out->target = target;
   size_t question = std::min(target.find('?'), target.size());
   bool good = split(target.substr(0, question), '/', [&](std::string_view raw) {
     if (raw.empty()) return true;

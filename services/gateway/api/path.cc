@@ -9,11 +9,11 @@ namespace {
 
 using Segments = std::span<const std::string>;
 
-// RESOURCE[/NAME[/SUBRESOURCE]]
+// RESOURCE[/NAME[/SUBRESOURCE]], or RESOURCE/NAME/proxy/PATH
 std::optional<ResourcePath> parse_rest(const schema::Registry& kinds, const std::string& group,
                                        const std::string& version, const std::string& ns,
                                        Segments rest) {
-  if (rest.empty() || rest.size() > 3) return std::nullopt;
+  if (rest.empty() || (rest.size() > 3 && rest[2] != "proxy")) return std::nullopt;
   ResourcePath path{kinds.by_path(group, version, rest[0]), ns, "", ""};
   if (!path.kind) return std::nullopt;
   if (rest.size() > 1) path.name = rest[1];

@@ -20,7 +20,7 @@ struct ResourcePath {
 std::optional<ResourcePath> parse_resource_path(const std::vector<std::string>& segments,
                                                 const schema::Registry& kinds);
 
-// Returns true for subresources that are byte streams: log, exec, attach, portforward.
+// Returns true for subresources that are byte streams: log, exec, attach, portforward, proxy.
 bool is_stream(const ResourcePath& path);
 
 }  // namespace kubus::gateway

@@ -70,6 +70,8 @@ Result<wire::RequestT> connect_request(const HttpRequest& request, const Resourc
   connect->container = request.query_value("container");
   if (path.subresource == "log") {
     if (Status s = set_log(request, now_ns, connect.get()); !s) return s.error();
+  } else if (path.subresource == "proxy") {
+    connect->command = {request.method};
   } else if (path.subresource != "portforward") {
     set_run(request, connect.get());
   }

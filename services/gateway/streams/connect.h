@@ -1,5 +1,5 @@
-// Translates requests for byte streams (pods/log, exec, attach, portforward) into requests to the
-// store.
+// Translates requests for byte streams (pods/log, exec, attach, portforward, proxy) into requests
+// to the store.
 #pragma once
 
 #include "schemas/bus/envelope_generated.h"

@@ -16,6 +16,7 @@ using stream::SpdySession;
 using stream::Stream;
 
 constexpr const char* kProtocol = "SPDY/3.1+portforward.k8s.io";
+constexpr const char* kSpdyForward = "portforward.k8s.io";
 constexpr size_t kMaxConnections = 512;
 
 // A forwarded connection: two SPDY streams to the client, and a stream to the kubelet.
@@ -196,6 +197,7 @@ class Forward : public std::enable_shared_from_this<Forward> {
 }  // namespace
 
 Status check_forward_upgrade(const HttpRequest& request) {
+  if (choose_spdy_protocol(request, {kSpdyForward})) return {};
   if (is_websocket(request)) {
     if (choose_protocol(request, {kProtocol})) return {};
     if (choose_channel_protocol(request)) {
@@ -205,11 +207,15 @@ Status check_forward_upgrade(const HttpRequest& request) {
   }
   return Error(Code::kBadRequest, "port forwarding needs a WebSocket with the subprotocol " +
                                       std::string(kProtocol) +
-                                      " (kubectl 1.31 and later) or v4.channel.k8s.io");
+                                      " or v4.channel.k8s.io, or SPDY/3.1 with " + kSpdyForward);
 }
 
 void answer_forward(stream::StreamDialer& dialer, AskTicket ask,
                     const std::shared_ptr<Exchange>& exchange) {
+  if (choose_spdy_protocol(exchange->request(), {kSpdyForward})) {
+    return std::make_shared<Forward>(dialer, std::move(ask), accept_spdy(*exchange, kSpdyForward))
+        ->start();
+  }
   if (!choose_protocol(exchange->request(), {kProtocol})) {
     const ChannelProtocol& protocol = *choose_channel_protocol(exchange->request());
     return forward_over_channels(dialer, ask, exchange, protocol);

@@ -1,4 +1,4 @@
-// Port forwarding over a WebSocket: SPDY/3.1 inside it, as kubectl does it, or a channel protocol
+// Port forwarding over SPDY/3.1, plain or inside a WebSocket, or in a channel protocol
 // (channel_forward.h). Each connection of the client is a stream with its own ticket. Loop thread
 // only.
 #pragma once

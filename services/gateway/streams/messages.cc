@@ -65,6 +65,10 @@ class MessageExchange final : public Exchange,
     return exchange_->upgrade(protocol);
   }
 
+  std::shared_ptr<WebSocket> switch_protocols(Headers headers) override {
+    return exchange_->switch_protocols(std::move(headers));
+  }
+
   void on_gone(std::function<void()> f) override {
     gone_ = std::move(f);
     if (!socket_) exchange_->on_gone(gone_);

@@ -7,6 +7,7 @@
 #include "services/gateway/api/answers.h"
 #include "services/gateway/streams/channels.h"
 #include "services/gateway/streams/protocols.h"
+#include "services/gateway/streams/spdy_channels.h"
 
 namespace kubus::gateway {
 namespace {
@@ -46,12 +47,16 @@ std::string error_text(const End& end) {
   return end.exit_code == 0 ? "" : exit_message(end);
 }
 
+const ChannelProtocol* process_protocol(const HttpRequest& request) {
+  return is_websocket(request) ? choose_channel_protocol(request) : choose_spdy_channels(request);
+}
+
 class ProcessAnswer : public std::enable_shared_from_this<ProcessAnswer> {
  public:
   ProcessAnswer(std::shared_ptr<Exchange> exchange, ResourcePath path)
       : exchange_(std::move(exchange)),
         path_(std::move(path)),
-        protocol_(*choose_channel_protocol(exchange_->request())) {}
+        protocol_(*process_protocol(exchange_->request())) {}
 
   void start(stream::StreamDialer& dialer, const stream::Ticket& ticket) {
     keep_ = shared_from_this();
@@ -70,7 +75,8 @@ class ProcessAnswer : public std::enable_shared_from_this<ProcessAnswer> {
 
  private:
   void on_opened() {
-    socket_ = exchange_->upgrade(protocol_.name);
+    socket_ = is_websocket(exchange_->request()) ? exchange_->upgrade(protocol_.name)
+                                                 : accept_spdy_channels(*exchange_, protocol_);
     WebSocket::Handlers h;
     h.message = [weak = weak_from_this()](std::string_view part, bool begins) {
       if (auto self = weak.lock()) self->on_message(part, begins);
@@ -138,10 +144,10 @@ class ProcessAnswer : public std::enable_shared_from_this<ProcessAnswer> {
 }  // namespace
 
 Status check_process_upgrade(const HttpRequest& request) {
-  if (is_websocket(request) && choose_channel_protocol(request)) return {};
+  if (process_protocol(request) != nullptr) return {};
   return Error(Code::kBadRequest,
                "exec and attach need a WebSocket with the subprotocol v5.channel.k8s.io or an "
-               "earlier one (kubectl 1.30 and later)");
+               "earlier one, or SPDY/3.1 with v4.channel.k8s.io or an earlier one");
 }
 
 void answer_process(stream::StreamDialer& dialer, const stream::Ticket& ticket,

@@ -1,4 +1,4 @@
-// exec and attach over a WebSocket, in Kubernetes' channel protocols. Loop thread only.
+// exec and attach over a WebSocket or SPDY, in Kubernetes' channel protocols. Loop thread only.
 #pragma once
 
 #include <memory>
@@ -9,7 +9,7 @@
 
 namespace kubus::gateway {
 
-// Returns kBadRequest if the client doesn't ask for a WebSocket, or for one that is not served.
+// Returns kBadRequest if the client doesn't ask for an upgrade, or for one that is not served.
 Status check_process_upgrade(const HttpRequest& request);
 
 // Upgrades the connection when the kubelet has opened the stream; a refusal is an ordinary answer.

@@ -16,8 +16,22 @@ std::string trimmed(std::string_view text) {
 }
 
 std::vector<std::string> all_protocols(const HttpRequest& request) {
+  return header_items(request, "sec-websocket-protocol");
+}
+
+bool is_bearer(const std::string& protocol) {
+  return protocol.rfind(kBearerPrefix, 0) == 0;
+}
+
+}  // namespace
+
+bool is_websocket(const HttpRequest& request) {
+  return request.method == "GET" && to_lower(request.header("upgrade")) == "websocket";
+}
+
+std::vector<std::string> header_items(const HttpRequest& request, std::string_view name) {
   std::vector<std::string> out;
-  auto [begin, end] = request.headers.equal_range("sec-websocket-protocol");
+  auto [begin, end] = request.headers.equal_range(name);
   for (auto at = begin; at != end; ++at) {
     std::string_view rest = at->second;
     while (!rest.empty()) {
@@ -29,14 +43,18 @@ std::vector<std::string> all_protocols(const HttpRequest& request) {
   return out;
 }
 
-bool is_bearer(const std::string& protocol) {
-  return protocol.rfind(kBearerPrefix, 0) == 0;
+std::optional<std::string> choose_spdy_protocol(const HttpRequest& request,
+                                                const std::vector<std::string>& known) {
+  if (to_lower(request.header("upgrade")) != "spdy/3.1") return std::nullopt;
+  std::vector<std::string> offered = header_items(request, "x-stream-protocol-version");
+  auto found = std::find_first_of(known.begin(), known.end(), offered.begin(), offered.end());
+  return found == known.end() ? std::nullopt : std::optional(*found);
 }
 
-}  // namespace
-
-bool is_websocket(const HttpRequest& request) {
-  return request.method == "GET" && to_lower(request.header("upgrade")) == "websocket";
+std::shared_ptr<WebSocket> accept_spdy(Exchange& exchange, const std::string& protocol) {
+  return exchange.switch_protocols({{"Connection", "Upgrade"},
+                                    {"Upgrade", "SPDY/3.1"},
+                                    {"X-Stream-Protocol-Version", protocol}});
 }
 
 std::vector<std::string> offered_protocols(const HttpRequest& request) {

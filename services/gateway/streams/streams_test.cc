@@ -12,6 +12,8 @@
 #include "services/gateway/streams/messages.h"
 #include "services/gateway/streams/process.h"
 #include "services/gateway/streams/protocols.h"
+#include "services/gateway/streams/proxy.h"
+#include "services/gateway/streams/proxy_text.h"
 #include "services/gateway/testing/exchange.h"
 
 namespace kubus::gateway {
@@ -307,6 +309,229 @@ TEST_F(StreamsTest, OnlyWhatIsServedIsAccepted) {
   EXPECT_FALSE(check_process_upgrade(old.r));
   old.r.headers.emplace("sec-websocket-protocol", "v4.channel.k8s.io");
   EXPECT_TRUE(check_process_upgrade(old.r));
+}
+
+// A client of SPDY on the socket of an exchange.
+struct SpdyClient {
+  explicit SpdyClient(FakeSocket& s) : socket(s) {}
+  stream::SpdySession::Handlers handlers() {
+    stream::SpdySession::Handlers h;
+    h.send = [this](const std::string& b) { socket.receive(b); };
+    h.data = [this](uint32_t id, std::string_view b) { heard[id].append(b); };
+    h.finished = [this](uint32_t id) { over.insert(id); };
+    return h;
+  }
+  uint32_t open(const char* type) { return session.open({{"streamtype", type}}, false); }
+  void listen() {
+    for (const std::string& m : std::exchange(socket.sent, {})) ASSERT_TRUE(session.feed(m));
+  }
+  FakeSocket& socket;
+  std::map<uint32_t, std::string> heard;
+  std::set<uint32_t> over;
+  stream::SpdySession session{stream::SpdySession::Side::kClient, handlers()};
+};
+
+std::shared_ptr<FakeExchange> over_spdy(const char* target, const char* protocols) {
+  auto e = std::make_shared<FakeExchange>("POST", target);
+  e->r.headers = {{"upgrade", "SPDY/3.1"}, {"x-stream-protocol-version", protocols}};
+  return e;
+}
+
+TEST_F(StreamsTest, AProcessOverSpdyGetsInputAndSizes) {
+  auto e = over_spdy("/exec?stdin=1&stdout=1&tty=1", "v5.channel.k8s.io, v4.channel.k8s.io");
+  ASSERT_TRUE(check_process_upgrade(e->r));
+  answer_process(dialer, {}, e, path);
+  kubelet().end->open();
+  run();
+  EXPECT_EQ(e->headers.back().second, "v4.channel.k8s.io");
+  SpdyClient client(*e->socket);
+  client.open("error");
+  uint32_t in = client.open("stdin");
+  client.open("stdout");
+  client.session.send(client.open("resize"), "{}\n");
+  client.session.send(in, "typed");
+  client.session.finish(in);
+  run();
+  EXPECT_EQ(kubelet().in, "typed");
+  EXPECT_EQ(kubelet().sizes, "{}\n");
+  EXPECT_TRUE(kubelet().closed);
+  e->socket->receive("\x80 no frame of SPDY");
+  run();
+  EXPECT_TRUE(kubelet().ended);
+}
+
+TEST_F(StreamsTest, AProcessThatEndsAtOnceWaitsForTheStreamsOfSpdy) {
+  auto e = over_spdy("/exec?stdout=1&stderr=1", "v4.channel.k8s.io");
+  answer_process(dialer, {}, e, path);
+  kubelet().end->open();
+  kubelet().end->write(Channel::kOut, "out");
+  kubelet().end->write(Channel::kErr, "err");
+  kubelet().end->end({{}, 3});
+  run();
+  SpdyClient client(*e->socket);
+  uint32_t status = client.open("error"), out = client.open("stdout");
+  EXPECT_FALSE(e->socket->closed);
+  uint32_t err = client.open("stderr");
+  client.listen();
+  EXPECT_EQ(client.heard[out], "out");
+  EXPECT_EQ(client.heard[err], "err");
+  EXPECT_EQ(json::parse(client.heard[status]).at("reason"), "NonZeroExitCode");
+  EXPECT_EQ(client.over.size(), 3u);
+  EXPECT_TRUE(e->socket->closed);
+}
+
+TEST_F(StreamsTest, PortsAreForwardedOverPlainSpdy) {
+  auto e = over_spdy("/portforward", "portforward.k8s.io");
+  ASSERT_TRUE(check_forward_upgrade(e->r));
+  answer_forward(
+      dialer, [](int, const auto& done) { done(stream::Ticket{}); }, e);
+  EXPECT_EQ(e->status, 101);
+  SpdyClient client(*e->socket);
+  uint32_t data = client.session.open({{"streamtype", "data"}, {"port", "80"}}, false);
+  kubelet().end->open();
+  kubelet().end->write(Channel::kOut, "page");
+  run();
+  client.listen();
+  EXPECT_EQ(client.heard[data], "page");
+  e->socket->handlers.gone();
+}
+
+struct ProxyTest : StreamsTest {
+  const std::string prefix = "/api/v1/namespaces/n/pods/p:80/proxy";
+
+  std::shared_ptr<FakeExchange> request(const char* method, const std::string& rest) {
+    auto e = std::make_shared<FakeExchange>(method, prefix + rest);
+    e->r.headers = {{"host", "api:6443"}};
+    e->r.address = "192.0.2.5";
+    return e;
+  }
+  std::shared_ptr<FakeExchange> start(std::shared_ptr<FakeExchange> e) {
+    answer_proxy(clock, dialer, {}, e, path);
+    pod().end->open();
+    run();
+    return e;
+  }
+  FakeDialer::Kubelet& pod() { return *dialer.kubelets.back(); }
+  void answer(std::string_view bytes) {
+    pod().end->write(Channel::kOut, bytes);
+    run();
+  }
+  void close() {
+    pod().end->end({});
+    run();
+  }
+};
+
+TEST_F(ProxyTest, PassesARequestWithoutItsCredentials) {
+  auto e = request("PUT", "/a%2Fb//c/?x=%20");
+  e->r.body = "body";
+  e->r.headers.insert({{"authorization", "Bearer t"},
+                       {"impersonate-user", "u"},
+                       {"x-own", "1"},
+                       {"connection", "X-Hop"},
+                       {"x-hop", "1"},
+                       {"transfer-encoding", "chunked"},
+                       {"sec-websocket-protocol", "base64url.bearer.authorization.k8s.io.dA"}});
+  start(e);
+  EXPECT_EQ(pod().in,
+            "PUT /a%2Fb//c/?x=%20 HTTP/1.1\r\nHost: api:6443\r\nx-own: 1\r\n"
+            "X-Forwarded-For: 192.0.2.5\r\nX-Forwarded-Host: api:6443\r\n"
+            "X-Forwarded-Proto: https\r\nX-Forwarded-Uri: " +
+                prefix + "/a%2Fb//c/\r\nConnection: close\r\nContent-Length: 4\r\n\r\nbody");
+  for (char c : std::string_view("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 302 Found\r\n"
+                                 "Location: /login\r\nContent-Length: 2\r\n\r\nok"))
+    answer({&c, 1});
+  EXPECT_EQ(e->status, 302);
+  EXPECT_EQ(e->headers, (Headers{{"location", prefix + "/login"}}));
+  EXPECT_EQ(e->body, "ok");
+  EXPECT_TRUE(pod().ended);
+}
+
+TEST_F(ProxyTest, RedirectsToTheSlash) {
+  auto e = request("GET", "?a=b");
+  ASSERT_TRUE(lacks_proxy_slash(e->r));
+  redirect_to_proxy_slash(*e);
+  EXPECT_EQ(e->headers, (Headers{{"Location", prefix + "/?a=b"}}));
+  EXPECT_FALSE(lacks_proxy_slash(request("GET", "/")->r));
+  EXPECT_FALSE(lacks_proxy_slash(request("POST", "")->r));
+}
+
+TEST_F(ProxyTest, StreamsAnAnswerAtTheClientsPace) {
+  auto e = start(request("GET", "/"));
+  answer("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nfirst\r\n");
+  EXPECT_EQ(e->body, "first");
+  e->stuck = true;
+  answer("400000\r\n" + std::string(4 << 20, 'x') + "\r\n0\r\n\r\n");
+  EXPECT_LE(e->body.size(), stream::kRoomBytes + stream::kWindowBytes);
+  e->stuck = false;
+  e->take();
+  world.run_for(std::chrono::seconds(2));
+  EXPECT_EQ(e->body.size(), (4u << 20) + 5);
+  EXPECT_TRUE(e->finished);
+}
+
+TEST_F(ProxyTest, AnIncompleteAnswerIsNeverComplete) {
+  auto broken = start(request("GET", "/"));
+  answer("HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\nhalf");
+  close();
+  EXPECT_FALSE(broken->finished);
+  EXPECT_EQ(broken.use_count(), 1);
+  for (const char* text :
+       {"", "SSH-2.0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf",
+        "HTTP/1.1 101 Switching Protocols\r\n\r\n"}) {
+    auto e = start(request("GET", "/"));
+    answer(text);
+    close();
+    EXPECT_EQ(e->status, 503) << text;
+  }
+  auto silent = start(request("GET", "/"));
+  world.run_for(std::chrono::minutes(11));
+  EXPECT_EQ(silent->status, 504);
+}
+
+TEST_F(ProxyTest, HeadHasALengthAndNoBody) {
+  auto e = start(request("HEAD", "/"));
+  answer("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n");
+  EXPECT_TRUE(e->finished);
+  EXPECT_EQ(e->headers, (Headers{{"content-length", "9"}}));
+}
+
+TEST_F(ProxyTest, RewritesTheLinksOfPages) {
+  auto e = start(request("GET", "/"));
+  answer("HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<a hr");
+  answer("ef=\"/x\">a</a>");
+  close();
+  EXPECT_EQ(e->body, "<a href=\"" + prefix + "/x\">a</a>");
+  ProxyUrl url{"api", "/p", "", ""};
+  EXPECT_EQ(rewrite_links("<IMG alt='>' SRC = /A><form action='http://api/b'>", url),
+            "<IMG alt='>' SRC = /p/A><form action='/p/b'>");
+  for (const char* same : {"<a href=x title=/t>", "<a href='//api.example/x'>", "<a href=/p/x>",
+                           "<!-- <a href=/x> -->", "<script>'<a href=/x>'</script>", "1 < href=/x"})
+    EXPECT_EQ(rewrite_links(same, url), same);
+}
+
+TEST_F(ProxyTest, JoinsTheConnectionsAfterAnUpgrade) {
+  auto e = request("GET", "/ws");
+  e->r.headers.insert({{"connection", "keep-alive, Upgrade"}, {"upgrade", "websocket"}});
+  start(e);
+  EXPECT_NE(pod().in.find("Upgrade: websocket\r\nConnection: Upgrade\r\n"), std::string::npos);
+  answer("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n\r\nearly");
+  EXPECT_EQ(e->status, 101);
+  e->socket->receive("ping");
+  answer("pong");
+  EXPECT_TRUE(pod().in.ends_with("\r\n\r\nping"));
+  EXPECT_EQ(e->socket->sent, (std::vector<std::string>{"early", "pong"}));
+  close();
+  EXPECT_TRUE(e->socket->closed);
+}
+
+TEST_F(ProxyTest, ReportsAServerWithoutTls) {
+  path.name = "https:p:80";
+  auto e = start(request("GET", "/"));
+  EXPECT_EQ(pod().in.find("GET /"), std::string::npos);
+  answer("HTTP/1.1 400 Bad Request\r\n\r\n");
+  EXPECT_EQ(e->status, 503);
+  EXPECT_NE(e->body.find("TLS failed"), std::string::npos);
 }
 
 TEST_F(StreamsTest, PortsAreForwardedEachOnItsOwn) {

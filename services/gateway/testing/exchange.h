@@ -50,7 +50,8 @@ struct FakeExchange : Exchange {
     headers = std::move(h);
     finished = true;
   }
-  void start_stream(int s, std::string_view t, Headers) override {
+  void start_stream(int s, std::string_view t, Headers h) override {
+    headers = std::move(h);
     status = s;
     type = t;
     streamed = true;
@@ -65,6 +66,11 @@ struct FakeExchange : Exchange {
   void on_room(std::function<void()> f) override { room = std::move(f); }
   std::shared_ptr<WebSocket> upgrade(std::string_view p) override {
     protocol = p;
+    return socket;
+  }
+  std::shared_ptr<WebSocket> switch_protocols(Headers h) override {
+    status = 101;
+    headers = std::move(h);
     return socket;
   }
   void on_gone(std::function<void()> f) override { gone = std::move(f); }

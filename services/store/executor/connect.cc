@@ -6,6 +6,7 @@
 #include "services/common/bytestream/keys.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/dispatch.h"
+#include "services/store/executor/proxy_target.h"
 
 namespace kubus::store {
 namespace {
@@ -82,11 +83,22 @@ Status check_options(const wire::Connect& c, std::string_view operation, bool dr
     return Error(Code::kBadRequest, "you must specify at least one of stdin, stdout, stderr");
   if (operation == "portforward" && !dry_run && (c.port() < 1 || c.port() > 65535))
     return Error(Code::kBadRequest, "a port must be between 1 and 65535");
+  if (operation == "proxy" &&
+      (!c.command() || c.command()->size() != 1 || !wire::proxy_verb(text_of(c.command()->Get(0)))))
+    return Error(Code::kMethodNotAllowed,
+                 "the method must be GET, HEAD, OPTIONS, POST, PUT, PATCH or DELETE");
   if (operation != "log") return {};
   if (c.tail_lines().value_or(0) < 0)
     return Error(Code::kInvalid, "tailLines must not be negative");
   if (c.limit_bytes().value_or(1) < 1) return Error(Code::kInvalid, "limitBytes must be positive");
   return {};
+}
+
+Result<PodPort> connect_target(const Scope& s) {
+  if (s.subresource == "proxy") return proxy_target(s);
+  Stored stored = s.find(*s.kind, s.ns, s.name);
+  if (!stored) return not_found(*s.kind, s.name);
+  return PodPort{stored.object(*s.kind), s.op.connect()->port()};
 }
 
 std::string user_of(const Scope& s) {
@@ -103,16 +115,16 @@ Status run_connect(Scope& s) {
     return Error(Code::kBadRequest, "the request does not say what to connect to");
   const wire::Connect& wanted = *s.op.connect();
   if (Status st = check_options(wanted, s.subresource, s.dry_run); !st) return st;
-  Stored stored = s.find(*s.kind, s.ns, s.name);
-  if (!stored) return not_found(*s.kind, s.name);
-  Object object = stored.object(*s.kind);
+  auto target = connect_target(s);
+  if (!target) return target.error();
+  const Object& object = target->pod;
   const Pod* pod = object.as<Pod>();
   std::string_view node = pod->spec() ? text_of(pod->spec()->node_name()) : std::string_view();
   if (node.empty())
     return Error(Code::kBadRequest,
-                 "pod " + std::string(s.name) + " does not have a host assigned");
+                 "pod " + std::string(object.name()) + " does not have a host assigned");
   std::string container;
-  if (s.subresource != "portforward") {
+  if (s.subresource != "portforward" && s.subresource != "proxy") {
     auto chosen = choose_container(*pod->spec(), s.name, text_of(wanted.container()));
     if (!chosen) return chosen.error();
     container = *std::move(chosen);
@@ -130,12 +142,14 @@ Status run_connect(Scope& s) {
   command.expires_ms = s.env.ports.clock.wall_ns() / kNsPerMs + kTicketMs;
   command.operation = s.subresource;
   command.namespace_ = s.ns;
-  command.name = s.name;
+  command.name = object.name();
   command.uid = object.uid();
   command.container = container;
   command.user = user_of(s);
   command.connect = std::make_unique<wire::ConnectT>();
   wanted.UnPackTo(command.connect.get());
+  command.connect->port = target->port;
+  if (s.subresource == "proxy") command.connect->command = {target->address};
   flatbuffers::FlatBufferBuilder builder;
   builder.Finish(wire::StreamCommand::Pack(builder, &command));
   s.out->command = OutcomeData::Command{

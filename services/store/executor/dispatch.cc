@@ -27,9 +27,12 @@ bool names_object(const Scope& s) {
 }
 
 // Exec, attach and port forwarding need the permission to create; reading logs needs the one to
-// get.
+// get; a proxied request needs the one for its method.
 Verb authorized_as(const Scope& s) {
   if (s.op.verb() != Verb::Connect) return s.op.verb();
+  const auto* words = s.op.connect() == nullptr ? nullptr : s.op.connect()->command();
+  if (s.subresource == "proxy" && words != nullptr && words->size() == 1)
+    return wire::proxy_verb(text_of(words->Get(0))).value_or(Verb::Create);
   return s.subresource == "log" ? Verb::Get : Verb::Create;
 }
 

@@ -4,7 +4,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "services/store/testing/store_fixture.h"
+#include "services/store/testing/users_of_api.h"
 
 namespace kubus::store::testing {
 namespace {
@@ -45,7 +45,24 @@ class Connect : public ::testing::Test {
     return got;
   }
 
-  StoreWorld w_;
+  static wire::RequestT proxy(const char* resource, const std::string& name,
+                              const char* method = "GET") {
+    wire::RequestT r = ask("proxy", name);
+    r.operations[0]->resource = resource;
+    r.operations[0]->connect->command = {method};
+    return r;
+  }
+
+  // Returns "POD ADDRESS PORT" of the kubelet's command, or the error.
+  std::string target_of(const char* resource, const std::string& name) {
+    Got got = connect(proxy(resource, name));
+    if (!got) return got.message();
+    const auto* c = flatbuffers::GetRoot<wire::StreamCommand>(commands_.back().payload.data());
+    return c->name()->str() + " " + c->connect()->command()->Get(0)->str() + " " +
+           std::to_string(c->connect()->port());
+  }
+
+  ApiWorld w_;
   std::vector<std::unique_ptr<bus::Subscription>> subscriptions_;
   std::vector<bus::Message> commands_;
 };
@@ -161,6 +178,50 @@ TEST_F(Connect, OnlyUsersAndGatewaysCanConnect) {
   ASSERT_EQ(commands_.size(), 1u);
   const auto* command = flatbuffers::GetRoot<wire::StreamCommand>(commands_[0].payload.data());
   EXPECT_EQ(command->user()->str(), "ann");
+}
+
+TEST_F(Connect, AProxyLeadsToAPortOfAPod) {
+  ASSERT_TRUE(w_.create("pods", "default", R"({"metadata":{"name":"p"},"spec":{"nodeName":"n1",
+    "containers":[{"name":"c","image":"i","ports":[{"containerPort":53,"protocol":"UDP"},
+    {"containerPort":8080},{"name":"tls","containerPort":8443}]}]}})"));
+  ASSERT_TRUE(w_.patch("pods", "default", "p", R"({"status":{"podIP":"10.244.0.7"}})", "status"));
+  EXPECT_EQ(target_of("pods", "p"), "p 10.244.0.7 8080");
+  EXPECT_EQ(target_of("pods", "p:81"), "p 10.244.0.7 81");
+  EXPECT_EQ(target_of("pods", "https:p:tls"), "p 10.244.0.7 8443");
+  EXPECT_EQ(target_of("pods", "https:web:"), "web  443");
+  EXPECT_THAT(target_of("pods", "p:other"), HasSubstr("has no TCP port \"other\""));
+  EXPECT_THAT(target_of("pods", "p:99999999999"), HasSubstr("between 1 and 65535"));
+  EXPECT_THAT(target_of("pods", "ftp:p:21"), HasSubstr("must be NAME"));
+  EXPECT_THAT(target_of("pods", "none:80"), HasSubstr("\"none\" not found"));
+}
+
+TEST_F(Connect, AProxyLeadsToReadyPodsOfAServiceOnly) {
+  ASSERT_TRUE(w_.create("services", "default", R"({"metadata":{"name":"s"},"spec":{"ports":[
+    {"name":"a","port":80},{"name":"b","port":81}]}})"));
+  ASSERT_TRUE(w_.create("endpoints", "default", R"({"metadata":{"name":"s"},"subsets":[
+    {"ports":[{"name":"a","port":8080}],"addresses":[
+      {"ip":"10.244.0.7","targetRef":{"kind":"Pod","namespace":"default","name":"web"}}]},
+    {"ports":[{"name":"b","port":8081}],"addresses":[{"ip":"192.0.2.9"},
+      {"ip":"10.244.0.8","targetRef":{"kind":"Pod","namespace":"kube-system","name":"web"}}],
+     "notReadyAddresses":[
+      {"ip":"10.244.0.7","targetRef":{"kind":"Pod","namespace":"default","name":"web"}}]}]})"));
+  EXPECT_EQ(target_of("services", "s:a"), "web 10.244.0.7 8080");
+  EXPECT_EQ(target_of("services", "http:s:80"), "web 10.244.0.7 8080");
+  EXPECT_THAT(target_of("services", "s:b"), HasSubstr("no endpoints available"));
+  EXPECT_THAT(target_of("services", "s:82"), HasSubstr("has no TCP port"));
+  EXPECT_THAT(target_of("services", "s"), HasSubstr("choose a TCP port"));
+}
+
+TEST_F(Connect, AProxiedRequestNeedsThePermissionForItsMethod) {
+  w_.grant("jane", "default", "read", R"({"verbs":["get"],"apiGroups":[""],
+           "resources":["pods/proxy"],"resourceNames":["web:80"]})");
+  EXPECT_TRUE(w_.as("jane", proxy("pods", "web:80")));
+  EXPECT_TRUE(w_.as("jane", proxy("pods", "web:80", "HEAD")));
+  EXPECT_EQ(w_.as("jane", proxy("pods", "web:81")).code(), Code::kForbidden);
+  for (const char* method : {"POST", "PUT", "PATCH", "DELETE", "TRACE"})
+    EXPECT_EQ(w_.as("jane", proxy("pods", "web:80", method)).code(), Code::kForbidden) << method;
+  EXPECT_EQ(connect(proxy("pods", "web:80", "TRACE")).code(), Code::kMethodNotAllowed);
+  EXPECT_EQ(connect(proxy("pods", "web:80"), "kubelet:n1").code(), Code::kForbidden);
 }
 
 TEST_F(Connect, StreamsNeedTheVerbConnect) {

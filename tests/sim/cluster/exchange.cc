@@ -28,6 +28,9 @@ class SimExchange : public gateway::Exchange {
     if (auto call = call_.lock()) call->over = true;
   }
   std::shared_ptr<gateway::WebSocket> upgrade(std::string_view) override { return nullptr; }
+  std::shared_ptr<gateway::WebSocket> switch_protocols(gateway::Headers) override {
+    return nullptr;
+  }
   void on_gone(std::function<void()> f) override {
     if (auto call = call_.lock()) call->gone = std::move(f);
   }
