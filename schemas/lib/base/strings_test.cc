@@ -1,4 +1,5 @@
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/printable.h"
 
 #include <gtest/gtest.h>
 
@@ -33,6 +34,21 @@ TEST(JsonText, KeepsAllOtherCharacters) {
   }
   EXPECT_EQ(escaped(all), "<" + all);
   EXPECT_EQ(escaped(""), "<");
+}
+
+TEST(Printable, EscapesControlCharactersAndInvalidBytes) {
+  EXPECT_EQ(printable("a\x1b[2J\r\n\t\x7f"), "a\\u001b[2J\\r\\n\\t\\u007f");
+  EXPECT_EQ(printable("\xc2\x9b \x9b \xc2\n \xe6\x97"), "\\u009b \\x9b \\xc2\\n \\xe6\\x97");
+  EXPECT_EQ(printable("é 日本 \\n"), "é 日本 \\n");
+}
+
+TEST(Printable, AStreamCanBeCutAnywhere) {
+  std::string_view text = "日本\t\xc2\x9b\x1b\r\n";
+  for (size_t cut = 0; cut <= text.size(); ++cut) {
+    PrintableLines lines;
+    std::string first = lines.add(text.substr(0, cut));
+    EXPECT_EQ(first + lines.add(text.substr(cut)), "日本\t\\u009b\\u001b\\r\n") << cut;
+  }
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <cmath>
 
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/patch/fieldset.h"
@@ -430,8 +431,8 @@ class Encoder {
   }
 
   void unknown(const TypeInfo& type, std::string_view key) {
-    if (!problems_) return;
-    std::string where = path();
+    if (!problems_ || ++unknown_fields_ > kMaxProblems) return;
+    std::string where(start_of(path()));
     problems_->push_back(
         {"unknown field \"" + where + (where.empty() ? "" : ".") + std::string(key) + "\"",
          std::string(type.nearest(key))});
@@ -474,6 +475,7 @@ class Encoder {
   std::vector<Slot> slots_;
   std::vector<Step> steps_;
   Error error_;
+  size_t unknown_fields_ = 0;
   bool failed_ = false;
 };
 

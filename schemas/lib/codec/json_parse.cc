@@ -10,11 +10,10 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/json_stream.h"
+#include "schemas/lib/codec/limits.h"
 
 namespace kubus::codec {
 namespace {
-
-constexpr size_t kMaxJsonDepth = 200;
 
 // Builds the value and notices keys that an object has twice.
 class Handler {
@@ -121,7 +120,8 @@ class Handler {
   void note_key(const Key& key) {
     bool twice = seen(frames_.back(), text(key));
     keys_.push_back(key);
-    if (twice) problems_->push_back({"duplicate field \"" + path() + "\"", ""});
+    if (twice && problems_->size() < kMaxProblems)
+      problems_->push_back({"duplicate field \"" + path() + "\"", ""});
   }
 
   // Few keys are compared one by one; an object made to be costly meets the set.
@@ -140,14 +140,14 @@ class Handler {
 
   std::string path() const {
     std::string out;
-    for (size_t i = 0; i < frames_.size(); ++i) {
+    for (size_t i = 0; i < frames_.size() && out.size() < kMaxProblemPath; ++i) {
       if (frames_[i].array) {
         out += "[" + std::to_string(frames_[i].index) + "]";
         continue;
       }
       size_t end = i + 1 < frames_.size() ? frames_[i + 1].first_key : keys_.size();
       if (!out.empty()) out += '.';
-      out += text(keys_[end - 1]);
+      out += start_of(text(keys_[end - 1]));
     }
     return out;
   }
@@ -159,9 +159,13 @@ class Handler {
   std::string chars_;
 };
 
+std::string meaning_of(const boost::system::error_code& code) {
+  return code == json::error::too_deep ? too_deep() : code.message();
+}
+
 Error syntax_error(const boost::system::error_code& code, size_t offset) {
   return Error(Code::kBadRequest,
-               "malformed JSON at byte " + std::to_string(offset) + ": " + code.message());
+               "malformed JSON at byte " + std::to_string(offset) + ": " + meaning_of(code));
 }
 
 // Parses one value at the start of `text`. `*read`: how far it reaches, or where the error is.
@@ -169,7 +173,7 @@ std::optional<json::value> parse_one(std::string_view text, std::vector<Problem>
                                      json::storage_ptr sp, size_t* read,
                                      boost::system::error_code* error) {
   json::parse_options options;
-  options.max_depth = kMaxJsonDepth;
+  options.max_depth = kMaxNesting;
   json::basic_parser<Handler> parser(options, std::move(sp), problems);
   *read = parser.write_some(false, text.data(), text.size(), *error);
   if (*error) return std::nullopt;
@@ -216,7 +220,7 @@ JsonStream parse_json_stream(std::string_view text) {
     auto value = parse_one(text.substr(at), &d.problems, {}, &read, &error);
     if (!value) {
       out.error_at = at + read;
-      out.error = error.message();
+      out.error = meaning_of(error);
       return out;
     }
     d.value = *std::move(value);

@@ -64,11 +64,19 @@ std::string without_marks(std::string_view text) {
   }
 }
 
+// YAML also ends lines with a bare CR, which yaml-cpp doesn't read.
+void replace_bare_returns(std::string* text) {
+  for (size_t at = text->find('\r'); at != std::string::npos; at = text->find('\r', at + 1)) {
+    if ((*text)[at + 1] != '\n') (*text)[at] = '\n';
+  }
+}
+
 }  // namespace
 
 Result<std::string> decode_text(std::string_view bytes) {
   auto text = to_utf8(bytes);
   if (!text) return text;
+  replace_bare_returns(&*text);
   if (size_t line = malformed_line(*text)) {
     return Error(Code::kBadRequest, "line " + std::to_string(line) +
                                         ": the text is not valid UTF-8; save the file as UTF-8");

@@ -19,7 +19,8 @@ struct Document {
 };
 
 // Parses a file as it was saved: see decode_text(). Omits empty documents. kBadRequest "line 3,
-// column 7: …" or "line 3: …" for malformed text.
+// column 7: …" or "line 3: …" for malformed text. kTooLarge names the limit if an object, with its
+// aliases expanded, is larger than a request or is nested too deeply.
 Result<std::vector<Document>> parse_yaml(std::string_view bytes);
 std::string to_yaml(const json::value& value);
 

@@ -1,26 +1,34 @@
 #include <yaml-cpp/eventhandler.h>
-#include <yaml-cpp/yaml.h>
+#include <yaml-cpp/exceptions.h>
+#include <yaml-cpp/parser.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <charconv>
 #include <cmath>
-#include <sstream>
+#include <istream>
+#include <map>
 
 #include "schemas/lib/codec/json_stream.h"
+#include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/text_file.h"
 #include "schemas/lib/codec/yaml.h"
 
 namespace kubus::codec {
 namespace {
 
-// Aliases may name the same node again and again; this many nodes after expansion are more than any
-// manifest has.
-constexpr size_t kMaxNodes = 1'000'000;
-constexpr int kMaxYamlDepth = 200;
+// Of a document or an item of a list of objects, as in a request.
+constexpr size_t kMaxObjectText = 3 << 20;
 
-struct TooLarge {};
+struct TooLarge {
+  int line;  // from 0
+  std::string what;
+};
+
+TooLarge object_too_large(int line) {
+  return {line, "the object is too large; the limit is 3 MiB, with aliases expanded"};
+}
 
 template <class T>
 bool parses(const std::string& text, size_t from, T* out, int base) {
@@ -82,74 +90,196 @@ json::value plain(const std::string& t) {
   return json::value(t);
 }
 
-class Converter {
+// Passes the text to the parser. The parser reads an entire scalar or flow collection before it
+// reports anything of it, and keeps about 100 bytes for each token. This limits how far it can.
+class Lookahead : public std::streambuf {
  public:
-  explicit Converter(std::vector<Problem>* problems) : problems_(problems) {}
+  explicit Lookahead(std::string* text) : end_(text->data() + text->size()) {
+    setg(text->data(), text->data(), text->data());
+  }
 
-  json::value convert(const YAML::Node& node, int depth = 0) {
-    if (++nodes_ > kMaxNodes || depth > kMaxYamlDepth) throw TooLarge();
-    switch (node.Type()) {
-      case YAML::NodeType::Scalar:
-        return scalar(node);
-      case YAML::NodeType::Sequence: {
-        json::array out;
-        for (const auto& item : node)
-          out.push_back(convert_at("[" + std::to_string(out.size()) + "]", item, depth));
-        return out;
-      }
-      case YAML::NodeType::Map:
-        return map(node, depth);
-      default:
-        return nullptr;
-    }
+  void on_event(const YAML::Mark& mark) {
+    line_ = mark.line;
+    bytes_ = tokens_ = open_ = 0;
   }
 
  private:
-  // `step`: the end of the value's path.
-  json::value convert_at(const std::string& step, const YAML::Node& node, int depth) {
-    size_t parent = path_.size();
-    path_ += step;
-    json::value out = convert(node, depth + 1);
-    path_.resize(parent);
-    return out;
-  }
+  static constexpr ptrdiff_t kPiece = 4096;
+  // These characters also count within scalars, so the limits are beyond any real text.
+  static constexpr size_t kMaxTokens = 600'000, kMaxOpen = 50'000;
 
-  static json::value scalar(const YAML::Node& node) {
-    // yaml-cpp tags quoted scalars "!" and plain ones "?".
-    bool text = node.Tag() == "!" || node.Tag() == "tag:yaml.org,2002:str";
-    return text ? json::value(node.Scalar()) : plain(node.Scalar());
-  }
-
-  static std::string key_of(const YAML::Node& node) {
-    if (node.IsNull()) return "null";
-    if (!node.IsScalar()) throw YAML::Exception(node.Mark(), "a key must be a scalar");
-    // A no-break space for indentation would become an invisible part of the name.
-    const std::string& name = node.Scalar();
-    bool invisible = name.starts_with("\xC2\xA0") || name.starts_with("-\xC2\xA0");
-    if (invisible && node.Tag() != "!")
-      throw YAML::Exception(node.Mark(), "a no-break space is not a space in YAML; replace it");
-    return name;
-  }
-
-  json::value map(const YAML::Node& node, int depth) {
-    json::object out, merged;
-    for (const auto& member : node) {
-      std::string key = key_of(member.first);
-      if (key == "<<" && member.first.Tag() != "!") {
-        merge(convert(member.second, depth + 1), &merged);
-        continue;
-      }
-      std::string step = (path_.empty() ? "" : ".") + key;
-      if (out.contains(key)) {
-        problems_->push_back({"line " + std::to_string(member.first.Mark().line + 1) +
-                                  ": duplicate field \"" + path_ + step + "\"",
-                              ""});
-      }
-      out.insert_or_assign(key, convert_at(step, member.second, depth));
+  int_type underflow() override {
+    if (gptr() == end_) return traits_type::eof();
+    setg(eback(), gptr(), gptr() + std::min(kPiece, end_ - gptr()));
+    for (char c : std::string_view(gptr(), egptr())) {
+      bool opens = c == '[' || c == '{';
+      if (opens) ++open_;
+      if ((c == ']' || c == '}') && open_ > 0) --open_;
+      if (opens || c == ',' || c == ':') ++tokens_;
+      ++bytes_;
     }
+    if (open_ > kMaxOpen) throw TooLarge{line_, too_deep()};
+    if (bytes_ > 2 * kMaxObjectText) throw object_too_large(line_);
+    if (tokens_ > kMaxTokens) {
+      throw TooLarge{line_, "too many items in brackets or braces; the limit is " +
+                                std::to_string(kMaxTokens)};
+    }
+    return traits_type::to_int_type(*gptr());
+  }
+
+  char* end_;
+  int line_ = 0;
+  size_t bytes_ = 0, tokens_ = 0, open_ = 0;  // since the last event
+};
+
+// Builds the documents from the parser's events, and checks the limits before it copies anything.
+class DocumentBuilder : public YAML::EventHandler {
+ public:
+  DocumentBuilder(Lookahead* input, size_t text_bytes)
+      : input_(input), max_copied_(kMaxObjectText + 2 * text_bytes) {}
+
+  std::vector<Document> take() { return std::move(documents_); }
+
+  // The library makes empty documents without end of some malformed streams (",").
+  void OnDocumentStart(const YAML::Mark& mark) override {
+    if (mark.pos <= last_start_) throw YAML::Exception(mark, "no document can begin here");
+    last_start_ = mark.pos;
+    document_ = {};
+    anchors_.clear();
+    object_bytes_ = 0;
+  }
+  void OnDocumentEnd() override {
+    if (!document_.value.is_null()) documents_.push_back(std::move(document_));
+  }
+  void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    add_scalar(mark, anchor, "null", false);
+  }
+  void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
+                const std::string& text) override {
+    // yaml-cpp tags quoted scalars "!" and plain ones "?".
+    add_scalar(mark, anchor, text, tag == "!" || tag == "tag:yaml.org,2002:str");
+  }
+  void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    auto found = anchors_.find(anchor);
+    if (found == anchors_.end()) throw YAML::Exception(mark, "an alias can't be within its anchor");
+    begin_node(mark, found->second.bytes, found->second.levels);
+    add(copy_of(found->second, mark), mark, YAML::NullAnchor);
+  }
+  void OnSequenceStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t anchor,
+                       YAML::EmitterStyle::value) override {
+    open(json::array(), mark, anchor);
+  }
+  void OnSequenceEnd() override { close(); }
+  void OnMapStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t anchor,
+                  YAML::EmitterStyle::value) override {
+    open(json::object(), mark, anchor);
+  }
+  void OnMapEnd() override { close(); }
+
+ private:
+  struct Node {
+    json::value value;  // of a scalar: its text
+    size_t bytes = 1;   // of all scalars in it, and one for each node
+    size_t levels = 0;
+    bool plain = false;  // a scalar whose text can mean a number, a boolean or null
+  };
+  struct Collection {
+    Node node;
+    YAML::Mark mark;
+    YAML::anchor_t anchor;
+    std::optional<Node> key = {};  // of the value that is being read
+    json::object merged = {};
+  };
+
+  static std::string_view name_of(const Node& key) { return key.value.get_string(); }
+  static bool is_merge(const Node& key) { return key.plain && name_of(key) == "<<"; }
+
+  void begin_node(const YAML::Mark& mark, size_t bytes, size_t levels) {
+    input_->on_event(mark);
+    if (open_.empty()) document_.line = mark.line + 1;
+    bool is_item = open_.size() == 2 && open_[0].key && name_of(*open_[0].key) == "items" &&
+                   open_[1].node.value.is_array();
+    if (is_item) object_bytes_ = 0;
+    if ((object_bytes_ += bytes) > kMaxObjectText) throw object_too_large(mark.line);
+    if (open_.size() + levels > kMaxNesting) throw TooLarge{mark.line, too_deep()};
+  }
+
+  // Anchors hold copies too. The limit is for the entire text, which can have many objects.
+  Node copy_of(const Node& node, const YAML::Mark& mark) {
+    if ((copied_ += node.bytes) > max_copied_) {
+      throw TooLarge{mark.line,
+                     "aliases expand too far; the limit is 3 MiB and twice the size of the text"};
+    }
+    return node;
+  }
+
+  void add_scalar(const YAML::Mark& mark, YAML::anchor_t anchor, const std::string& text,
+                  bool quoted) {
+    begin_node(mark, text.size() + 1, 0);
+    add({json::value(text), text.size() + 1, 0, !quoted}, mark, anchor);
+  }
+
+  void open(json::value empty, const YAML::Mark& mark, YAML::anchor_t anchor) {
+    begin_node(mark, 1, 1);
+    open_.push_back({{std::move(empty), 1, 1}, mark, anchor});
+  }
+
+  void close() {
+    Collection done = std::move(open_.back());
+    open_.pop_back();
     // Members of the map itself take precedence over merged ones.
-    for (auto& m : merged) {
-      if (!out.contains(m.key())) out.emplace(m.key(), std::move(m.value()));
+    for (auto& m : done.merged) done.node.value.get_object().emplace(m.key(), std::move(m.value()));
+    add(std::move(done.node), done.mark, done.anchor);
+  }
+
+  void add(Node node, const YAML::Mark& mark, YAML::anchor_t anchor) {
+    if (anchor != YAML::NullAnchor) anchors_[anchor] = copy_of(node, mark);
+    if (open_.empty()) {
+      document_.value = value_of(std::move(node));
+      return;
+    }
+    Collection& parent = open_.back();
+    parent.node.bytes += node.bytes;
+    parent.node.levels = std::max(parent.node.levels, node.levels + 1);
+    if (json::array* list = parent.node.value.if_array()) {
+      list->push_back(value_of(std::move(node)));
+    } else if (!parent.key) {
+      set_key(std::move(node), mark);
+    } else if (is_merge(*parent.key)) {
+      merge(std::move(node.value), &parent.merged);
+      parent.key.reset();
+    } else {
+      parent.node.value.get_object()[name_of(*parent.key)] = value_of(std::move(node));
+      parent.key.reset();
+    }
+  }
+
+  static json::value value_of(Node node) {
+    return node.plain ? plain(std::string(name_of(node))) : std::move(node.value);
+  }
+
+  void set_key(Node key, const YAML::Mark& mark) {
+    if (!key.value.is_string()) throw YAML::Exception(mark, "a key must be a scalar");
+    // A no-break space for indentation would become an invisible part of the name.
+    std::string_view name = name_of(key);
+    if (key.plain && (name.starts_with("\xC2\xA0") || name.starts_with("-\xC2\xA0")))
+      throw YAML::Exception(mark, "a no-break space is not a space in YAML; replace it");
+    bool twice = !is_merge(key) && open_.back().node.value.get_object().contains(name);
+    open_.back().key = std::move(key);
+    if (!twice || document_.problems.size() >= kMaxProblems) return;
+    document_.problems.push_back(
+        {"line " + std::to_string(mark.line + 1) + ": duplicate field \"" + path() + "\"", ""});
+  }
+
+  std::string path() const {
+    std::string out;
+    for (const Collection& c : open_) {
+      if (out.size() >= kMaxProblemPath) break;
+      if (const json::array* list = c.node.value.if_array()) {
+        out += "[" + std::to_string(list->size()) + "]";
+      } else if (c.key && !is_merge(*c.key)) {
+        out.append(out.empty() ? "" : ".").append(start_of(name_of(*c.key)));
+      }
     }
     return out;
   }
@@ -162,42 +292,23 @@ class Converter {
     }
   }
 
-  std::vector<Problem>* problems_;
-  std::string path_;  // of the node being converted
-  size_t nodes_ = 0;
+  Lookahead* input_;
+  size_t max_copied_, copied_ = 0, object_bytes_ = 0;
+  int last_start_ = -1;
+  std::vector<Document> documents_;
+  Document document_;
+  std::vector<Collection> open_;
+  std::map<YAML::anchor_t, Node> anchors_;
 };
 
-// Sees a stream's documents begin. The library makes empty documents without end of some malformed
-// streams (","): one that begins no further on than the one before ends the reading.
-class Progress : public YAML::EventHandler {
- public:
-  void OnDocumentStart(const YAML::Mark& mark) override {
-    if (mark.pos <= last_) throw YAML::Exception(mark, "no document can begin here");
-    last_ = mark.pos;
-  }
-  void OnDocumentEnd() override {}
-  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                const std::string&) override {}
-  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                       YAML::EmitterStyle::value) override {}
-  void OnSequenceEnd() override {}
-  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                  YAML::EmitterStyle::value) override {}
-  void OnMapEnd() override {}
-
- private:
-  int last_ = -1;
-};
-
-std::vector<YAML::Node> load(const std::string& text) {
-  std::istringstream in{text};
+std::vector<Document> load(std::string* text) {
+  Lookahead input(text);
+  std::istream in(&input);
   YAML::Parser parser(in);
-  Progress progress;
-  while (parser.HandleNextDocument(progress)) {
+  DocumentBuilder builder(&input, text->size());
+  while (parser.HandleNextDocument(builder)) {
   }
-  return YAML::LoadAll(text);
+  return builder.take();
 }
 
 std::string_view line_of(std::string_view text, int number) {
@@ -273,26 +384,19 @@ Result<std::vector<Document>> parse_yaml(std::string_view bytes) {
   if (is_json) {
     json = parse_json_stream(text);
     if (json.error.empty()) return std::move(json.documents);
+    if (json.error == too_deep()) return Error(Code::kTooLarge, syntax_error(text, json).message);
   }
   // A block scalar ends with a newline, also where the file lacks its last one.
   if (!text.ends_with('\n')) text += '\n';
-  std::vector<Document> out;
   try {
-    for (const YAML::Node& node : load(text)) {
-      if (!node.IsDefined() || node.IsNull()) continue;
-      Document d;
-      d.line = node.Mark().line + 1;
-      d.value = Converter(&d.problems).convert(node);
-      out.push_back(std::move(d));
-    }
+    return load(&text);
   } catch (const YAML::Exception& e) {
     // Of JSON that isn't YAML either, the error that lies further on is the real one.
     bool json_got_further = is_json && static_cast<int64_t>(json.error_at) >= e.mark.pos;
     return json_got_further ? syntax_error(text, json) : syntax_error(text, e);
-  } catch (const TooLarge&) {
-    return Error(Code::kTooLarge, "the YAML is nested or expands too far");
+  } catch (const TooLarge& e) {
+    return Error(Code::kTooLarge, "line " + std::to_string(e.line + 1) + ": " + e.what);
   }
-  return out;
 }
 
 }  // namespace kubus::codec

@@ -247,5 +247,71 @@ TEST(Yaml, ZerosAreNoOtherEncoding) {
     EXPECT_FALSE(parse_yaml(text)) << text;
 }
 
+std::string repeated(std::string_view text, size_t times) {
+  std::string out;
+  for (size_t i = 0; i < times; ++i) out += text;
+  return out;
+}
+
+void expect_refused(const std::string& yaml, std::string_view limit) {
+  auto d = parse_yaml(yaml);
+  ASSERT_FALSE(d.ok()) << yaml.substr(0, 40);
+  EXPECT_EQ(d.error().code, Code::kTooLarge);
+  EXPECT_NE(d.error().message.find(limit), std::string::npos) << d.error().message;
+}
+
+TEST(ParseYaml, AliasesCountWithTheirBytes) {
+  std::string anchor = "a: &a " + std::string(100'000, 'x') + "\n";
+  EXPECT_TRUE(parse_yaml(anchor + "b: [" + repeated("*a, ", 20) + "]").ok());
+  expect_refused(anchor + "b: [" + repeated("*a, ", 1500) + "]", "3 MiB");
+  expect_refused(anchor + "b:\n" + repeated("- *a : 1\n", 1500), "3 MiB");
+  expect_refused(anchor + "items:\n" + repeated("- *a\n", 1500), "3 MiB");
+  expect_refused(repeated("---\n" + anchor + "b: [" + repeated("*a, ", 20) + "]\n", 3), "3 MiB");
+  expect_refused(repeated("&a [", 100) + std::string(100'000, 'x') + repeated("]", 100), "3 MiB");
+  EXPECT_FALSE(parse_yaml("&a [*a]").ok());
+}
+
+TEST(ParseYaml, TheSizeLimitIsForEachObject) {
+  std::string text(1'100'000, 'x');
+  expect_refused("a: " + repeated(text, 7), "3 MiB");
+  expect_refused("data:\n" + repeated("- " + text + "\n", 3), "3 MiB");
+  EXPECT_TRUE(parse_yaml("items:\n" + repeated("- " + text + "\n", 3)).ok());
+  expect_refused("- [" + repeated("b,", 700'000) + "]", "600000");
+}
+
+TEST(ParseYaml, NamesTheLimitOfDepth) {
+  for (size_t n : {300u, 1'000'000u}) {
+    for (const char* level : {"[", "{a: ", "- ", "{\"a\":"}) {
+      expect_refused(repeated(level, n) + "x", "200 levels");
+      expect_refused("a:\n  " + repeated(level, n) + "x", "200 levels");
+    }
+  }
+  std::string open = repeated("[", 150), close = repeated("]", 150);
+  expect_refused("a: &a " + open + close + "\nb: " + open + "*a" + close, "200 levels");
+}
+
+TEST(ParseYaml, ProblemsAreFewAndShort) {
+  std::string key(100'000, 'k');
+  for (const std::string& text :
+       {"? " + key + "\n: {" + repeated("a: 1, ", 5000) + "}",
+        "{\"" + key + "\": {" + repeated("\"a\":1,", 5000) + "\"b\":1}}"}) {
+    auto d = parse_yaml(text);
+    ASSERT_TRUE(d.ok()) << d.error().message;
+    ASSERT_EQ(d->at(0).problems.size(), 100u);
+    EXPECT_LT(d->at(0).problems[0].message.size(), 3000u);
+  }
+}
+
+TEST(ParseYaml, LinesCanEndWithCarriageReturns) {
+  EXPECT_EQ(as_json("a: 1\rb:\r  c: |\r    x\r    y\r"), R"({"a":1,"b":{"c":"x\ny\n"}})");
+  EXPECT_EQ(as_json("a: 1\r\nb: c: d\r").rfind("line 2, ", 0), 0u);
+}
+
+TEST(ToYaml, EscapesAllControlCharacters) {
+  json::value v = json::parse(R"(["a\u009b", "a\u007f\nb\n"])");
+  EXPECT_EQ(to_yaml(v), "- \"a\\u009b\"\n- \"a\\u007f\\nb\\n\"\n");
+  EXPECT_EQ(as_json(to_yaml(v)), json::serialize(v));
+}
+
 }  // namespace
 }  // namespace kubus::codec

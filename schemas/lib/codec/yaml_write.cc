@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <charconv>
 
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/yaml.h"
 
 namespace kubus::codec {
@@ -33,17 +34,12 @@ bool plain_is_safe(std::string_view s) {
         "null", "Null", "NULL", "y",     "Y",     "n",     "N"}) {
     if (s == word) return false;
   }
-  for (char c : s) {
-    if (static_cast<unsigned char>(c) < 0x20) return false;
-  }
-  return true;
+  return printable(s) == s;
 }
 
 bool fits_block(std::string_view s) {
   if (s.find('\n') == std::string_view::npos || s.front() == ' ' || s.front() == '\n') return false;
-  for (char c : s) {
-    if (static_cast<unsigned char>(c) < 0x20 && c != '\n' && c != '\t') return false;
-  }
+  if (PrintableLines().add(s) != s) return false;
   return s.find(" \n") == std::string_view::npos &&
          s.find(kByteOrderMark) == std::string_view::npos;
 }
@@ -128,7 +124,10 @@ class Emitter {
     key(s);
   }
 
-  void quoted(std::string_view s) { out_ += json::serialize(json::string(s.data(), s.size())); }
+  // YAML also needs escapes for DEL and the C1 controls, which JSON leaves as they are.
+  void quoted(std::string_view s) {
+    out_ += printable(json::serialize(json::string(s.data(), s.size())));
+  }
 
   void block(std::string_view s, int depth) {
     bool ends = s.back() == '\n';

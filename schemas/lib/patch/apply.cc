@@ -8,6 +8,7 @@
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 
 #include "schemas/lib/patch/managers.h"
 
@@ -18,6 +19,8 @@ using schema::FieldInfo;
 using schema::ListType;
 using schema::TypeInfo;
 using schema::ValueKind;
+
+constexpr size_t kMaxConflicts = 1000;  // that an error lists
 
 json::value merged(const TypeInfo& type, const json::object& live, const json::object& applied);
 
@@ -50,9 +53,11 @@ json::value merge_lists(const FieldInfo& f, const json::array& live, const json:
     }
     const json::value& e = applied[i];
     auto own = ours.find(applied_steps[i]);
-    bool deep = own != ours.end() && f.kind == ValueKind::kTable && !f.map_atomic &&
-                e.is_object() && own->second->is_object();
-    out.push_back(deep ? merged(*f.type, own->second->get_object(), e.get_object()) : e);
+    // A live element is merged once: repeating its key must not multiply it.
+    const json::value* mine = own == ours.end() ? nullptr : std::exchange(own->second, nullptr);
+    bool deep = mine != nullptr && f.kind == ValueKind::kTable && !f.map_atomic && e.is_object() &&
+                mine->is_object();
+    out.push_back(deep ? merged(*f.type, mine->get_object(), e.get_object()) : e);
     if (common == i && l < live.size()) ++l;
   }
   for (; l < live.size(); ++l) {
@@ -185,8 +190,10 @@ std::string conflict_step(std::string_view step) {
 
 void conflict_paths(const FieldSet& set, const std::string& path, std::vector<std::string>* out) {
   if (set.member) out->push_back(path);
-  for (const auto& [step, child] : set.steps)
+  for (const auto& [step, child] : set.steps) {
+    if (out->size() >= kMaxConflicts) return;
     conflict_paths(child, path + conflict_step(step), out);
+  }
 }
 
 std::string conflict_with(const Manager& m) {
@@ -199,7 +206,7 @@ std::vector<Cause> conflicts(const FieldSet& changed, const Manager& who,
                              const std::vector<Manager>& managers) {
   std::vector<Cause> out;
   for (const Manager& m : managers) {
-    if (same_manager(m, who)) continue;
+    if (same_manager(m, who) || out.size() >= kMaxConflicts) continue;
     std::vector<std::string> paths;
     conflict_paths(m.fields.set().common(changed), "", &paths);
     for (std::string& path : paths)
@@ -210,6 +217,7 @@ std::vector<Cause> conflicts(const FieldSet& changed, const Manager& who,
 
 Error conflict_error(std::vector<Cause> causes) {
   std::string message = "Apply failed with " + std::to_string(causes.size()) +
+                        (causes.size() >= kMaxConflicts ? " or more" : "") +
                         (causes.size() == 1 ? " conflict: " : " conflicts: ");
   for (size_t i = 0; i < causes.size(); ++i) {
     message += (i == 0 ? "" : "; ") + causes[i].message + ": " + causes[i].field;
@@ -269,16 +277,15 @@ Result<json::value> apply(const schema::KindInfo& kind, const json::value& live,
     tidy_managers(managers);
     return applied;
   }
-  FieldSet last, keep = set;
+  FieldSet last;
   int64_t last_time = 0;
+  auto is_other = [&](const Manager& m) { return !same_manager(m, next); };
   for (const Manager& m : *managers) {
-    if (same_manager(m, next)) {
-      last = m.fields.set();
-      last_time = m.time;
-    } else {
-      keep = keep.united(m.fields.set());
-    }
+    if (is_other(m)) continue;
+    last = m.fields.set();
+    last_time = m.time;
   }
+  FieldSet keep = set.united(fields_of(*managers, is_other));
   json::value result = applied_to(type, live, applied, last, keep);
   auto [changed, removed] = difference(type, live, result);
   if (!force) {

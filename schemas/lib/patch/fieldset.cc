@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <map>
 
 namespace kubus::patch {
 namespace {
@@ -33,13 +34,15 @@ Result<FieldSet> parse_level(const json::value& level, int depth) {
   if (depth > kMaxDepth) return malformed("too deep");
   FieldSet set;
   set.member = object->empty();
-  for (const auto& [key, below] : *object) {
+  std::map<std::string_view, const json::value*> sorted;  // `steps` is cheap to fill in order only
+  for (const auto& entry : *object) sorted.emplace(entry.key(), &entry.value());
+  for (const auto& [key, below] : sorted) {
     if (key == ".") {
       set.member = true;
       continue;
     }
     if (!is_step(key)) return malformed("unknown step " + std::string(key));
-    Result<FieldSet> child = parse_level(below, depth + 1);
+    Result<FieldSet> child = parse_level(*below, depth + 1);
     if (!child) return child;
     set.steps.emplace(key, *std::move(child));
   }
@@ -92,12 +95,15 @@ void gather(const FieldSet& set, const std::string& path, size_t most,
 }  // namespace
 
 FieldSet FieldSet::united(const FieldSet& other) const {
-  FieldSet out = *this;
-  out.member |= other.member;
+  FieldSet out;
+  out.member = member || other.member;
+  auto own = steps.begin();
   for (const auto& [step, child] : other.steps) {
-    auto [it, added] = out.steps.try_emplace(step, child);
-    if (!added) it->second = it->second.united(child);
+    for (; own != steps.end() && own->first < step; ++own) out.steps.insert(out.steps.end(), *own);
+    bool both = own != steps.end() && own->first == step;
+    out.steps.emplace_hint(out.steps.end(), step, both ? (own++)->second.united(child) : child);
   }
+  for (; own != steps.end(); ++own) out.steps.insert(out.steps.end(), *own);
   return out;
 }
 

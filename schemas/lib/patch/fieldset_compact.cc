@@ -1,5 +1,6 @@
 // The stored form: preorder. A node is one byte (step kind, member?, children?), a varint length
 // and the step's text without its prefix; kEnd follows the last child. The root has no node.
+#include <algorithm>
 #include <array>
 
 #include "schemas/lib/base/strings.h"
@@ -162,8 +163,8 @@ class Meeting {
       char kind = kKinds[head & 0x03];
       std::string_view text = next_text(&at_);
       const FieldSet* same = nullptr;
-      while (other != nullptr && theirs != other->steps.end() && before(theirs->first, kind, text))
-        ++theirs;
+      auto earlier = [&](const auto& step) { return before(step.first, kind, text); };
+      if (other != nullptr) theirs = std::partition_point(theirs, other->steps.end(), earlier);
       if (other != nullptr && theirs != other->steps.end() && theirs->first.front() == kind &&
           std::string_view(theirs->first).substr(2) == text)
         same = &theirs->second;

@@ -4,7 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
-#include <unordered_map>
+#include <map>
 
 #include "schemas/lib/patch/fieldset.h"
 
@@ -76,6 +76,29 @@ std::string set_step(const json::value& v) {
   return step;
 }
 
+// The elements of a map or list by their steps. A FieldSet keeps its steps in a sorted vector, so
+// they must be added in order: any other order takes quadratic time.
+using Elements = std::multimap<std::string, const json::value*>;
+
+Elements elements_of(const FieldInfo& f, const json::array& list) {
+  Elements out;
+  for (const json::value& e : list)
+    out.emplace(f.list_type == ListType::kSet ? set_step(e) : element_step(f, e), &e);
+  return out;
+}
+
+// Returns the entries of `map` that `other` lacks or has with another value, sorted by key.
+std::vector<const json::key_value_pair*> entries_of(const json::object& map,
+                                                    const json::object& other = {}) {
+  std::vector<const json::key_value_pair*> out;
+  for (const auto& entry : map) {
+    const json::value* same = other.if_contains(entry.key());
+    if (same == nullptr || *same != entry.value()) out.push_back(&entry);
+  }
+  std::sort(out.begin(), out.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
+  return out;
+}
+
 // Walks one value. With `all`, interior nodes are members too: new values are owned at every level.
 class Walker {
  public:
@@ -104,10 +127,11 @@ class Walker {
         map(f, v.get_object(), node);
         break;
       case Shape::kSet:
-        for (const json::value& e : v.get_array()) node->steps[set_step(e)].member = true;
+        for (const auto& e : elements_of(f, v.get_array())) node->steps[e.first].member = true;
         break;
       case Shape::kKeyed:
-        for (const json::value& e : v.get_array()) element(f, e, &node->steps[element_step(f, e)]);
+        for (const auto& [step, e] : elements_of(f, v.get_array()))
+          element(f, *e, &node->steps[step]);
         break;
     }
     node->member = all_ || node->steps.empty();
@@ -125,7 +149,8 @@ class Walker {
 
  private:
   void map(const FieldInfo& f, const json::object& object, FieldSet* node) {
-    for (const auto& [key, v] : object) map_value(f, v, &node->steps[field_step(key)]);
+    for (const auto* e : entries_of(object))
+      map_value(f, e->value(), &node->steps[field_step(e->key())]);
   }
 
   bool all_;
@@ -205,7 +230,7 @@ class Differ {
         map(f, before.get_object(), after.get_object(), out);
         break;
       case Shape::kSet:
-        set(before.get_array(), after.get_array(), out);
+        set(f, before.get_array(), after.get_array(), out);
         break;
       case Shape::kKeyed:
         list(f, before.get_array(), after.get_array(), out);
@@ -215,11 +240,10 @@ class Differ {
 
   void map(const FieldInfo& f, const json::object& before, const json::object& after,
            Difference* out) {
-    for (const auto& entry : after) {
-      std::string_view key = entry.key();
-      const json::value& a = entry.value();
+    for (const auto* entry : entries_of(after, before)) {
+      std::string_view key = entry->key();
+      const json::value& a = entry->value();
       const json::value* b = before.if_contains(key);
-      if (b != nullptr && *b == a) continue;
       if (b != nullptr && f.kind == ValueKind::kTable && b->is_object() && a.is_object()) {
         Difference below;
         fields(*f.type, b->get_object(), a.get_object(), &below, false, kDeep);
@@ -228,19 +252,22 @@ class Differ {
         Walker(true).map_value(f, a, &out->changed.steps[field_step(key)]);
       }
     }
-    for (const auto& [key, b] : before) {
-      if (!after.contains(key)) Walker(true).map_value(f, b, &out->removed.steps[field_step(key)]);
+    for (const auto* b : entries_of(before, after)) {
+      if (after.contains(b->key())) continue;
+      Walker(true).map_value(f, b->value(), &out->removed.steps[field_step(b->key())]);
     }
   }
 
-  void set(const json::array& before, const json::array& after, Difference* out) {
-    auto missing = [](const json::array& from, const json::array& in, FieldSet* into) {
-      for (const json::value& v : from) {
-        if (std::find(in.begin(), in.end(), v) == in.end()) into->steps[set_step(v)].member = true;
+  void set(const FieldInfo& f, const json::array& before, const json::array& after,
+           Difference* out) {
+    auto missing = [](const Elements& from, const Elements& in, FieldSet* into) {
+      for (const auto& [step, value] : from) {
+        if (!in.contains(step)) into->steps[step].member = true;
       }
     };
-    missing(after, before, &out->changed);
-    missing(before, after, &out->removed);
+    Elements was = elements_of(f, before), is = elements_of(f, after);
+    missing(is, was, &out->changed);
+    missing(was, is, &out->removed);
   }
 
   void element(const FieldInfo& f, const std::string& step, const json::value& before,
@@ -255,7 +282,8 @@ class Differ {
     put(step, std::move(below), out);
   }
 
-  using Index = std::unordered_map<std::string, const json::value*>;
+  // Sorted like Elements, with only the first element of each step.
+  using Index = std::map<std::string, const json::value*>;
   static Index index(const FieldInfo& f, const json::array& list) {
     Index out;
     for (const json::value& e : list) out.emplace(element_step(f, e), &e);

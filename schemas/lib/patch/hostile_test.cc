@@ -5,8 +5,10 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
+#include <ctime>
 #include <random>
 
+#include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/patch/ownership.h"
 #include "schemas/lib/patch/patch.h"
 
@@ -95,6 +97,80 @@ TEST(Hostile, AnyShapeIsRefusedOrMerged) {
   }
   EXPECT_GT(refused, 100);
   EXPECT_GT(merged, 100);
+}
+
+// A Pod with `n` labels, finalizers and variables, in descending order.
+json::value large_pod(int n, const std::string& prefix) {
+  json::object labels;
+  json::array finalizers, env;
+  for (int i = n; i > 0; --i) {
+    std::string name = prefix + std::to_string(1'000'000 + i);
+    labels[name] = "v";
+    finalizers.emplace_back(name);
+    env.push_back(json::object{{"name", name}});
+  }
+  json::array containers;
+  containers.push_back(json::object{{"name", "c"}, {"env", env}});
+  return json::object{{"metadata", {{"labels", labels}, {"finalizers", finalizers}}},
+                      {"spec", {{"containers", containers}}}};
+}
+
+// Returns the processor time of each kind of write.
+std::map<std::string, clock_t> time_writes(int n) {
+  const schema::KindInfo& kind = schema::builtin_kind("", "Pod");
+  json::value first = large_pod(n, "b"), second = large_pod(n, "a"), doc = first;
+  std::map<std::string, clock_t> out;
+  clock_t start = std::clock();
+  auto lap = [&](const char* name) {
+    clock_t now = std::clock();
+    out[name] = now - std::exchange(start, now);
+  };
+  EXPECT_TRUE(strategic_merge(*kind.type, doc, second));
+  EXPECT_EQ(doc.at("metadata").at("finalizers").as_array().size(), static_cast<size_t>(2 * n));
+  lap("strategic");
+  Difference made = difference(*kind.type, first, second);
+  EXPECT_EQ(made.removed.paths(SIZE_MAX).size(), static_cast<size_t>(3 * n));
+  lap("difference");
+  json::value shown = made.changed.united(made.removed).to_fields_v1();
+  json::object reversed;
+  for (const auto& label : second.at("metadata").at("labels").as_object())
+    reversed["f:" + std::string(label.key())] = json::object();
+  EXPECT_TRUE(FieldSet::from_fields_v1(reversed) && FieldSet::from_fields_v1(shown));
+  lap("union and fieldsV1");
+  std::vector<Manager> managers;
+  for (const auto& field : reversed) {
+    FieldSet own;
+    own.steps["f:metadata"].steps["f:annotations"].steps[std::string(field.key())].member = true;
+    managers.push_back({std::string(field.key()), false, "v1", 1, "", own});
+  }
+  EXPECT_TRUE(apply(kind, first, second, {"m", true, "v1", 2, "", {}}, false, &managers));
+  lap("apply");
+  return out;
+}
+
+TEST(Hostile, TimeGrowsLinearlyWithKeysAndItems) {
+  auto small = time_writes(1000), large = time_writes(20'000);
+  // Twenty times the input: quadratic steps take 400 times as long.
+  for (const auto& [step, time] : large) EXPECT_LT(time, 100 * small[step]) << step;
+}
+
+TEST(Hostile, RepeatedWorkOnLargeValuesIsRefused) {
+  const schema::KindInfo& kind = schema::builtin_kind("", "Pod");
+  json::value doc = large_pod(5000, "a");
+  json::array again(1000, json::parse(R"({"name":"c","env":[]})"));
+  EXPECT_FALSE(strategic_merge(*kind.type, doc, json::object{{"spec", {{"containers", again}}}}));
+  json::array moves(1000, json::parse(R"({"op":"move","from":"/spec","path":"/spec"})"));
+  Status moved = json_patch(doc, moves);
+  ASSERT_FALSE(moved);
+  EXPECT_NE(moved.error().message.find("32 MiB"), std::string::npos);
+}
+
+TEST(ValueSet, TheOrderOfKeysDoesNotCount) {
+  codec::ValueSet set(json::parse(R"([{"b":[1,"["],"a":{}}, "1"])").as_array());
+  EXPECT_TRUE(set.contains(json::parse(R"({"a":{},"b":[1,"["]})")));
+  EXPECT_FALSE(set.contains(1));
+  EXPECT_EQ(codec::canonical_text(json::parse(R"({"b":[1,[],2],"a":{}})")),
+            R"({"a":{},"b":[1,[],2]})");
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // Shared by the files about ownership; private to this folder.
 #pragma once
 
+#include <functional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -14,6 +16,9 @@ bool same_manager(const Manager& a, const Manager& b);
 // for status.
 void drop_foreign_parts(const schema::KindInfo& kind, std::string_view subresource,
                         FieldSet* fields);
+// Returns the union of the fields of the managers for which `counts` is true.
+FieldSet fields_of(std::span<const Manager> managers,
+                   const std::function<bool(const Manager&)>& counts);
 // Drops managers without fields and sorts the others: applies first, then by time and name.
 void tidy_managers(std::vector<Manager>* managers);
 

@@ -83,6 +83,15 @@ void drop_foreign_parts(const schema::KindInfo& kind, std::string_view subresour
   }
 }
 
+// By halves: adding one manager after another would copy the growing set for each.
+FieldSet fields_of(std::span<const Manager> managers,
+                   const std::function<bool(const Manager&)>& counts) {
+  if (managers.empty()) return {};
+  if (managers.size() == 1) return counts(managers[0]) ? managers[0].fields.set() : FieldSet();
+  size_t half = managers.size() / 2;
+  return fields_of(managers.first(half), counts).united(fields_of(managers.subspan(half), counts));
+}
+
 void tidy_managers(std::vector<Manager>* managers) {
   std::erase_if(*managers, [](const Manager& m) { return m.fields.empty(); });
   std::stable_sort(managers->begin(), managers->end(), [](const Manager& a, const Manager& b) {

@@ -18,6 +18,8 @@ constexpr size_t kMaxOperations = 10'000;
 // Copies can double a document with each operation. Kubernetes has the same limit.
 constexpr size_t kMaxCopied = 3 << 20;
 constexpr size_t kMaxDepth = 400;
+// Each operation can move a large value or shift a long list.
+constexpr size_t kMaxMoved = 32 << 20, kMaxShifted = 200'000'000;
 
 // Returns the reference tokens of a JSON pointer; nullopt if it is malformed.
 std::optional<std::vector<std::string>> tokens_of(std::string_view pointer) {
@@ -182,11 +184,27 @@ Extent extent_of(const json::value& value) {
   return out;
 }
 
-// Returns the reason for a refusal, or "". `copied` counts the bytes of copies.
-std::string_view run(json::value& doc, const Operation& o, size_t* copied) {
+struct Work {
+  size_t copied = 0, moved = 0;  // bytes
+  size_t shifted = 0;            // elements of lists
+};
+
+// Returns the number of elements behind `path` in its list.
+size_t elements_behind(json::value& doc, const std::vector<std::string>& path) {
+  const json::value* parent = path.empty() ? nullptr : find(doc, path, path.size() - 1);
+  size_t size = parent != nullptr && parent->is_array() ? parent->get_array().size() : 0;
+  return size == 0 ? 0 : size - index_of(path.back(), size).value_or(size);
+}
+
+// Returns the reason for a refusal, or "".
+std::string_view run(json::value& doc, const Operation& o, Work* work) {
   constexpr std::string_view kNoPath = "the path does not exist", kTooDeep = "nested too deeply";
   if ((o.op == "add" || o.op == "replace") && o.path.size() + extent_of(*o.value).depth > kMaxDepth)
     return kTooDeep;
+  if (o.op != "replace" && o.op != "test")
+    work->shifted += elements_behind(doc, o.path) + elements_behind(doc, o.from);
+  if (work->shifted > kMaxShifted)
+    return "the patch shifts more than 200 million elements; replace the entire list";
   if (o.op == "add") return add(doc, o.path, *o.value) ? "" : kNoPath;
   if (o.op == "remove") return remove(doc, o.path) ? "" : kNoPath;
   if (o.op == "replace") return replace(doc, o.path, *o.value) ? "" : kNoPath;
@@ -200,8 +218,10 @@ std::string_view run(json::value& doc, const Operation& o, size_t* copied) {
   if (o.op == "move" && starts_with(o.path, o.from)) return "a value cannot move into itself";
   Extent extent = extent_of(*source);
   if (o.path.size() + extent.depth > kMaxDepth) return kTooDeep;
-  if (o.op == "copy" && (*copied += extent.bytes) > kMaxCopied)
+  if (o.op == "copy" && (work->copied += extent.bytes) > kMaxCopied)
     return "the copies of the patch take more than 3 MiB";
+  if (o.op == "move" && (work->moved += extent.bytes) > kMaxMoved)
+    return "the patch moves more than 32 MiB";
   json::value copy = *source;
   if (o.op == "move" && !remove(doc, o.from)) return "from does not exist";
   return add(doc, o.path, std::move(copy)) ? "" : kNoPath;
@@ -222,14 +242,14 @@ Status json_patch(json::value& doc, const json::value& operations) {
     return Error(Code::kTooLarge, "the JSON patch has more than 10000 operations");
   }
   json::value work = doc;
-  size_t copied = 0;
+  Work done;
   for (size_t i = 0; i < list->size(); ++i) {
     std::string where = "operation " + std::to_string(i);
     Result<Operation> o = read_operation((*list)[i], where);
     if (!o) return std::move(o).error();
     if (!known(o->op))
       return Error(Code::kBadRequest, "malformed JSON patch: " + where + ": unknown op " + o->op);
-    if (std::string_view wrong = run(work, *o, &copied); !wrong.empty()) {
+    if (std::string_view wrong = run(work, *o, &done); !wrong.empty()) {
       return Error(Code::kInvalid, "JSON patch: " + where + " (" + o->op + " " + o->pointer +
                                        "): " + std::string(wrong));
     }

@@ -24,16 +24,12 @@ void drop_stale_defaults(const schema::KindInfo& kind, const json::value& before
   if (!before.is_object() || !after->is_object() || before == *after) return;
   const schema::TypeInfo& type = *kind.type;
   // Updates own the defaults that they caused. So a field that no apply names can be a default too.
-  FieldSet owned, applied;
-  for (const Manager& m : owners) {
-    owned = owned.united(m.fields.set());
-    if (m.apply) applied = applied.united(m.fields.set());
-  }
+  auto applies = [](const Manager& m) { return m.apply; };
+  FieldSet owned = fields_of(owners, [](const Manager&) { return true; });
+  FieldSet applied = fields_of(owners, applies);
   FieldSet defaults = defaults_in(type, before, owned, fill);
   defaults = defaults.united(defaults_in(type, before, applied, fill));
-  for (const Manager& m : *managers) {
-    if (m.apply) defaults = defaults.without(m.fields.set());
-  }
+  defaults = defaults.without(fields_of(*managers, applies));
   json::value next = *after;
   remove_fields(type, defaults, &next);
   fill(next.get_object());

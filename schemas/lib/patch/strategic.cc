@@ -5,11 +5,14 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "schemas/lib/codec/member.h"
+#include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/patch/patch.h"
 
 namespace kubus::patch {
@@ -24,6 +27,8 @@ constexpr std::string_view kRetain = "$retainKeys";
 constexpr std::string_view kOrder = "$setElementOrder/";
 constexpr std::string_view kDelete = "$deleteFromPrimitiveList/";
 constexpr size_t kNowhere = static_cast<size_t>(-1);
+// Each merge into an element takes time by the size of the lists in it.
+constexpr size_t kMaxMerges = 16;
 
 Error bad(std::string message) {
   return Error(Code::kBadRequest, "strategic merge patch: " + std::move(message));
@@ -57,38 +62,47 @@ class List {
     json::array wanted;
     if (Status s = specials(doc, patch, &wanted, &replace); !s) return s;
     if (replace) before.clear();
+    Positions positions = positions_in(doc);
+    std::map<size_t, size_t> merges;
     for (const json::value& item : wanted) {
-      if (Status s = merge_item(doc, item); !s) return s;
+      if (Status s = merge_item(doc, item, &positions, &merges); !s) return s;
     }
     order(doc, wanted, before);
     return {};
   }
 
   void erase_all(json::array& doc, const json::array& items) const {
-    for (const json::value& item : items) erase(doc, item);
+    if (items.empty()) return;
+    Positions gone = positions_in(items);
+    auto is_gone = [&](const json::value& e) { return position(gone, e) != kNowhere; };
+    doc.erase(std::remove_if(doc.begin(), doc.end(), is_gone), doc.end());
   }
 
   // Sorts `doc` in the order of `wanted`; other elements keep their order of `before`.
   void order(json::array& doc, const json::array& wanted, const json::array& before) const {
+    Positions in_wanted = positions_in(wanted), in_before = positions_in(before);
     std::vector<std::pair<size_t, json::value*>> named, others;
     for (json::value& e : doc) {
-      size_t at = position(wanted, e);
+      size_t at = position(in_wanted, e);
       if (at != kNowhere) {
         named.emplace_back(at, &e);
       } else {
-        others.emplace_back(position(before, e), &e);
+        others.emplace_back(position(in_before, e), &e);
       }
     }
     auto by_place = [](const auto& a, const auto& b) { return a.first < b.first; };
     std::stable_sort(named.begin(), named.end(), by_place);
     std::stable_sort(others.begin(), others.end(), by_place);
+    std::vector<size_t> places;  // of the named elements in `before`
+    places.reserve(named.size());
+    for (const auto& [at, e] : named) places.push_back(position(in_before, *e));
     json::array out(doc.storage());
     out.reserve(doc.size());
     size_t i = 0, j = 0;
     while (i < others.size() || j < named.size()) {
       bool other = j == named.size();
       if (!other && i < others.size()) {
-        size_t place = position(before, *named[j].second);
+        size_t place = places[j];
         other = place != kNowhere && others[i].first != kNowhere && others[i].first < place;
       }
       out.push_back(std::move(*(other ? others[i++] : named[j++]).second));
@@ -97,8 +111,11 @@ class List {
   }
 
  private:
+  using Positions = std::map<std::string, size_t>;  // of the first element with each identity
+
   // Applies deletions and replacements of the patch, and moves the rest to `wanted`.
   Status specials(json::array& doc, const json::array& patch, json::array* wanted, bool* replace) {
+    json::array deleted;
     for (const json::value& item : patch) {
       const json::object* object = item.if_object();
       if (object == nullptr || key_.empty()) {
@@ -111,52 +128,50 @@ class List {
       if (*directive == "replace") *replace = true;
       if (*directive == "delete") {
         if (!object->contains(key_)) return lacks_key();
-        erase(doc, item);
+        deleted.push_back(item);
       }
       if (directive->empty()) wanted->push_back(item);
     }
+    erase_all(doc, deleted);
     if (*replace) doc.clear();
     return {};
   }
 
-  Status merge_item(json::array& doc, const json::value& item) {
-    if (key_.empty()) {
-      if (position(doc, item) == kNowhere) doc.push_back(item);
-      return {};
+  Status merge_item(json::array& doc, const json::value& item, Positions* positions,
+                    std::map<size_t, size_t>* merges) {
+    std::string identity = identity_of(item);
+    if (identity.empty()) return lacks_key();
+    auto [found, added] = positions->emplace(std::move(identity), doc.size());
+    if (added) doc.push_back(key_.empty() ? item : json::value(json::object_kind));
+    if (key_.empty()) return {};
+    const json::object& object = item.get_object();
+    bool nested = std::any_of(object.begin(), object.end(),
+                              [](const auto& m) { return m.value().is_structured(); });
+    if (nested && ++(*merges)[found->second] > kMaxMerges) {
+      return bad(field_ + ": more than " + std::to_string(kMaxMerges) +
+                 " list elements have the same " + key_);
     }
-    const json::object* object = item.if_object();
-    if (object == nullptr || !object->contains(key_)) return lacks_key();
-    size_t at = position(doc, item);
-    if (at == kNowhere) {
-      at = doc.size();
-      doc.emplace_back(json::object(doc.storage()));
-    }
-    return merge_object(info_.type, doc[at].get_object(), *object);
+    return merge_object(info_.type, doc[found->second].get_object(), object);
   }
 
   Error lacks_key() const { return bad(field_ + ": a list element lacks its merge key " + key_); }
 
-  bool same(const json::value& a, const json::value& b) const {
-    if (key_.empty()) return a == b;
-    const json::object* x = a.if_object();
-    const json::object* y = b.if_object();
-    if (x == nullptr || y == nullptr) return false;
-    const json::value* p = x->if_contains(key_);
-    const json::value* q = y->if_contains(key_);
-    return p != nullptr && q != nullptr && *p == *q;
+  // Returns "" if the element lacks its key.
+  std::string identity_of(const json::value& element) const {
+    const json::value* v = key_.empty() ? &element : codec::member(&element, key_);
+    return v == nullptr ? "" : codec::canonical_text(*v);
   }
 
-  size_t position(const json::array& list, const json::value& e) const {
-    for (size_t i = 0; i < list.size(); ++i) {
-      if (same(list[i], e)) return i;
-    }
-    return kNowhere;
+  Positions positions_in(const json::array& list) const {
+    Positions out;
+    for (size_t i = 0; i < list.size(); ++i) out.emplace(identity_of(list[i]), i);
+    out.erase("");
+    return out;
   }
 
-  void erase(json::array& doc, const json::value& item) const {
-    for (size_t at = position(doc, item); at != kNowhere; at = position(doc, item)) {
-      doc.erase(doc.begin() + at);
-    }
+  size_t position(const Positions& positions, const json::value& element) const {
+    auto found = positions.find(identity_of(element));
+    return found == positions.end() ? kNowhere : found->second;
   }
 
   std::string field_;
@@ -178,11 +193,8 @@ Status retain_keys(json::object& doc, const json::object& patch) {
   if (retain == nullptr) return {};
   const json::array* keys = retain->if_array();
   if (keys == nullptr) return bad("$retainKeys must be a list");
-  auto kept = [&](std::string_view name) {
-    return std::any_of(keys->begin(), keys->end(), [&](const json::value& k) {
-      return k.is_string() && std::string_view(k.get_string()) == name;
-    });
-  };
+  codec::ValueSet names(*keys);
+  auto kept = [&](std::string_view name) { return names.contains(json::value(name)); };
   for (const auto& [name, value] : patch) {
     if (!name.starts_with('$') && !value.is_null() && !kept(name)) {
       return bad("$retainKeys does not name " + std::string(name) + ", which the patch sets");

@@ -131,17 +131,24 @@ void event_row(Row& row) {
   row.set("Count", int64_t{std::max(1, count)});
 }
 
+// Addresses times ports can be many millions, so only the shown ones are formatted.
 void endpoints_row(Row& row) {
-  std::vector<std::string> all;
+  constexpr size_t kShown = 3;
+  std::vector<std::string> shown;
+  size_t count = 0;
   for (const EndpointSubset* subset : Elements(row.object<Endpoints>().subsets())) {
-    Elements ports(subset->ports());
+    size_t ports = subset->ports() ? subset->ports()->size() : 0;
     for (const EndpointAddress* a : Elements(subset->addresses())) {
-      if (ports.empty()) all.push_back(string_of(a->ip()));
-      for (const core::v1::EndpointPort* p : ports)
-        all.push_back(string_of(a->ip()) + ":" + std::to_string(p->port().value_or(0)));
+      count += std::max<size_t>(ports, 1);
+      if (ports == 0 && shown.size() < kShown) shown.push_back(string_of(a->ip()));
+      for (const core::v1::EndpointPort* p : Elements(subset->ports())) {
+        if (shown.size() == kShown) break;
+        shown.push_back(string_of(a->ip()) + ":" + std::to_string(p->port().value_or(0)));
+      }
     }
   }
-  row.set("Endpoints", or_none(shortened(all, 3)));
+  std::string more = count > kShown ? " + " + std::to_string(count - kShown) + " more..." : "";
+  row.set("Endpoints", or_none(joined(shown) + more));
 }
 
 void endpoint_slice_row(Row& row) {

@@ -123,5 +123,12 @@ TEST(FieldErrors, MessagesNameKindNameAndEveryField) {
   EXPECT_LT(long_one.causes()[0].message.size(), 300u);
 }
 
+TEST(FieldErrors, ListsUpToAThousandCauses) {
+  FieldErrors errors;
+  for (int i = 0; i < 5000; ++i) errors.required("data[" + std::to_string(i) + "]");
+  EXPECT_EQ(errors.causes().size(), 1000u);
+  EXPECT_TRUE(errors.error("ConfigMap", "c").message.ends_with(", …]"));
+}
+
 }  // namespace
 }  // namespace kubus::validation
