@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/rbac/v1/rbac_generated.h"
 #include "services/store/executor/write.h"
@@ -30,6 +31,7 @@ json::array aggregated_rules(const json::object& role, std::string_view name,
                              const std::vector<Object>& all, const json::storage_ptr& memory) {
   std::vector<LabelSelector> selectors = selectors_of(role);
   json::array out(memory);
+  codec::ValueSet seen;
   for (const Object& other : all) {
     auto selects = [&](const LabelSelector& s) {
       return s.matches([&](std::string_view key) { return other.label(key); });
@@ -37,7 +39,7 @@ json::array aggregated_rules(const json::object& role, std::string_view name,
     if (other.name() == name || std::none_of(selectors.begin(), selectors.end(), selects)) continue;
     json::value value = codec::to_value(other.kind(), other.bytes(), memory);
     for (const json::value& rule : array_in(value.get_object(), "rules")) {
-      if (std::find(out.begin(), out.end(), rule) == out.end()) out.push_back(rule);
+      if (seen.insert(rule)) out.push_back(rule);
     }
   }
   return out;

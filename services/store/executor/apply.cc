@@ -1,4 +1,5 @@
 // Server-side apply.
+#include <algorithm>
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/stale_defaults.h"
 #include "services/store/errors/errors.h"
@@ -37,14 +38,14 @@ void drop_nulls(json::value& v) {
   if (json::array* list = v.if_array()) {
     for (json::value& e : *list) drop_nulls(e);
   } else if (json::object* object = v.if_object()) {
-    for (size_t i = object->size(); i > 0; --i) {
-      auto member = object->begin() + (i - 1);
-      if (member->value().is_null()) {
-        object->stable_erase(member);
-      } else {
-        drop_nulls(member->value());
-      }
+    for (auto& member : *object) drop_nulls(member.value());
+    auto is_null = [](const auto& member) { return member.value().is_null(); };
+    if (std::none_of(object->begin(), object->end(), is_null)) return;
+    json::object kept(object->storage());  // each stable_erase would take linear time
+    for (auto& member : *object) {
+      if (!is_null(member)) kept.emplace(member.key(), std::move(member.value()));
     }
+    *object = std::move(kept);
   }
 }
 

@@ -1,4 +1,5 @@
 // CSIDriver, CSINode, CSIStorageCapacity: what CSI drivers publish about themselves.
+#include <map>
 #include <set>
 
 #include "schemas/lib/quantity.h"
@@ -103,14 +104,16 @@ class CSINode final : public KindBehaviour {
 
   // A driver that registers again can change how many volumes the node can have, nothing else.
   static void check_drivers_kept(const json::object& before, const Checked& spec) {
+    std::map<std::string_view, const json::object*> by_name;
+    for (const json::value& v : array_in(before, "drivers"))
+      by_name.emplace(text_in(object_of(v), "name"), &object_of(v));
     spec.each("drivers", [&](const Checked& driver, size_t) {
-      for (const json::value& v : array_in(before, "drivers")) {
-        json::object old = object_of(v);
-        if (text_in(old, "name") != driver.text("name")) continue;
-        carry(driver.value(), old, "allocatable");
-        if (old != driver.value())
-          spec.errors()->invalid(spec.path("drivers"), driver.value(), "a driver cannot change");
-      }
+      auto found = by_name.extract(driver.text("name"));
+      if (found.empty()) return;
+      json::object old = *found.mapped();
+      carry(driver.value(), old, "allocatable");
+      if (old != driver.value())
+        spec.errors()->invalid(spec.path("drivers"), driver.value(), "a driver cannot change");
     });
   }
 };

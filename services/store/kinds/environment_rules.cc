@@ -97,6 +97,7 @@ void check_value_from(const Checked& variable, const PodParts& parts) {
 }
 
 void check_env_from(const Checked& container) {
+  bool one_source = true;
   container.each("envFrom", [&](const Checked& from, size_t) {
     if (!from.text("prefix").empty()) from.match("prefix", validation::check_env_name);
     size_t sources = 0;
@@ -110,9 +111,10 @@ void check_env_from(const Checked& container) {
         ref.match("name", validation::check_dns1123_subdomain);
       }
     }
-    // Clients expect the path of the list.
-    if (sources != 1) container.invalid("envFrom", "each needs a configMapRef or a secretRef");
+    one_source = one_source && sources == 1;
   });
+  // Clients expect the path of the list.
+  if (!one_source) container.invalid("envFrom", "each needs a configMapRef or a secretRef");
 }
 
 }  // namespace

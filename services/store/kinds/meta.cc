@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/values.h"
 
 namespace kubus::store::kinds {
@@ -101,9 +102,9 @@ void check_owners(const json::array& owners, FieldErrors* errors) {
 
 void check_deletion(const json::object& before, const json::object& meta, FieldErrors* errors) {
   if (!has(before, "deletionTimestamp")) return;
-  const json::array& old = array_in(before, "finalizers");
+  const codec::ValueSet old(array_in(before, "finalizers"));
   for (const json::value& f : array_in(meta, "finalizers")) {
-    if (std::find(old.begin(), old.end(), f) == old.end()) {
+    if (!old.contains(f)) {
       errors->forbidden("metadata.finalizers",
                         "no finalizer can be added to an object that is being deleted");
       return;

@@ -1,6 +1,7 @@
 // Node: address ranges of its Pods, and taints.
 #include <algorithm>
 
+#include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/quantity.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
@@ -65,9 +66,9 @@ class Node final : public KindBehaviour {
     for (const char* key : {"capacity", "allocatable"})
       check_amounts(object_in(status, key), joined("status", key), errors);
     const json::array& addresses = array_in(status, "addresses");
+    codec::ValueSet seen;
     for (size_t i = 0; i < addresses.size(); ++i) {
-      if (std::find(addresses.begin(), addresses.begin() + i, addresses[i]) !=
-          addresses.begin() + i)
+      if (!seen.insert(addresses[i]))
         errors->duplicate(indexed("status.addresses", i), addresses[i]);
     }
   }
@@ -120,12 +121,12 @@ class Node final : public KindBehaviour {
   }
 
   static void check_ranges(const json::array& ranges, FieldErrors* errors) {
+    codec::ValueSet seen;
     for (size_t i = 0; i < ranges.size(); ++i) {
       std::string path = indexed("spec.podCIDRs", i);
       std::string wrong = validation::check_cidr(text_of(ranges[i]));
       if (!wrong.empty()) errors->invalid(path, ranges[i], wrong);
-      if (std::find(ranges.begin(), ranges.begin() + i, ranges[i]) != ranges.begin() + i)
-        errors->duplicate(path, ranges[i]);
+      if (!seen.insert(ranges[i])) errors->duplicate(path, ranges[i]);
     }
     if (ranges.size() < 2) return;
     auto is_six = [&](size_t i) { return validation::is_ipv6(text_of(ranges[i])); };
@@ -143,6 +144,7 @@ class Node final : public KindBehaviour {
   }
 
   static void check_taints(const json::array& taints, FieldErrors* errors) {
+    codec::ValueSet seen;
     for (size_t i = 0; i < taints.size(); ++i) {
       const json::object& taint = object_of(taints[i]);
       std::string path = indexed("metadata.taints", i);
@@ -152,13 +154,8 @@ class Node final : public KindBehaviour {
       wrong = validation::check_label_value(text_in(taint, "value"));
       if (!wrong.empty())
         errors->invalid(joined(path, "value"), json::value(text_in(taint, "value")), wrong);
-      for (size_t j = 0; j < i; ++j) {
-        const json::object& other = object_of(taints[j]);
-        if (same(taint, other, "key") && same(taint, other, "effect")) {
-          errors->duplicate(path, taints[i]);
-          break;
-        }
-      }
+      if (!seen.insert(json::array{key, text_in(taint, "effect")}))
+        errors->duplicate(path, taints[i]);
     }
   }
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/pod_rules.h"
 
 namespace kubus::store::kinds {
@@ -32,19 +33,18 @@ void check_tolerations_kept(const json::object& before, const Checked& spec) {
     out.erase("tolerationSeconds");
     return out;
   };
-  const json::array& now = array_in(spec.value(), "tolerations");
+  codec::ValueSet now;
+  for (const json::value& t : array_in(spec.value(), "tolerations")) now.insert(without_time(t));
   for (const json::value& old : array_in(before, "tolerations")) {
-    json::object wanted = without_time(old);
-    bool kept = std::any_of(now.begin(), now.end(),
-                            [&](const json::value& t) { return without_time(t) == wanted; });
-    if (!kept) return spec.forbidden("tolerations", "tolerations can be added, not removed");
+    if (!now.contains(without_time(old)))
+      return spec.forbidden("tolerations", "tolerations can be added, not removed");
   }
 }
 
 void check_gates_removed(const json::object& before, const Checked& spec) {
-  const json::array& old = array_in(before, "schedulingGates");
+  const codec::ValueSet old(array_in(before, "schedulingGates"));
   spec.each("schedulingGates", [&](const Checked& gate, size_t) {
-    if (std::find(old.begin(), old.end(), json::value(gate.value())) == old.end())
+    if (!old.contains(gate.value()))
       gate.forbidden("name", "scheduling gates can be removed, not added");
   });
 }
@@ -148,9 +148,9 @@ void check_fixed_annotations(const json::object& before, const json::object& aft
 
 void check_ephemeral_kept(const json::object& before, const json::object& after,
                           FieldErrors* errors) {
-  const json::array& now = array_in(object_in(after, "spec"), "ephemeralContainers");
+  const codec::ValueSet now(array_in(object_in(after, "spec"), "ephemeralContainers"));
   for (const json::value& old : array_in(object_in(before, "spec"), "ephemeralContainers")) {
-    if (std::find(now.begin(), now.end(), old) == now.end()) {
+    if (!now.contains(old)) {
       errors->forbidden("spec.ephemeralContainers",
                         "ephemeral containers can be added, not changed or removed: " +
                             std::string(text_in(object_of(old), "name")));

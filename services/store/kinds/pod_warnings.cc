@@ -69,8 +69,12 @@ class PodWarnings {
   }
 
  private:
+  // Ports and files are compared each with each, but only with this many. Also the limit of
+  // warnings.
+  static constexpr size_t kMaxCompared = 100;
+
   void add(const std::string& path, const std::string& text) {
-    out_->push_back(path + ": " + text);
+    if (out_->size() < kMaxCompared) out_->push_back(path + ": " + text);
   }
 
   void node_label(const std::string& path, std::string_view label) {
@@ -164,6 +168,7 @@ class PodWarnings {
   };
 
   void port(const Checked& p, std::vector<Port>* others) {
+    if (out_->size() >= kMaxCompared) return;
     Port now{p.path(), p.text("hostIP"), p.number("hostPort")};
     if (!now.ip.empty() && now.host == 0) add(now.path, "hostIP has no effect without hostPort");
     for (const Port& other : *others) {
@@ -175,7 +180,7 @@ class PodWarnings {
         add(now.path, "overlaps with " + other.path + ", which names another hostIP");
       }
     }
-    others->push_back(std::move(now));
+    if (others->size() < kMaxCompared) others->push_back(std::move(now));
   }
 
   void ports() {
@@ -228,12 +233,12 @@ class PodWarnings {
     };
     std::string_view path = item.text("path");
     while (!path.empty() && path.back() == '/') path.remove_suffix(1);
-    if (path.empty()) return;
+    if (path.empty() || out_->size() >= kMaxCompared) return;
     for (std::string_view other : *paths) {
       if (inside(path, other) || inside(other, path))
         add(item.path("path"), in_quotes(path) + " overlaps with " + in_quotes(other));
     }
-    paths->push_back(path);
+    if (paths->size() < kMaxCompared) paths->push_back(path);
   }
 
   const json::object& annotations_;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/pod_rules.h"
 
 namespace kubus::store::kinds {
@@ -52,8 +53,9 @@ Status add_node_selector(const Context& ctx, const json::object& labels, json::o
 void add_tolerations(const json::array& tolerations, json::object& spec) {
   if (tolerations.empty()) return;
   json::array& own = make_array(spec, "tolerations");
+  codec::ValueSet seen(own);
   for (const json::value& t : tolerations) {
-    if (std::find(own.begin(), own.end(), t) == own.end()) own.push_back(t);
+    if (seen.insert(t)) own.push_back(t);
   }
 }
 

@@ -1,7 +1,9 @@
 // Where a Pod may run: affinity, tolerations, spreading, gates.
 #include <algorithm>
 #include <charconv>
+#include <set>
 
+#include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_rules.h"
 
@@ -56,23 +58,23 @@ void check_topology_key(const Checked& term) {
   term.match("topologyKey", validation::check_qualified_name);
 }
 
-// Whether the selector has a rule for the key.
-bool selects(const Checked& selector, std::string_view key) {
-  if (has(object_in(selector.value(), "matchLabels"), key)) return true;
-  const json::array& rules = array_in(selector.value(), "matchExpressions");
-  return std::any_of(rules.begin(), rules.end(), [&](const json::value& rule) {
-    return text_in(object_of(rule), "key") == key;
-  });
+// Returns the keys for which the selector has a rule.
+std::set<std::string_view> selected_keys(const Checked& selector) {
+  std::set<std::string_view> out;
+  for (const auto& label : object_in(selector.value(), "matchLabels")) out.insert(label.key());
+  for (const json::value& rule : array_in(selector.value(), "matchExpressions"))
+    out.insert(text_in(object_of(rule), "key"));
+  return out;
 }
 
 // Keys whose values are taken from the Pod itself.
 void check_label_keys(const Checked& term, std::string_view list, bool once) {
   if (term.size(list) == 0) return;
   if (!term.has("labelSelector")) return term.forbidden(list, "needs a labelSelector");
-  const Checked selector = term.at("labelSelector");
+  const std::set<std::string_view> selected = selected_keys(term.at("labelSelector"));
   term.match_each(list, validation::check_qualified_name);
   term.each_text(list, [&](std::string_view key, size_t i) {
-    if (once && selects(selector, key))
+    if (once && selected.contains(key))
       term.errors()->invalid(term.path(list, i), json::value(key), "is in labelSelector, too");
   });
 }
@@ -84,9 +86,9 @@ void check_pod_term(const Checked& term) {
   term.match_each("namespaces", validation::check_dns1123_label);
   check_label_keys(term, "matchLabelKeys", true);
   check_label_keys(term, "mismatchLabelKeys", false);
-  const json::array& other = array_in(term.value(), "mismatchLabelKeys");
+  const codec::ValueSet other(array_in(term.value(), "mismatchLabelKeys"));
   term.each_text("matchLabelKeys", [&](std::string_view key, size_t i) {
-    if (std::find(other.begin(), other.end(), json::value(key)) != other.end())
+    if (other.contains(json::value(key)))
       term.errors()->invalid(term.path("matchLabelKeys", i), json::value(key),
                              "is in mismatchLabelKeys, too");
   });
