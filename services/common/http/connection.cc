@@ -23,6 +23,10 @@ namespace {
 
 constexpr auto kHandshakeTime = std::chrono::seconds(10);
 constexpr auto kIdleTime = std::chrono::minutes(5);
+// Without credentials so far: the time for a request's headers, and then for its body.
+constexpr auto kAnonymousTime = std::chrono::seconds(10);
+constexpr auto kAnonymousBodyTime = std::chrono::seconds(60);
+constexpr size_t kMaxAnonymousBytes = 128 << 20;
 constexpr size_t kFirstReadBytes = 4 << 10;  // most requests are smaller
 constexpr size_t kReadBytes = 64 << 10;
 constexpr size_t kRecordBytes = 16 << 10;  // the largest of TLS
@@ -78,7 +82,10 @@ class ExchangeImpl : public Exchange {
     if (!complete_) connection_->drop();
   }
   const HttpRequest& request() const override { return request_; }
-  void set_peer(Peer peer) override { request_.peer = std::move(peer); }
+  void set_peer(Peer peer) override {
+    connection_->authenticated_ = true;
+    request_.peer = std::move(peer);
+  }
 
   void respond(int status, std::string_view content_type, std::string body,
                Headers headers) override {
@@ -157,7 +164,24 @@ Connection::Connection(Socket socket, std::shared_ptr<Connections> server)
 }
 
 Connection::~Connection() {
+  release_anonymous();
   server_->all.erase(this);
+}
+
+bool Connection::evict_one(const Connections& server) {
+  Connection *anonymous = nullptr, *idle = nullptr;
+  size_t anonymous_count = 0;
+  for (Connection* c : server.all) {
+    if (c->gone_ || (c->authenticated_ && !c->parser_)) continue;
+    anonymous_count += c->authenticated_ ? 0 : 1;
+    Connection*& oldest = c->authenticated_ ? idle : anonymous;
+    if (oldest == nullptr || c->active_ < oldest->active_) oldest = c;
+  }
+  // Every client starts without credentials, so idle ones must leave some room for that.
+  bool few = anonymous_count <= server.options.max_connections / 8;
+  Connection* chosen = idle != nullptr && few ? idle : anonymous;
+  if (chosen != nullptr) chosen->shared_from_this()->drop();
+  return chosen != nullptr;
 }
 
 void Connection::start() {
@@ -172,6 +196,7 @@ void Connection::start() {
 
 void Connection::set_peer() {
   peer_ = peer_of(stream_.native_handle());
+  authenticated_ = !peer_.user.empty();
   error_code unknown;
   auto client = beast::get_lowest_layer(stream_).remote_endpoint(unknown);
   if (!unknown) address_ = client.address().to_string();
@@ -182,7 +207,7 @@ void Connection::read() {
   const HttpOptions& options = server_->options;
   parser_.emplace(options.max_header_bytes, options.max_body_bytes);
   parser_->eager(true);  // headers and body in one step
-  expire_after(kIdleTime);
+  expire_after(authenticated_ ? kIdleTime : kAnonymousTime);
   buffer_.size() > 0 ? parse() : read_more();
 }
 
@@ -192,8 +217,23 @@ void Connection::read_more() {
                           [self = shared_from_this()](error_code code, size_t n) {
                             if (code) return self->drop();
                             self->buffer_.commit(n);
-                            self->parse();
+                            self->count_anonymous(n);
+                            if (!self->gone_) self->parse();
                           });
+}
+
+// A token is checked after its request is read. Until then, all such requests share a limit.
+void Connection::count_anonymous(size_t bytes) {
+  if (authenticated_ || gone_) return;
+  anonymous_bytes_ += bytes;
+  server_->anonymous_bytes += bytes;
+  if (server_->anonymous_bytes <= kMaxAnonymousBytes) return;
+  auto smaller = [](Connection* a, Connection* b) {
+    return a->anonymous_bytes_ < b->anonymous_bytes_;
+  };
+  (*std::max_element(server_->all.begin(), server_->all.end(), smaller))
+      ->shared_from_this()
+      ->drop();
 }
 
 void Connection::parse() {
@@ -202,6 +242,7 @@ void Connection::parse() {
   buffer_.consume(parser_->put(buffer_.data(), code));
   if (code && code != http::error::need_more) return refuse(code);
   if (parser_->is_done()) return handle();
+  if (!authenticated_ && !had_header && parser_->is_header_done()) expire_after(kAnonymousBodyTime);
   bool waits = !had_header && parser_->is_header_done() && buffer_.size() == 0;
   waits && parser_->expects_continue() ? invite_body() : read_more();
 }
@@ -242,6 +283,7 @@ void Connection::handle() {
   HttpRequest request;
   bool valid = parser_->take(&request);
   parser_.reset();
+  release_anonymous();
   buffer_.shrink_to_fit();  // an idle connection holds little
   request.peer = peer_;
   request.address = address_;
@@ -300,6 +342,7 @@ void Connection::on_written(error_code code, size_t bytes) {
   writing_ = false;
   if (code) return drop();
   never_expire();
+  active_ = Clock::now();
   queued_ -= bytes;
   bool last = false;
   while (bytes > 0) {
@@ -367,6 +410,7 @@ void Connection::close() {
 void Connection::drop() {
   if (std::exchange(gone_, true)) return;
   never_expire();
+  release_anonymous();
   error_code ignored;
   beast::get_lowest_layer(stream_).close(ignored);
   on_room_ = nullptr;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <unordered_set>
+#include <utility>
 
 #include "services/common/http/http.h"
 #include "services/common/http/request_parser.h"
@@ -25,6 +26,7 @@ struct Connections {
   HttpServer::Handler handler;
   boost::asio::ssl::context tls{boost::asio::ssl::context::tls_server};
   std::unordered_set<Connection*> all;  // also those that became WebSockets
+  size_t anonymous_bytes = 0;           // of unfinished requests on connections without credentials
   bool closing = false;                 // each connection ends after its present answer
 };
 
@@ -43,6 +45,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // are queued.
   bool is_busy() const { return !gone_ && !ended_ && (queued_ > 0 || !may_pause_); }
   void drop();
+  // Makes room for a new connection: closes the one that has been inactive longest, by preference
+  // one without credentials. Returns false if all are serving authenticated requests.
+  static bool evict_one(const Connections& server);
 
  private:
   friend class ExchangeImpl;
@@ -58,6 +63,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read();
   void parse();
   void read_more();
+  void count_anonymous(size_t bytes);
+  void release_anonymous() { server_->anonymous_bytes -= std::exchange(anonymous_bytes_, 0); }
   void invite_body();
   void refuse(ErrorCode code);
   void handle();
@@ -77,6 +84,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   TlsStream stream_;
   // Checked from time to time: a timer for each connection costs as much as reading a request.
   Clock::time_point deadline_ = Clock::time_point::max();
+  Clock::time_point active_ = Clock::now();  // when it was accepted or last sent something
+  bool authenticated_ = false;  // by its certificate, or by the token of an earlier request
+  size_t anonymous_bytes_ = 0;
   Peer peer_;
   std::string address_;
   boost::beast::flat_buffer buffer_;

@@ -50,13 +50,15 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
 
 namespace {
 
-// Raises this process's limit of descriptors, which is often 1,024, as far as it may.
-void allow_connections(size_t count) {
+// Raises this process's limit of descriptors, which is often 1,024, as far as it may. Returns the
+// number of connections that fit, up to `count`.
+size_t allow_connections(size_t count) {
   constexpr size_t kOthers = 256;
   rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= count + kOthers) return;
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= count + kOthers) return count;
   limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, count + kOthers);
   ::setrlimit(RLIMIT_NOFILE, &limit);
+  return limit.rlim_cur - std::min<rlim_t>(kOthers, limit.rlim_cur / 2);
 }
 
 // Changes when one of the files with keys and certificates is replaced or written.
@@ -89,7 +91,8 @@ void HttpServer::Impl::accept(Acceptor& acceptor) {
   acceptor.async_accept([self = shared_from_this(), &acceptor](error_code code, Socket socket) {
     if (code == asio::error::operation_aborted) return;
     if (code) return self->accept_later(acceptor, code);
-    if (self->shared->all.size() < self->shared->options.max_connections) {
+    if (self->shared->all.size() < self->shared->options.max_connections ||
+        Connection::evict_one(*self->shared)) {
       socket.set_option(tcp::no_delay(true), code);
       keep_alive(socket);
       self->renew_tls();
@@ -207,7 +210,8 @@ HttpServer::~HttpServer() {
 
 Status HttpServer::start() {
   if (Status s = impl_->set_tls(); !s) return s;
-  allow_connections(impl_->shared->options.max_connections);
+  size_t& max_connections = impl_->shared->options.max_connections;
+  max_connections = std::min(max_connections, allow_connections(max_connections));
   for (const std::string& address : impl_->shared->options.addresses) {
     if (Status s = impl_->listen(address); !s) return s;
   }

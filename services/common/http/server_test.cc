@@ -11,6 +11,7 @@
 #include <boost/beast/ssl.hpp>
 #include <boost/beast/websocket.hpp>
 #include <boost/beast/websocket/ssl.hpp>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -360,6 +361,28 @@ TEST_F(ServerTest, MessagesOfAWebSocketMayHaveAnySize) {
   EXPECT_TRUE(client.got_text());
   EXPECT_EQ(beast::buffers_to_string(answer.data()), "2");
   client.close(websocket::close_code::normal);
+}
+
+TEST_F(ServerTest, IdleConnectionsMakeRoomAndThoseWithoutCredentialsFirst) {
+  HttpOptions options;
+  options.max_connections = 8;
+  serve(
+      [](const std::shared_ptr<Exchange>& e) {
+        e->set_peer({"user", {}});
+        e->respond(200, "text/plain", "done", {});
+      },
+      options);
+  auto ask = [](Client& client) {
+    client.write("GET / HTTP/1.1\r\n\r\n");
+    EXPECT_TRUE(client.read_until("done").starts_with("HTTP/1.1 200"));
+  };
+  Client known(server->port());
+  ask(known);
+  std::deque<Client> others;
+  for (int i = 0; i < 20; ++i) others.emplace_back(server->port());
+  EXPECT_EQ(others.front().read_all(), "");
+  ask(known);
+  for (int i = 0; i < 20; ++i) ask(others.emplace_back(server->port()));
 }
 
 }  // namespace
