@@ -233,5 +233,36 @@ TEST(Notes, SayHowAContainerEnded) {
   EXPECT_TRUE(explanations_of("pods", json::value()).empty());
 }
 
+TEST(UndoStep, ThePatchOfTheNewestVersionHasNoFieldOfTheServer) {
+  json::value before =
+      json::parse(R"({"metadata":{"uid":"u","resourceVersion":"7"},"data":{"a":"1"}})");
+  json::value after = json::parse(
+      R"({"metadata":{"uid":"u","resourceVersion":"8","labels":{"l":"1"}},"data":{"a":"2"}})");
+  UndoStep step = plan_step({{&kind("", "configmaps"), "n", "c"}, before, after, after});
+  EXPECT_EQ(step.body, json::parse(R"({"metadata":{"labels":null},"data":{"a":"1"}})"));
+}
+
+TEST(UndoStep, AJobReturnsWithoutItsFormerUid) {
+  json::value job = json::parse(R"({"metadata":{"name":"j"},"spec":{"selector":{},
+    "template":{"metadata":{"labels":{"a":"b","controller-uid":"u"}}}}})");
+  UndoStep step = plan_step({{&kind("batch", "jobs"), "n", "j"}, job, nullptr, nullptr});
+  EXPECT_EQ(step.body.at("spec"), json::parse(R"({"template":{"metadata":{"labels":{"a":"b"}}}})"));
+}
+
+TEST(UndoStep, AClaimGetsItsRetainedVolumeOrItsDataIsLost) {
+  UndoStep claim = plan_step({{&kind("", "persistentvolumeclaims"), "n", "c"},
+                              json::parse(R"({"spec":{"volumeName":"v"}})"),
+                              nullptr,
+                              nullptr});
+  ObjectKey key{&kind("", "persistentvolumes"), "", "v"};
+  json::value retained =
+      json::parse(R"({"spec":{"claimRef":{"namespace":"n","name":"c","uid":"u"}}})");
+  EXPECT_EQ(plan_binding(key, retained, &claim).action, UndoStep::Action::kPatch);
+  EXPECT_FALSE(claim.lost);
+  EXPECT_EQ(plan_binding(key, nullptr, &claim).action, UndoStep::Action::kNothing);
+  EXPECT_TRUE(claim.lost);
+  EXPECT_EQ(claim.body, json::parse(R"({"spec":{}})"));
+}
+
 }  // namespace
 }  // namespace kubus::cli

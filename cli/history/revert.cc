@@ -19,13 +19,6 @@ constexpr std::string_view kServerMetadata[] = {
     "managedFields",     "resourceVersion",   "generation", "uid",
     "creationTimestamp", "deletionTimestamp", "selfLink",   "deletionGracePeriodSeconds"};
 
-bool is_server_managed(const std::string& path) {
-  if (path == "status") return true;
-  return std::any_of(
-      std::begin(kServerMetadata), std::end(kServerMetadata),
-      [&](std::string_view name) { return path == "metadata." + std::string(name); });
-}
-
 bool same(const json::value* a, const json::value* b) {
   if (a == nullptr || b == nullptr) return a == b;
   return *a == *b;
@@ -72,7 +65,6 @@ class Reverter {
     json::object out = now->as_object();
     for (const std::string& key : changed) {
       std::string inner = member_path(path, key);
-      if (is_server_managed(inner)) continue;
       const schema::FieldInfo* field = type ? type->find(key) : nullptr;
       Maybe part = value(field, field ? field->type : nullptr, member(before, key),
                          member(after, key), member(now, key), inner);
@@ -111,19 +103,24 @@ class Reverter {
       auto found = items.find(name);
       return found == items.end() ? nullptr : found->second;
     };
-    json::array out;
+    json::array kept, out;
     for (const json::value& item : now.as_array()) {
       std::string name = item_name(&field, item);
       Maybe part = value(nullptr, type, in(b, name), in(a, name), &item, path + "[" + name + "]");
-      if (part) out.push_back(*std::move(part));
+      if (part) kept.push_back(*std::move(part));
     }
+    // Removed items return to their former index.
+    auto next = kept.begin();
     for (size_t i = 0; before != nullptr && i < before->as_array().size(); ++i) {
       const json::value& item = before->as_array()[i];
       std::string name = item_name(&field, item);
       if (n.contains(name)) continue;
       Maybe part = value(nullptr, type, &item, in(a, name), nullptr, path + "[" + name + "]");
-      if (part) out.insert(out.begin() + static_cast<long>(std::min(i, out.size())), *part);
+      if (!part) continue;
+      while (out.size() < i && next != kept.end()) out.push_back(std::move(*next++));
+      out.push_back(*std::move(part));
     }
+    while (next != kept.end()) out.push_back(std::move(*next++));
     return out;
   }
 
@@ -135,7 +132,9 @@ class Reverter {
 Reverted revert(const schema::TypeInfo& type, const json::value& before, const json::value& after,
                 const json::value& now) {
   Reverted out;
-  Maybe value = Reverter(&out.conflicts).object(&type, &before, &after, &now, "");
+  // Without the server's fields, so that no struct is copied with an old resourceVersion in it.
+  json::value was = user_part_of(before), became = user_part_of(after);
+  Maybe value = Reverter(&out.conflicts).object(&type, &was, &became, &now, "");
   out.value = *std::move(value);
   return out;
 }

@@ -7,6 +7,7 @@
 #include "bus/kit/requests.h"
 #include "cli/history/events.h"
 #include "cli/history/points.h"
+#include "cli/history/undo_content.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
@@ -104,6 +105,32 @@ Result<UndoStep> step_of(Session& session, const Events& changes) {
   return plan_step(t);
 }
 
+// Returns the Namespaces whose deletion the request began or finished, with that revision.
+std::map<std::string, Revision> deleted_namespaces(const Events& request) {
+  std::map<std::string, Revision> out;
+  for (const kit::EventView& e : request) {
+    if (text_of(e->resource()) != "namespaces") continue;
+    std::vector<std::string> changed = strings_of(e->changed());
+    if (e->type() == wire::EventType::Deleted ||
+        std::find(changed.begin(), changed.end(), "metadata.deletionTimestamp") != changed.end())
+      out.emplace(string_of(e->name()), e.revision());
+  }
+  return out;
+}
+
+// The content isn't taken from the effects of the request: a timer ends a chain of causes.
+Status add_content(Session& session, const std::map<std::string, Revision>& namespaces,
+                   std::vector<UndoStep>* steps) {
+  for (const auto& [name, revision] : namespaces) {
+    ObjectKey key{&schema::builtin_kind("", "namespaces"), "", name};
+    if (auto now = session.get(key); now && now->terminating()) continue;  // its step says so
+    auto content = plan_content(session, key, revision);
+    if (!content) return content.error();
+    steps->insert(steps->end(), content->begin(), content->end());
+  }
+  return {};
+}
+
 Status add_operation(const UndoStep& step, wire::RequestT* request) {
   kit::WriteOptions options;
   options.uid = step.uid;
@@ -140,7 +167,9 @@ Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
   out.request = *std::move(request);
   std::vector<Events> objects;  // in order of their first change
   std::map<std::string, size_t> known;
+  std::map<std::string, Revision> namespaces = deleted_namespaces(out.request);
   auto take = [&](const kit::EventView& e) {
+    if (namespaces.contains(string_of(e->namespace_()))) return;
     std::string key = string_of(e->group()) + "/" + string_of(e->resource()) + "/" +
                       string_of(e->namespace_()) + "/" + string_of(e->name());
     auto [at, is_new] = known.emplace(key, objects.size());
@@ -171,6 +200,8 @@ Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
     out.conflicts |= !step->conflicts.empty();
     out.steps.push_back(*std::move(step));
   }
+  if (Status s = add_content(session, namespaces, &out.steps); !s) return s.error();
+  if (Status s = plan_volumes(session, &out.steps); !s) return s.error();
   out.steps = ordered(std::move(out.steps));
   return out;
 }

@@ -17,9 +17,22 @@ namespace {
 namespace json = boost::json;
 using codec::member;
 
-std::string metadata_text(const json::value& v, std::string_view key) {
-  const json::value* found = member(member(&v, "metadata"), key);
+std::string string_member(const json::value* object, std::string_view key) {
+  const json::value* found = member(object, key);
   return found && found->is_string() ? std::string(found->as_string()) : "";
+}
+
+std::string metadata_text(const json::value& v, std::string_view key) {
+  return string_member(member(&v, "metadata"), key);
+}
+
+// Removes the members `keys` of the object at `path`, if there is one.
+void erase_members(json::value* v, std::initializer_list<std::string_view> path,
+                   std::initializer_list<std::string_view> keys) {
+  for (std::string_view step : path)
+    v = v && v->is_object() ? v->get_object().if_contains(step) : nullptr;
+  if (v == nullptr || !v->is_object()) return;
+  for (std::string_view key : keys) v->get_object().erase(key);
 }
 
 bool has_controller(const json::value& object) {
@@ -57,13 +70,31 @@ bool comes_with_namespace(const ObjectKey& key) {
          (key.kind->resource == "configmaps" && key.name == "kube-root-ca.crt");
 }
 
-// Removes the node and the owners, which belong to the deleted object.
+// Replaces the creation of such an object by a patch with what users added to it.
+UndoStep after_namespace(UndoStep step) {
+  erase_members(&step.body, {"metadata"}, {"name", "namespace"});
+  erase_members(&step.body, {}, {"data"});
+  Fields added = fields_of(*step.key.kind->type, step.body);
+  added.erase("metadata");
+  if (added.empty()) return nothing(std::move(step), "it is created with its namespace");
+  step.action = UndoStep::Action::kPatch;
+  step.changes = compare({}, added);
+  return step;
+}
+
+// Removes what belongs to the deleted object: its owners, its node, and labels with its uid.
 json::value recreated(const json::value& before, const schema::KindInfo& kind) {
   json::value out = user_part_of(before);
-  if (json::value* meta = out.as_object().if_contains("metadata"); meta && meta->is_object())
-    meta->as_object().erase("ownerReferences");
-  json::value* spec = out.as_object().if_contains("spec");
-  if (kind.resource == "pods" && spec && spec->is_object()) spec->as_object().erase("nodeName");
+  erase_members(&out, {"metadata"}, {"ownerReferences"});
+  if (kind.resource == "pods") erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
+  const json::value* manual = member(member(&out, "spec"), "manualSelector");
+  if (kind.resource == "jobs" && (manual == nullptr || *manual == false)) {
+    constexpr std::string_view kUid = "batch.kubernetes.io/controller-uid",
+                               kOldUid = "controller-uid";
+    erase_members(&out, {"spec"}, {"selector"});
+    erase_members(&out, {"metadata", "labels"}, {kUid, kOldUid});
+    erase_members(&out, {"spec", "template", "metadata", "labels"}, {kUid, kOldUid});
+  }
   return out;
 }
 
@@ -110,8 +141,10 @@ UndoStep plan_step(const ChangedObject& t) {
     step.action = UndoStep::Action::kDelete;
     return step;
   }
-  if (ends && metadata_text(t.before, "deletionTimestamp").empty())
+  if (ends && metadata_text(t.before, "deletionTimestamp").empty()) {
+    step.lost = true;
     return nothing(std::move(step), "it is being deleted; undo this again once it is gone");
+  }
   if (t.now.is_null()) {
     // The request only started the deletion; others finished it.
     bool request_deleted = !metadata_text(t.after, "deletionTimestamp").empty() &&
@@ -136,6 +169,55 @@ UndoStep plan_step(const ChangedObject& t) {
   return step;
 }
 
+bool has_finished(const schema::KindInfo& kind, const json::value& object) {
+  const json::value* status = member(&object, "status");
+  std::string phase = string_member(status, "phase");
+  if (kind.resource == "pods") return phase == "Succeeded" || phase == "Failed";
+  const json::value* conditions = member(status, "conditions");
+  if (kind.resource != "jobs" || conditions == nullptr) return false;
+  return std::any_of(
+      conditions->as_array().begin(), conditions->as_array().end(), [](const json::value& c) {
+        std::string type = string_member(&c, "type");
+        return (type == "Complete" || type == "Failed") && string_member(&c, "status") == "True";
+      });
+}
+
+bool returns_with_owner(const schema::KindInfo& kind, const json::value& object) {
+  for (const char* resource :
+       {"pods", "replicasets", "jobs", "controllerrevisions", "endpointslices", "resourceclaims"}) {
+    if (kind.resource == resource) return has_controller(object);
+  }
+  return false;
+}
+
+UndoStep plan_binding(const ObjectKey& key, const json::value& volume, UndoStep* claim) {
+  UndoStep step;
+  step.key = key;
+  const json::value* spec = member(&volume, "spec");
+  const json::value* holder = member(spec, "claimRef");
+  bool taken = holder != nullptr && (string_member(holder, "namespace") != claim->key.ns ||
+                                     string_member(holder, "name") != claim->key.name);
+  bool deleted =
+      volume.is_null() || !metadata_text(volume, "deletionTimestamp").empty() ||
+      (holder != nullptr && string_member(spec, "persistentVolumeReclaimPolicy") == "Delete");
+  erase_members(&claim->body, {"metadata", "annotations"},
+                {"pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
+                 "volume.kubernetes.io/selected-node"});
+  if (deleted || taken) {
+    erase_members(&claim->body, {"spec"}, {"volumeName"});
+    claim->lost = true;
+    claim->note = "the data of its volume " + key.name + " doesn't return";
+    return nothing(std::move(step),
+                   taken ? "another claim has it now" : "it was deleted with its claim");
+  }
+  if (holder == nullptr) return nothing(std::move(step), "it is free");
+  step.action = UndoStep::Action::kPatch;
+  step.uid = metadata_text(volume, "uid");
+  step.body = json::parse(R"({"spec":{"claimRef":{"uid":null,"resourceVersion":null}}})");
+  step.changes = {{"spec.claimRef.uid", json::value(string_member(holder, "uid")), std::nullopt}};
+  return step;
+}
+
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   using Action = UndoStep::Action;
   std::set<std::string> deleted, created;
@@ -148,21 +230,24 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))
       s = nothing(std::move(s), "it is deleted with its namespace");
     if (s.action == Action::kCreate && created.contains(s.key.ns) && comes_with_namespace(s.key))
-      s = nothing(std::move(s), "it is created with its namespace");
+      s = after_namespace(std::move(s));
   }
   auto rank = [](const UndoStep& s) {
     bool cluster = s.key.ns.empty();
+    const std::string& resource = s.key.kind->resource;
     switch (s.action) {
       case Action::kCreate:
-        return cluster ? 0 : 1;
+        // Pods need their service accounts. Limits must not refuse what was there before them.
+        if (resource == "resourcequotas" || resource == "limitranges") return 3;
+        return cluster ? 0 : resource == "pods" ? 2 : 1;
       case Action::kPatch:
-        return 2;
+        return 4;
       case Action::kDelete:
-        return cluster ? 4 : 3;
+        return cluster ? 6 : 5;
       case Action::kNothing:
         break;
     }
-    return 5;
+    return 7;
   };
   std::stable_sort(steps.begin(), steps.end(),
                    [&](const UndoStep& a, const UndoStep& b) { return rank(a) < rank(b); });

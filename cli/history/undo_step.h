@@ -28,12 +28,22 @@ struct UndoStep {
   std::vector<FieldChange> changes;  // kPatch: what the patch changes
   std::string uid;                   // kPatch, kDelete: of the current object
   Revision revision;                 // kPatch: the object's current revision
-  std::string note;                  // kNothing: why
+  std::string note;                  // kNothing: why; otherwise what is lost
+  bool lost = false;                 // something that the request removed doesn't return
   // Fields that somebody changed since. If there are any, nothing is undone.
   std::vector<std::string> conflicts;
 };
 
 UndoStep plan_step(const ChangedObject& object);
+
+// Returns whether the object is a Job or Pod that has run to its end.
+bool has_finished(const schema::KindInfo& kind, const boost::json::value& object);
+// Returns whether the object's controller creates it again.
+bool returns_with_owner(const schema::KindInfo& kind, const boost::json::value& object);
+
+// Returns the step that frees a volume for its former claim, which `claim` creates again. If the
+// volume is gone or taken, changes `claim` to get a new one. `volume`: its current value, or null.
+UndoStep plan_binding(const ObjectKey& key, const boost::json::value& volume, UndoStep* claim);
 
 // Orders the steps by dependency: creations first, deletions last. Objects that come and go with
 // their namespace need no step.

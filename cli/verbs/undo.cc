@@ -7,10 +7,12 @@
 
 #include "cli/history/undo_plan.h"
 #include "cli/output/event_text.h"
+#include "cli/output/safe_output.h"
 #include "cli/resources.h"
 #include "cli/terminal.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_undo {
 namespace {
@@ -29,11 +31,11 @@ void print_step(const UndoStep& step) {
   if (!step.key.ns.empty()) name += " -n " + step.key.ns;
   switch (step.action) {
     case UndoStep::Action::kPatch:
-      std::printf("~ %s\n%s", name.c_str(),
-                  unified(step.changes, Terminal::is_terminal(STDOUT_FILENO)).c_str());
+      std::printf("~ %s\n", name.c_str());
+      write_unescaped(stdout, unified(step.changes, Terminal::is_terminal(STDOUT_FILENO)));
       break;
     case UndoStep::Action::kCreate:
-      std::printf("+ %s\n", name.c_str());
+      std::printf("+ %s%s%s\n", name.c_str(), step.lost ? ": " : "", step.note.c_str());
       break;
     case UndoStep::Action::kDelete:
       std::printf("- %s\n", name.c_str());
@@ -43,7 +45,7 @@ void print_step(const UndoStep& step) {
       break;
   }
   for (const std::string& path : step.conflicts)
-    std::printf("  ! %s was changed since\n", path.c_str());
+    std::printf("  ! %s was changed since\n", printable(path).c_str());
 }
 
 // Prints a line for each object: why it needs no step, and how many changes it had.
@@ -112,14 +114,25 @@ bool has_steps(const UndoPlan& plan) {
   return false;
 }
 
+// Returns kConflict naming what the plan can't restore, if there is any.
+Status check_complete(const UndoPlan& plan, const std::string& outcome) {
+  std::string lost;
+  for (const UndoStep& step : plan.steps) {
+    if (step.lost) lost += "\n  " + display_name(*step.key.kind, step.key.name) + ": " + step.note;
+  }
+  if (lost.empty()) return {};
+  return Error(Code::kConflict, outcome + ":" + lost);
+}
+
 Status execute(Session& session, UndoPlan plan, uint64_t revision, bool dry_run) {
   for (int attempt = 1;; ++attempt) {
     auto answer = send(session, plan, revision, dry_run);
     if (answer && dry_run) return {};
     if (answer) {
       size_t last = answer->reply().outcomes() ? answer->reply().outcomes()->size() - 1 : 0;
-      std::printf("undone at revision %llu\n",
-                  static_cast<unsigned long long>(answer->outcome(last).revision()));
+      std::string done = "undone at revision " + std::to_string(answer->outcome(last).revision());
+      if (Status s = check_complete(plan, "only a part was " + done); !s) return s;
+      std::printf("%s\n", done.c_str());
       return {};
     }
     bool outdated = answer.error().code == Code::kConflict ||
@@ -148,6 +161,7 @@ Status run(const Invocation& call) {
   print_plan(*plan, !yes || all, all);
   if (plan->conflicts) return conflict_of(*plan);
   if (!has_steps(*plan)) {
+    if (Status s = check_complete(*plan, "nothing was undone"); !s) return s;
     std::printf("there is nothing to undo%s\n", causes_text(*plan).c_str());
     return {};
   }
@@ -165,7 +179,10 @@ extern const Verb kVerb{
     .usage = {"undo REVISION [--yes]"},
     .details =
         "Reverts all changes of the request that made this revision, in one atomic request. "
-        "Changes nothing if somebody changed the same fields since.",
+        "Changes nothing if somebody changed the same fields since. A deleted Namespace returns "
+        "with its content. "
+        "If something can't return, such as the data of a deleted volume, restores the rest, names "
+        "it and exits with 1.",
     .examples = {{"kubus undo 1200", "shows the plan"}, {"kubus undo 1200 --yes"}},
     .declare = declare,
     .run = run,

@@ -104,11 +104,18 @@ kubus get deployment shop -o yaml | grep -q "^  replicas: 2" || { say "FAILED: t
 say "undo restores a deleted Namespace with its content"
 kubus apply -f - < <(printf 'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: box\n') >/dev/null
 kubus apply -n box -f - < <(printf 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: kept\ndata:\n  a: "1"\n') >/dev/null
+kubus apply -n box -f - >/dev/null <<'YAML'
+{apiVersion: v1, kind: Secret, metadata: {name: key}, stringData: {word: hunter2}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: bare}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: c, image: "kubus.local/web:1"}]}}
+YAML
 kubus delete namespace box >/dev/null
 eventually_gone 20 kubus get namespace box
 gone=$(revision_of namespace/box "'metadata.deletionTimestamp' in e['changed']")
 show 12 kubus undo "$gone" --yes
 expect 'a: "1"' kubus get configmap kept -n box -o yaml
+expect 'word: 7 bytes' kubus describe secret key -n box
+expect bare kubus get pods -n box
 
 say "the same from an exported file, without a cluster"
 kubus export "$work/x.kubus" >/dev/null

@@ -1,0 +1,79 @@
+#include "cli/output/safe_output.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <ext/stdio_sync_filebuf.h>
+#include <iostream>
+#include <utility>
+
+#include "schemas/lib/base/printable.h"
+
+namespace kubus::cli {
+namespace {
+
+bool write_fully(int descriptor, std::string_view bytes) {
+  while (!bytes.empty()) {
+    ssize_t n = ::write(descriptor, bytes.data(), bytes.size());
+    if (n < 0 && errno == EINTR) continue;
+    if (n <= 0) return false;
+    bytes.remove_prefix(static_cast<size_t>(n));
+  }
+  return true;
+}
+
+struct EscapingStream {
+  int descriptor;
+  PrintableLines lines = {};
+};
+
+ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
+  auto* stream = static_cast<EscapingStream*>(cookie);
+  bool written = write_fully(stream->descriptor, stream->lines.add({bytes, size}));
+  return written ? static_cast<ssize_t>(size) : 0;
+}
+
+// What this allocates is never freed: the C and C++ libraries flush it after all destructors.
+void replace_stream(int descriptor, int buffering, std::FILE** file, std::ostream* stream) {
+  std::fflush(*file);
+  std::FILE* escaping = ::fopencookie(new EscapingStream{descriptor}, "w",
+                                      {nullptr, write_escaped, nullptr, nullptr});
+  if (escaping == nullptr) return;
+  std::setvbuf(escaping, nullptr, buffering, 0);
+  *file = escaping;
+  stream->rdbuf(new __gnu_cxx::stdio_sync_filebuf<char>(escaping));
+}
+
+}  // namespace
+
+void escape_standard_output() {
+  static bool done = false;
+  if (std::exchange(done, true)) return;
+  replace_stream(STDOUT_FILENO, ::isatty(STDOUT_FILENO) == 1 ? _IOLBF : _IOFBF, &stdout,
+                 &std::cout);
+  replace_stream(STDERR_FILENO, _IONBF, &stderr, &std::cerr);
+}
+
+void write_unescaped(std::FILE* to, std::string_view bytes) {
+  std::fflush(to);
+  // A second failure sets ferror(), as callers expect of a stream.
+  if (write_fully(to == stderr ? STDERR_FILENO : STDOUT_FILENO, bytes)) return;
+  std::fputc('\n', to);
+  std::fflush(to);
+}
+
+std::string error_report(const Error& error) {
+  std::string out = "error: ";
+  for (std::string_view rest = error.message;;) {
+    size_t end = rest.find("\n  ");
+    out += printable(rest.substr(0, end)) + "\n";
+    if (end == std::string_view::npos) break;
+    rest.remove_prefix(end + 1);
+  }
+  if (error.causes.size() < 2) return out;
+  for (const Cause& c : error.causes)
+    out += "  " + printable((c.field.empty() ? "" : c.field + ": ") + c.message) + "\n";
+  return out;
+}
+
+}  // namespace kubus::cli
