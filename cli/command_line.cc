@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iostream>
 
+#include "cli/output/safe_output.h"
 #include "schemas/lib/options/program.h"
 
 namespace kubus::cli {
@@ -50,11 +51,7 @@ void print_help(const Verb& verb) {
 }
 
 int report(const Error& error) {
-  std::cerr << "error: " << error.message << "\n";
-  if (error.causes.size() > 1) {
-    for (const Cause& c : error.causes)
-      std::cerr << "  " << (c.field.empty() ? "" : c.field + ": ") << c.message << "\n";
-  }
+  std::cerr << error_report(error);
   return error.code == Code::kBadRequest ? kBadUsage : kFailed;
 }
 
@@ -104,6 +101,7 @@ Options options_of(const Verb& verb) {
 }
 
 int run_command_line(const std::vector<std::string>& arguments) {
+  escape_standard_output();
   std::string name = arguments.empty() ? "" : arguments[0];
   bool help = name == "help" || name == "--help" || name == "-h";
   if (help && arguments.size() > 1) {

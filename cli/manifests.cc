@@ -1,11 +1,15 @@
 #include "cli/manifests.h"
 
 #include <algorithm>
+#include <array>
+#include <boost/json/serialize.hpp>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
-#include <iterator>
 
-#include "cli/cluster/files.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/versions/convert.h"
@@ -17,6 +21,8 @@ namespace fs = std::filesystem;
 namespace json = boost::json;
 
 constexpr std::string_view kList = "List";
+constexpr size_t kMaxFileBytes = 64 << 20;
+constexpr size_t kMaxManifestBytes = 3 << 20;  // as JSON; the limit of a request
 
 bool is_manifest(const fs::path& path) {
   std::string e = to_lower(path.extension().string());
@@ -35,8 +41,22 @@ Result<std::vector<std::string>> files_of(const std::string& path) {
 }
 
 Result<std::string> content_of(const std::string& file) {
-  if (file != "-") return read_file(file);
-  return std::string(std::istreambuf_iterator<char>(std::cin), {});
+  std::ifstream opened;
+  if (file != "-") opened.open(file, std::ios::binary);
+  std::istream& in = file == "-" ? std::cin : opened;
+  std::string out;
+  std::array<char, 64 << 10> piece{};
+  while (in && out.size() <= kMaxFileBytes) {
+    in.read(piece.data(), piece.size());
+    out.append(piece.data(), static_cast<size_t>(in.gcount()));
+  }
+  if (out.size() > kMaxFileBytes) {
+    return Error(Code::kTooLarge,
+                 (file == "-" ? "standard input" : file) +
+                     " is too large; the limit is 64 MiB for a file and 3 MiB for an object");
+  }
+  if (!in.eof()) return Error(Code::kInternal, "cannot read " + file + ": " + std::strerror(errno));
+  return out;
 }
 
 std::string member_text(const json::value* object, std::string_view name) {
@@ -76,14 +96,13 @@ class Reader {
   Result<std::vector<Manifest>> take() {
     if (problems_.empty()) return std::move(manifests_);
     if (problems_.size() == 1) return Error(Code::kBadRequest, problems_[0].message);
-    return Error(
-        Code::kBadRequest,
-        std::to_string(problems_.size()) + " problems, nothing was sent:", std::move(problems_));
+    std::string count = std::to_string(problems_.size());
+    return Error(Code::kBadRequest, count + " problems, nothing was sent:", std::move(problems_));
   }
 
  private:
   void problem(const std::string& where, const std::string& what) {
-    problems_.push_back({"", where.empty() ? what : where + ": " + what, ""});
+    problems_.push_back({"", printable(where.empty() ? what : where + ": " + what), ""});
   }
 
   void add(json::value value, const std::string& where) {
@@ -95,6 +114,8 @@ class Reader {
     bool is_list = !info && kind.ends_with(kList) && value.as_object().contains("items");
     if (is_list) return add_items(std::move(value.as_object()), where);
     if (!info || !info->served()) return problem(where, unknown_kind(api_version, kind, kinds_));
+    if (json::serialize(value).size() > kMaxManifestBytes)
+      return problem(where, "the object is too large; the limit is 3 MiB");
     if (!info->stored) info = to_storage_version(*info, &value.as_object());
     const json::value* metadata = value.as_object().if_contains("metadata");
     std::string name = member_text(metadata, "name"), ns = member_text(metadata, "namespace");

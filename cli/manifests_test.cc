@@ -84,5 +84,22 @@ TEST_F(ManifestsTest, FoldersAreReadInTheOrderOfNames) {
   EXPECT_EQ(m->at(0).key.ns, "");
 }
 
+TEST_F(ManifestsTest, CountsProblems) {
+  auto two = read("kind: A\n---\nkind: B\n");
+  ASSERT_FALSE(two);
+  EXPECT_TRUE(two.error().message.starts_with("2 problems")) << two.error().message;
+}
+
+TEST_F(ManifestsTest, NamesTheLimitsOfSize) {
+  auto endless =
+      read_manifests({"/dev/zero"}, "shop", Names::kRequired, schema::builtin_registry());
+  ASSERT_FALSE(endless);
+  EXPECT_NE(endless.error().message.find("64 MiB"), std::string::npos);
+  auto large = read(R"({"apiVersion":"v1","kind":"ConfigMap","data":{"a":")" +
+                    std::string(4 << 20, 'x') + "\"}}");
+  ASSERT_FALSE(large);
+  EXPECT_NE(large.error().message.find("3 MiB"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace kubus::cli

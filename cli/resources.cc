@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::cli {
@@ -82,7 +83,7 @@ Result<std::vector<Selection>> selections_of(const Invocation& call) {
 }
 
 std::string display_name(const schema::KindInfo& kind, std::string_view name) {
-  return kind.singular + (kind.group.empty() ? "" : "." + kind.group) + "/" + std::string(name);
+  return kind.singular + (kind.group.empty() ? "" : "." + kind.group) + "/" + printable(name);
 }
 
 }  // namespace kubus::cli

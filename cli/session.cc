@@ -10,13 +10,14 @@
 #include "cli/cluster/files.h"
 #include "cli/supervisor/supervisor.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
 
 namespace kubus::cli {
 namespace {
 
 void print_warnings(const wire::Outcome& outcome) {
   for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i)
-    std::fprintf(stderr, "Warning: %s\n", outcome.warnings()->Get(i)->c_str());
+    std::fprintf(stderr, "Warning: %s\n", printable(outcome.warnings()->Get(i)->str()).c_str());
 }
 
 }  // namespace
@@ -89,7 +90,10 @@ Result<kit::Answer> Session::call(wire::RequestT request) {
   if (!answer) return answer;
   const auto* outcomes = answer->reply().outcomes();
   for (size_t i = 0; outcomes && i < outcomes->size(); ++i) {
-    if (Status s = kit::status_of(answer->outcome(i)); !s) return s.error();
+    if (Status s = kit::status_of(answer->outcome(i)); !s) {
+      s.error().message = printable(s.error().message);  // it can quote other users' text
+      return s.error();
+    }
     print_warnings(answer->outcome(i));
   }
   return answer;

@@ -20,6 +20,7 @@
 #include "bus/metrics/metrics.h"
 #include "bus/nats/nats_bus.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/schema/registry.h"
 
 // Of tcmalloc, which most programs use; null without it.
@@ -69,7 +70,7 @@ class SpdLog : public Log {
   }
   void write(Level level, std::string_view line) override {
     if (level >= Level::kWarn) (level == Level::kWarn ? warnings_ : errors_).Increment();
-    if (!json_) return log_->log(level_of(level), line);
+    if (!json_) return log_->log(level_of(level), printable(line));
     log_->log(level_of(level), boost::json::serialize(boost::json::string_view(line)));
   }
 

@@ -1,4 +1,5 @@
 #include "cli/history/cause_tree.h"
+#include "schemas/lib/base/printable.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -36,7 +37,7 @@ void CauseTree::print(uint64_t revision, const std::string& indent, std::string*
   }
   if (!others.empty()) *out += "  (also because of" + others + ")";
   *out += "\n";
-  for (const std::string& note : node.notes) *out += indent + "      " + note + "\n";
+  for (const std::string& note : node.notes) *out += indent + "      " + printable(note) + "\n";
   auto effects = effects_.find(revision);
   if (effects == effects_.end()) return;
   for (uint64_t effect : effects->second) {

@@ -1,4 +1,5 @@
 #include "cli/history/export.h"
+#include "cli/output/safe_output.h"
 
 #include <unistd.h>
 
@@ -9,9 +10,9 @@
 namespace kubus::cli {
 
 void print_progress(Revision at, Revision last) {
-  const char* form = ::isatty(STDERR_FILENO) != 0 ? "\rrevision %" PRIu64 " of %" PRIu64 " "
-                                                  : "revision %" PRIu64 " of %" PRIu64 "\n";
-  std::fprintf(stderr, form, at.value(), last.value());
+  std::string text =
+      "revision " + std::to_string(at.value()) + " of " + std::to_string(last.value());
+  write_unescaped(stderr, ::isatty(STDERR_FILENO) != 0 ? "\r" + text + " " : text + "\n");
 }
 
 Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& options) {

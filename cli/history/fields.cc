@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::cli {
@@ -127,7 +128,7 @@ std::vector<FieldChange> compare(const Fields& before, const Fields& after) {
 std::string describe(const std::vector<FieldChange>& changes) {
   std::string out;
   for (const FieldChange& c : changes)
-    out += "  " + c.path + ": " + shown(c.before) + " → " + shown(c.after) + "\n";
+    out += "  " + printable(c.path) + ": " + shown(c.before) + " → " + shown(c.after) + "\n";
   return out;
 }
 
@@ -139,8 +140,8 @@ std::string unified(const std::vector<FieldChange>& changes, bool colored) {
   std::string out;
   auto line = [&](const char* sign, const char* color, const std::string& path,
                   const json::value& v) {
-    out += std::string("  ") + (colored ? color : "") + sign + " " + path + ": " +
-           json::serialize(v) + (colored ? "\x1b[0m" : "") + "\n";
+    out += std::string("  ") + (colored ? color : "") + sign + " " +
+           printable(path + ": " + json::serialize(v)) + (colored ? "\x1b[0m" : "") + "\n";
   };
   for (const FieldChange& c : changes) {
     if (c.before) line("-", "\x1b[31m", c.path, *c.before);

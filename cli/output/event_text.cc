@@ -4,6 +4,7 @@
 
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -33,14 +34,14 @@ std::string target(const wire::Event& e) {
   std::string out(text_of(e.resource()));
   if (!text_of(e.group()).empty()) out += "." + std::string(text_of(e.group()));
   if (!text_of(e.namespace_()).empty()) out += "/" + std::string(text_of(e.namespace_()));
-  return out + "/" + std::string(text_of(e.name()));
+  return printable(out + "/" + std::string(text_of(e.name())));
 }
 
 std::string changed_of(const wire::Event& e) {
   std::string out;
   if (e.type() != wire::EventType::Modified || !e.changed()) return out;
   for (const auto* path : *e.changed()) out += (out.empty() ? "" : ", ") + path->str();
-  return out;
+  return printable(out);
 }
 
 json::object cause_json(const wire::Cause& cause) {
@@ -89,7 +90,8 @@ std::string target_of(const kit::EventView& event) {
 
 std::string actor_of(const kit::EventView& event) {
   std::string out(text_of(event->actor()));
-  return text_of(event->user()).empty() ? out : out + " for " + std::string(text_of(event->user()));
+  if (!text_of(event->user()).empty()) out.append(" for ").append(text_of(event->user()));
+  return printable(out);
 }
 
 std::string short_line(const kit::EventView& event) {

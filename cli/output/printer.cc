@@ -8,6 +8,7 @@
 
 #include "cli/output/pretty_json.h"
 #include "cli/resources.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/table/table.h"
@@ -24,7 +25,7 @@ json::value with_type(const Object& object) {
     o.insert_or_assign(member.key(), std::move(member.value()));
   // `kubus history` shows better who changed which field.
   if (json::value* m = o.if_contains("metadata"); m && m->is_object())
-    m->as_object().erase("managedFields");
+    m->as_object().stable_erase("managedFields");
   return o;
 }
 
@@ -104,13 +105,15 @@ void print_document(const std::vector<Object>& objects, Output output, bool sing
 }
 
 std::string align(const std::vector<std::vector<std::string>>& rows) {
+  std::vector<std::vector<std::string>> shown = rows;
   std::vector<size_t> widths;
-  for (const auto& row : rows) {
+  for (auto& row : shown) {
+    for (std::string& cell : row) cell = printable(cell);
     widths.resize(std::max(widths.size(), row.size()));
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
   }
   std::string out;
-  for (const auto& row : rows) {
+  for (const auto& row : shown) {
     for (size_t i = 0; i < row.size(); ++i) {
       out += row[i];
       if (i + 1 < row.size()) out.append(widths[i] - width_of(row[i]) + 3, ' ');

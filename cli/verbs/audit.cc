@@ -10,6 +10,7 @@
 #include "cli/resources.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -180,7 +181,7 @@ class AuditLog {
     if (!string_of(r.message()).empty()) line += ": " + string_of(r.message());
     if (r.count() > 1)
       line += " (" + std::to_string(r.count()) + " times until " + shown_time(r.last_time()) + ")";
-    std::printf("%s\n", line.c_str());
+    std::printf("%s\n", printable(line).c_str());
   }
 
   // ---- allowed requests ----
@@ -233,9 +234,9 @@ class AuditLog {
       return void(std::printf("%s\n", json::serialize(o).c_str()));
     }
     std::printf("%s  allowed  %s  %s %s  revision %llu%s%s\n%s", shown_time(e.time()).c_str(),
-                who(e.actor(), e.user(), e.source()).c_str(), verb.c_str(), target(e).c_str(),
-                static_cast<unsigned long long>(e.revision()), changed.empty() ? "" : "  ",
-                changed.c_str(), diff.c_str());
+                printable(who(e.actor(), e.user(), e.source())).c_str(), verb.c_str(),
+                printable(target(e)).c_str(), static_cast<unsigned long long>(e.revision()),
+                changed.empty() ? "" : "  ", printable(changed).c_str(), diff.c_str());
   }
 
   std::string diff_of(const kit::EventView& event) {

@@ -6,7 +6,9 @@
 #include "cli/history/points.h"
 #include "cli/object_reads.h"
 #include "cli/output/printer.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 
 namespace kubus::cli::verb_describe {
 namespace {
@@ -38,13 +40,14 @@ std::string words_of(std::string_view field) {
 }
 
 std::string scalar_text(const json::value& v) {
-  return v.is_string() ? std::string(v.as_string()) : json::serialize(v);
+  return v.is_string() ? printable(v.as_string()) : json::serialize(v);
 }
 
 void describe_value(const std::string& name, const json::value& value, const std::string& indent);
 
 void describe_members(const json::object& o, const std::string& indent) {
-  for (const auto& member : o) describe_value(words_of(member.key()), member.value(), indent);
+  for (const auto& member : o)
+    describe_value(printable(words_of(member.key())), member.value(), indent);
 }
 
 void describe_item(const json::value& item, const std::string& indent) {
@@ -75,14 +78,34 @@ void describe_value(const std::string& name, const json::value& value, const std
   }
 }
 
+// Removes the values of a Secret, also kubectl's copy of them. Returns their sizes by key.
+json::object take_values(json::object* secret) {
+  json::object sizes;
+  if (const json::value* data = secret->if_contains("data")) {
+    for (const auto& [key, value] : data->as_object()) {
+      auto bytes = codec::from_base64(value.as_string());
+      sizes[key] = std::to_string(bytes ? bytes->size() : 0) + " bytes";
+    }
+  }
+  secret->stable_erase("data");
+  json::value* metadata = secret->if_contains("metadata");
+  if (json::value* notes = metadata ? metadata->as_object().if_contains("annotations") : nullptr)
+    notes->as_object().stable_erase("kubectl.kubernetes.io/last-applied-configuration");
+  return sizes;
+}
+
 void describe(const Object& object) {
   json::object o = codec::to_value(object.kind(), object.bytes()).as_object();
-  std::printf("Name: %s\n", std::string(object.name()).c_str());
+  std::printf("Name: %s\n", printable(object.name()).c_str());
   if (!object.ns().empty()) std::printf("Namespace: %s\n", std::string(object.ns()).c_str());
   if (json::value* m = o.if_contains("metadata"); m && m->is_object()) {
-    for (const char* shown : {"name", "namespace", "managedFields"}) m->as_object().erase(shown);
+    for (const char* shown : {"name", "namespace", "managedFields"})
+      m->as_object().stable_erase(shown);
   }
+  json::object sizes = object.kind().confidential ? take_values(&o) : json::object();
   describe_members(o, "");
+  if (!sizes.empty()) std::printf("Data:\n");
+  for (const auto& entry : sizes) describe_value(printable(entry.key()), entry.value(), "  ");
 }
 
 // Prints the Events about the object at that time, oldest first.

@@ -7,6 +7,7 @@
 #include "cli/history/fields.h"
 #include "cli/history/points.h"
 #include "cli/object_reads.h"
+#include "cli/output/safe_output.h"
 #include "cli/terminal.h"
 
 namespace kubus::cli::verb_diff {
@@ -126,9 +127,9 @@ class Printer {
                         : sign == '-'        ? "\x1b[1;31m"
                         : sign == '+'        ? "\x1b[1;32m"
                                              : "\x1b[1m";
-    std::printf("%s%c %s%s%s\n%s", color, sign, name.c_str(), in.c_str(),
-                comparison_.colored ? "\x1b[0m" : "",
-                unified(changes, comparison_.colored).c_str());
+    write_unescaped(stdout, color + (sign + (" " + name + in)) +
+                                (comparison_.colored ? "\x1b[0m\n" : "\n") +
+                                unified(changes, comparison_.colored));
   }
   size_t printed() const { return printed_; }
 

@@ -9,6 +9,7 @@
 #include "cli/output/event_text.h"
 #include "cli/session.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_history {
 namespace {
@@ -25,7 +26,7 @@ void declare(Options* options) {
 void print_details(const kit::EventView& e, const kit::EventView* before,
                    const std::map<uint64_t, std::string>& causes) {
   if (e->source() && e->source()->size() > 0)
-    std::printf("        from %s\n", e->source()->c_str());
+    std::printf("        from %s\n", printable(e->source()->str()).c_str());
   for (uint64_t cause : causes_of(e)) {
     auto line = causes.find(cause);
     std::printf("        because of %llu: %s\n", static_cast<unsigned long long>(cause),

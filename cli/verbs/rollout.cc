@@ -10,6 +10,7 @@
 #include "cli/session.h"
 #include "cli/waiting.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -67,7 +68,7 @@ struct Watch {
   void update(const Object& workload) {
     json::value whole = codec::to_value(workload.kind(), workload.bytes());
     Progress now = progress_of(workload.kind(), whole.as_object());
-    if (now.message != progress.message) std::cout << now.message << std::endl;
+    if (now.message != progress.message) std::cout << printable(now.message) << std::endl;
     progress = std::move(now);
   }
 };
@@ -141,7 +142,8 @@ Status history(Session& session, const ObjectKey& key, const Invocation& call) {
   }
   std::printf("%s\nREVISION  CHANGE-CAUSE\n", display_name(*key.kind, key.name).c_str());
   for (const auto& [revision, version] : *all) {
-    std::printf("%-9lld %s\n", static_cast<long long>(revision), cause_of(version).c_str());
+    std::printf("%-9lld %s\n", static_cast<long long>(revision),
+                printable(cause_of(version)).c_str());
   }
   return {};
 }

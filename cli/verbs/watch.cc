@@ -9,6 +9,7 @@
 #include "cli/history/points.h"
 #include "cli/history/replay_keys.h"
 #include "cli/output/event_text.h"
+#include "cli/output/safe_output.h"
 #include "cli/resources.h"
 #include "cli/session.h"
 #include "cli/watch/screen.h"
@@ -60,10 +61,7 @@ class Canvas {
     }
     return line.text;
   }
-  static void put(const std::string& bytes) {
-    std::fwrite(bytes.data(), 1, bytes.size(), stdout);
-    std::fflush(stdout);
-  }
+  static void put(const std::string& bytes) { write_unescaped(stdout, bytes); }
 };
 
 // The content of the frames, updated by events.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/output/printer.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/table/table.h"
 
 namespace kubus::cli {
@@ -147,7 +148,7 @@ std::vector<ScreenLine> lay_out(const Screen& screen, size_t width, size_t heigh
   for (size_t i = screen.tail.size() - tail; i < screen.tail.size(); ++i)
     out.push_back({screen.tail[i]});
   if (height > 0 && out.size() > height) out.resize(height);
-  for (ScreenLine& line : out) line.text = cut(line.text, width);
+  for (ScreenLine& line : out) line.text = cut(printable(line.text), width);
   return out;
 }
 
