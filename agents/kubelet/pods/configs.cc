@@ -4,6 +4,7 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/volumes/volumes.h"
@@ -177,6 +178,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   if (in.devices) add_devices(*in.devices, &out);
   out.security = *std::move(security);
   out.security.sharing.pid_of = in.target;
+  apply_pod_options(in.pod, *c, &out);
   return out;
 }
 

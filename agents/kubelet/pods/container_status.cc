@@ -121,8 +121,9 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
   } else {
     bool winding_down = must_end(pod, memory, now) || all_done(pod, observed, memory);
     bool again = !winding_down && (outdated || runs_again(pod, c, *last, memory));
-    state = again ? resting(pod, c, *last, memory.of(c.name), runtime, now)
-                  : terminated(*last, runtime);
+    state = again && !stays_completed(pod, c, observed, memory)
+                ? resting(pod, c, *last, memory.of(c.name), runtime, now)
+                : terminated(*last, runtime);
     if (again && outdated && has(state, "terminated"))
       state = waiting("RestartingAllContainers", "");
     bool well = last->exit_code == 0;

@@ -4,6 +4,7 @@
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/node/pod_options.h"
 #include "services/common/pods/os.h"
 
 namespace kubus::kubelet {
@@ -98,6 +99,7 @@ DesiredPod read_pod(const Object& pod) {
   out.name = pod.name();
   out.uid = pod.uid();
   out.terminating = pod.terminating();
+  out.keeps_completed = pod.annotation(agents::kKeepCompleted) == "true";
   if (const PodSpec* spec = root->spec()) {
     if (spec->restart_policy()) out.restart_policy = spec->restart_policy()->str();
     out.grace_seconds = spec->termination_grace_period_seconds().value_or(30);

@@ -156,6 +156,16 @@ bool image_changed(const DesiredContainer& container, const ContainerStatus& run
   return image != run.annotations.end() && image->second != container.image;
 }
 
+bool stays_completed(const DesiredPod& pod, const DesiredContainer& container,
+                     const ObservedPod& observed, const PodMemory& memory) {
+  if (!pod.keeps_completed || container.init) return false;
+  const ContainerStatus* last = observed.latest(container.name);
+  const SandboxStatus* sandbox = observed.sandbox();
+  if (!last || !sandbox || !sandbox->ready || last->sandbox_id != sandbox->id) return false;
+  const RunMemory* run = memory.of(container.name).of_run(last->id);
+  return ended(*last) && last->exit_code == 0 && !(run && !run->kill_reason.empty());
+}
+
 bool restarts_all(const DesiredContainer& container, const ContainerStatus& run) {
   const RestartRule* rule = rule_for(container, run);
   return rule && rule->all;

@@ -53,6 +53,7 @@ struct DesiredPod {
   std::vector<DesiredContainer> containers;  // init containers first
   std::vector<DesiredContainer> ephemeral;   // for debugging: each runs once and affects no phase
   bool restarts_all = false;                 // a container has a rule with `all`
+  bool keeps_completed = false;              // see stays_completed()
   bool terminating = false;
   bool finished = false;  // its phase is final
   int64_t grace_seconds = 30;
@@ -168,6 +169,10 @@ bool wants_restart(const DesiredPod& pod, const DesiredContainer& container,
 // The same, or it was stopped to run again.
 bool runs_again(const DesiredPod& pod, const DesiredContainer& container,
                 const ContainerStatus& last, const PodMemory& memory);
+// Whether the container's last run succeeded by itself in the present sandbox, and the Pod's
+// annotation keeps it from running again there. The Pod doesn't finish.
+bool stays_completed(const DesiredPod& pod, const DesiredContainer& container,
+                     const ObservedPod& observed, const PodMemory& memory);
 // Whether a rule restarts all containers after this run.
 bool restarts_all(const DesiredContainer& container, const ContainerStatus& run);
 // Returns how often rules have restarted all containers, including a restart that is due. New runs

@@ -248,6 +248,7 @@ class Planner {
     // Only the container that restarts all others is delayed.
     if (outdated) anew = !restarts_all(c, *last);
     if (!anew && !wants_restart(*pod_, c, *last)) return false;
+    if (!anew && stays_completed(*pod_, c, observed_, memory_)) return false;
     int64_t due = anew ? now_ : restart_due(*last);
     if (now_ < due) return wake(due), false;
     start(c, sandbox, last->attempt + 1, streak_after(*last));

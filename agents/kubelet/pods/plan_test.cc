@@ -116,6 +116,18 @@ TEST(Plan, APodStartsInFiveSteps) {
   EXPECT_FALSE(done.gone);
 }
 
+TEST(Plan, ACompletedContainerCanBeKeptUntilTheNextSandbox) {
+  DesiredPod pod = pod_of({container("c")});
+  pod.keeps_completed = true;
+  auto after = [&](const std::string& in, int code) {
+    return plan_of(pod, seen({sandbox("s")}, {exited("c", "1", in, code)}), prepared({"c"}));
+  };
+  EXPECT_THAT(actions(after("s", 0)), IsEmpty());
+  EXPECT_FALSE(after("s", 0).ending);
+  EXPECT_THAT(actions(after("s", 1)), ElementsAre("create c s attempt=1"));
+  EXPECT_THAT(actions(after("earlier", 0)), ElementsAre("create c s attempt=1"));
+}
+
 TEST(Plan, OperationsInProgressAreNotRepeated) {
   DesiredPod pod = pod_of({container("c")});
   PodMemory memory;

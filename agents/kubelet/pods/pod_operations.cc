@@ -9,6 +9,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/units.h"
@@ -242,7 +243,7 @@ void PodWorkers::on_resolved(const std::string& uid, const std::string& containe
   if (!supplies) return settle(uid, container, supplies.error(), "CreateContainerConfigError");
   if (!supplies->mounted) return settle(uid, container, supplies->mounted, supplies->reason);
   worker->supplies[container] = *std::move(supplies);
-  get_devices(uid, container);
+  fill_volumes(uid, container);
 }
 
 // The runtimes of Debian 12 and 13 make only the top mount read-only.
@@ -265,6 +266,7 @@ Status PodWorkers::write_hosts(const std::string& uid) const {
   PodFacts facts = facts_of(uid);
   std::string text = hosts_text(*workers_.at(uid).pod, {facts.pod_ip, facts.second_pod_ip},
                                 identity_.dns, read_file("/etc/hosts"));
+  text += node_host_lines(*workers_.at(uid).pod, facts.host_ip);
   if (read_file(path) == text) return {};
   std::ofstream out(path, std::ios::trunc);
   out << text;

@@ -158,6 +158,10 @@ class PodWorkers {
   void finish_cleanup(const std::string& uid, const Action& action, const Status& status,
                       Backoff* backoff);
 
+  // ---- volumes that start with the image's files: pod_filling.cc ----
+  // Continues with get_devices().
+  void fill_volumes(const std::string& uid, const std::string& container);
+
   // ---- whether a new Pod fits: pod_admission.cc ----
   void admit_arrivals();
   // Leaves the Pod waiting while the Node's labels aren't known, or while Pods that are ending

@@ -1,7 +1,6 @@
 #include "agents/kubelet/pods/security.h"
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 
 #include "agents/kubelet/pods/apparmor.h"
@@ -10,6 +9,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/node/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -21,15 +21,6 @@ using core::v1::SeccompProfile;
 constexpr int64_t kCpuPeriodUs = 100'000, kMinQuotaUs = 1000;
 constexpr int64_t kSharesPerCpu = 1024, kMinShares = 2, kMaxShares = 262'144;
 constexpr int64_t kOomBestEffort = 1000, kOomGuaranteed = -997, kOomLeastBurstable = 3;
-
-// Sysctls that affect only the Pod's own namespaces.
-constexpr std::array<std::string_view, 12> kSafeSysctls = {
-    "kernel.shm_rmid_forced",           "net.ipv4.ip_local_port_range",
-    "net.ipv4.ip_local_reserved_ports", "net.ipv4.ip_unprivileged_port_start",
-    "net.ipv4.ping_group_range",        "net.ipv4.tcp_fin_timeout",
-    "net.ipv4.tcp_keepalive_intvl",     "net.ipv4.tcp_keepalive_probes",
-    "net.ipv4.tcp_keepalive_time",      "net.ipv4.tcp_rmem",
-    "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem"};
 
 Error refused(const std::string& why) {
   return Error(Code::kInvalid, why);
@@ -158,7 +149,7 @@ Status check_sysctls(const PodSpec& spec) {
     std::string name = string_of(entry->name());
     std::replace(name.begin(), name.end(), '/', '.');
     bool net = name.rfind("net.", 0) == 0;
-    if (std::find(kSafeSysctls.begin(), kSafeSysctls.end(), name) == kSafeSysctls.end())
+    if (std::count(agents::kSafeSysctls.begin(), agents::kSafeSysctls.end(), name) == 0)
       return refused("the sysctl " + name + " isn't in the list of safe sysctls");
     if ((net && spec.host_network().value_or(false)) || (!net && spec.host_ipc().value_or(false)))
       return refused("the sysctl " + name + " would change the node: the Pod shares its namespace");

@@ -1,11 +1,17 @@
 // Copies the files of an image out of a containerd.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "schemas/lib/base/result.h"
 
 namespace kubus::agents {
+
+// Mounts the image that has this name or id read-only at `view` while `use` runs, and returns its
+// result. Blocks; needs root.
+Status with_image_at(const std::string& socket, const std::string& image, const std::string& view,
+                     const std::function<Status()>& use);
 
 // Creates `dir` with the files of the image that has this name or id, entirely or not at all; does
 // nothing if `dir` exists. Uses `dir`.image and `dir`.part meanwhile. Blocks; needs root.

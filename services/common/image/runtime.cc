@@ -51,26 +51,35 @@ Status remove_image(const std::string& socket, const std::string& name) {
   return output ? Status() : Status(output.error());
 }
 
-Status extract_image(const std::string& socket, const std::string& image, const std::string& dir) {
+Status with_image_at(const std::string& socket, const std::string& image, const std::string& view,
+                     const std::function<Status()>& use) {
   namespace fs = std::filesystem;
   std::error_code code;
-  if (fs::exists(dir, code)) return {};
-  std::string view = dir + ".image", part = dir + ".part";
   auto unmount = [&] {
     (void)ctr_images(socket, {"unmount", "--rm", view});
     fs::remove(view, code);
   };
   if (fs::exists(view, code)) unmount();  // of an interrupted attempt
-  fs::remove_all(part, code);
   fs::create_directories(view, code);
   auto mounted = ctr_images(socket, {"mount", image, view});
-  Result<Ended> copied = mounted ? run_program({"cp", "-a", "--reflink=auto", "-T", view, part})
-                                 : Result<Ended>(mounted.error());
+  Status used = mounted ? use() : Status(mounted.error());
   unmount();
-  if (copied && copied->succeeded() && ::rename(part.c_str(), dir.c_str()) == 0) return {};
+  return used;
+}
+
+Status extract_image(const std::string& socket, const std::string& image, const std::string& dir) {
+  namespace fs = std::filesystem;
+  std::error_code code;
+  if (fs::exists(dir, code)) return {};
+  std::string view = dir + ".image", part = dir + ".part";
   fs::remove_all(part, code);
-  if (!copied) return copied.error();
-  return Error(Code::kInternal, "can't copy the image's files to " + dir + ": " + copied->output);
+  return with_image_at(socket, image, view, [&]() -> Status {
+    auto copied = run_program({"cp", "-a", "--reflink=auto", "-T", view, part});
+    if (copied && copied->succeeded() && ::rename(part.c_str(), dir.c_str()) == 0) return {};
+    fs::remove_all(part, code);
+    if (!copied) return copied.error();
+    return Error(Code::kInternal, "can't copy the image's files to " + dir + ": " + copied->output);
+  });
 }
 
 }  // namespace kubus::agents

@@ -1,0 +1,121 @@
+#include "agents/kubelet/volumes/filling.h"
+
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <tuple>
+
+namespace kubus::kubelet {
+namespace {
+
+namespace fs = std::filesystem;
+
+// In the volume until the copy is complete.
+constexpr const char* kUnfinished = ".kubus-filling";
+constexpr int kMaxCopyDepth = 200;
+
+class OpenFile {
+ public:
+  explicit OpenFile(long fd) : fd_(static_cast<int>(fd)) {}
+  OpenFile(const OpenFile&) = delete;
+  ~OpenFile() {
+    int cause = errno;
+    if (fd_ >= 0) ::close(fd_);
+    errno = cause;
+  }
+  explicit operator bool() const { return fd_ >= 0; }
+  int fd() const { return fd_; }
+
+ private:
+  int fd_;
+};
+
+Error copy_error(const std::string& name) {
+  return {Code::kInternal, "can't copy " + name + " into the volume: " + std::strerror(errno)};
+}
+
+bool copy_attributes(const struct stat& from, int to) {
+  // An NFS server may refuse the owners.
+  std::ignore = ::fchown(to, from.st_uid, from.st_gid);
+  const timespec times[] = {from.st_atim, from.st_mtim};
+  return ::fchmod(to, from.st_mode & 07777) == 0 && ::futimens(to, times) == 0;
+}
+
+bool copy_regular(const fs::path& from, const struct stat& info, int dir, const char* name) {
+  constexpr size_t kPiece = 1 << 30;
+  OpenFile in(::open(from.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (!in) return false;
+  OpenFile out(::openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  ssize_t sent = out ? 1 : -1;
+  while (sent > 0) sent = ::sendfile(out.fd(), in.fd(), nullptr, kPiece);
+  return sent == 0 && copy_attributes(info, out.fd());
+}
+
+bool copy_link(const fs::path& from, const struct stat& info, int dir, const char* name) {
+  std::error_code code;
+  if (::symlinkat(fs::read_symlink(from, code).c_str(), dir, name) != 0) return false;
+  std::ignore = ::fchownat(dir, name, info.st_uid, info.st_gid, AT_SYMLINK_NOFOLLOW);
+  return true;
+}
+
+Status copy_entries(const fs::path& from, int to, int depth) {
+  if (depth > kMaxCopyDepth) return Error(Code::kInvalid, "the image's directories are too deep");
+  std::error_code code;
+  for (fs::directory_iterator at(from, code), end; !code && at != end; at.increment(code)) {
+    std::string name = at->path().filename();
+    struct stat info {};
+    if (::lstat(at->path().c_str(), &info) != 0) return copy_error(name);
+    if (S_ISDIR(info.st_mode)) {
+      ::mkdirat(to, name.c_str(), 0700);
+      OpenFile dir(::openat(to, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+      if (!dir) return copy_error(name);
+      if (Status s = copy_entries(at->path(), dir.fd(), depth + 1); !s) return s;
+      if (!copy_attributes(info, dir.fd())) return copy_error(name);
+    } else if (S_ISREG(info.st_mode) || S_ISLNK(info.st_mode)) {
+      ::unlinkat(to, name.c_str(), 0);  // of an interrupted copy
+      auto copy = S_ISREG(info.st_mode) ? copy_regular : copy_link;
+      if (!copy(at->path(), info, to, name.c_str())) return copy_error(name);
+    }
+  }
+  if (code) return Error(Code::kInternal, "can't read the image: " + code.message());
+  return {};
+}
+
+}  // namespace
+
+bool needs_filling(const std::string& volume) {
+  std::error_code code;
+  if (!fs::is_directory(volume, code)) return false;
+  return fs::is_empty(volume, code) ||
+         fs::exists(fs::symlink_status(fs::path(volume) / kUnfinished, code));
+}
+
+Status fill_volume(const std::string& root, const std::string& path, const std::string& volume) {
+  OpenFile image(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!image) return copy_error(path);
+  open_how how{.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC, .mode = 0, .resolve = RESOLVE_IN_ROOT};
+  OpenFile from(::syscall(SYS_openat2, image.fd(), path.c_str(), &how, sizeof how));
+  if (!from) return errno == ENOENT || errno == ENOTDIR ? Status() : Status(copy_error(path));
+  fs::path source = "/proc/self/fd/" + std::to_string(from.fd());
+  struct stat info {};
+  if (::fstat(from.fd(), &info) != 0) return copy_error(path);
+  // A bare mount point leaves the volume writable for every user.
+  std::error_code code;
+  if (info.st_uid == 0 && fs::is_empty(source, code)) return {};
+  OpenFile to(::open(volume.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!to || (::mkdirat(to.fd(), kUnfinished, 0700) != 0 && errno != EEXIST))
+    return copy_error(path);
+  if (Status s = copy_entries(source, to.fd(), 0); !s) return s;
+  bool done = copy_attributes(info, to.fd()) && ::syncfs(to.fd()) == 0 &&
+              ::unlinkat(to.fd(), kUnfinished, AT_REMOVEDIR) == 0;
+  return done ? Status() : Status(copy_error(path));
+}
+
+}  // namespace kubus::kubelet
