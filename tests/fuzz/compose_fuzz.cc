@@ -1,0 +1,47 @@
+// Env files and variables of Compose files. A text with doubled dollars must interpolate to itself,
+// and the variables of a file must parse to the same values when they are written in quotes.
+#include "cli/compose/variables.h"
+#include "tests/fuzz/input.h"
+
+namespace {
+
+namespace compose = kubus::cli::compose;
+
+std::optional<std::string> lookup(std::string_view name) {
+  if (name == "SET") return "a $value";
+  if (name == "EMPTY") return "";
+  return std::nullopt;
+}
+
+// Puts `escape` before each of the characters.
+std::string escaped(std::string_view text, std::string_view characters, char escape) {
+  std::string out;
+  for (char c : text) {
+    if (characters.find(c) != std::string_view::npos) out += escape;
+    out += c;
+  }
+  return out;
+}
+
+}  // namespace
+
+int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  std::string_view text(reinterpret_cast<const char*>(data), size);
+  std::set<std::string> unset;
+  if (compose::interpolate(text, lookup, &unset)) KUBUS_CHECK(unset.count("SET") == 0);
+  auto same = compose::interpolate(escaped(text, "$", '$'), lookup);
+  KUBUS_CHECK(same ? *same == text : size > (1 << 20));
+  if (auto raw = compose::parse_raw_env_file(text, lookup)) {
+    for (const auto& [name, value] : *raw)
+      KUBUS_CHECK(!name.empty() && value.find('\n') == value.npos);
+  }
+  auto variables = compose::parse_env_file(text, lookup);
+  // Byte-order marks at the start of a line are dropped.
+  if (!variables || text.find("\xEF\xBB\xBF") != text.npos) return 0;
+  std::string written;
+  for (const auto& [name, value] : *variables)
+    written += name + "=\"" + escaped(value, "\\\"$", '\\') + "\"\n";
+  auto again = compose::parse_env_file(written, lookup);
+  KUBUS_CHECK(again && *again == *variables);
+  return 0;
+}
