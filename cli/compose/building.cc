@@ -36,7 +36,6 @@ Status build_in(const std::string& folder, Session& session, const std::string& 
   // With the registry in the name, podman and buildah don't put "localhost/" before it.
   std::string image = agents::full_name(build.image), archive = folder + "/image.tar";
   std::vector<std::string> command{builder, "build", "--tag=" + image};
-  if (builder == "buildah") command.emplace_back("--layers");
   if (!build.dockerfile_text.empty()) {
     if (Status s = write_file(folder + "/Dockerfile", build.dockerfile_text); !s) return s;
     command.push_back("--file=" + folder + "/Dockerfile");

@@ -129,8 +129,16 @@ void set_hostname(Service& s, const Node& v) {
   if (v.text.empty()) return;
   s.add_alias(v, v.text);
   std::string label = object_name(v.text.substr(0, v.text.find('.')));
-  if (label != v.text) s.report.note(v, "the container's own host name is " + label);
   s.pod["hostname"] = label;
+  constexpr size_t kMaxOverride = 64;
+  std::string name = to_lower(v.text);
+  if (label == name) return;
+  if (name.size() <= kMaxOverride && validation::check_dns1123_subdomain(name).empty() &&
+      s.node.text_of("network_mode") != "host") {
+    s.pod["hostnameOverride"] = name;
+  } else {
+    s.report.note(v, "the container's own host name is " + label);
+  }
 }
 
 // NAME:ADDRESS, NAME=ADDRESS, or a map.

@@ -27,6 +27,7 @@ constexpr const char* kWorkloads[][2] = {
 constexpr const char* kNamesAndPolicies[][2] = {{"", "services"},
                                                 {"networking.k8s.io", "networkpolicies"}};
 constexpr const char* kFiles[] = {"configmaps", "secrets"};
+constexpr const char* kFieldManager = "kubus-compose";
 // Of a Pod template: the versions of its image and files, so that a change replaces the Pods.
 constexpr const char* kInputsAnnotation = "kubus.io/compose-inputs";
 
@@ -124,7 +125,21 @@ const Workload* find_workload(const Translation& translation, std::string_view s
 
 // ---- deleting ----
 
+// Earlier releases labelled a claim that existed already. Its creator still manages its access
+// modes.
+bool was_taken_over(const Object& claim) {
+  json::value managers =
+      value_at(codec::to_value(claim.kind(), claim.bytes()), "/metadata/managedFields");
+  return managers.is_array() &&
+         std::any_of(managers.get_array().begin(), managers.get_array().end(),
+                     [](const json::value& entry) {
+                       return value_at(entry, "/manager") != kFieldManager &&
+                              !value_at(entry, "/fieldsV1/f:spec/f:accessModes").is_null();
+                     });
+}
+
 bool is_ours(const Object& object, const Place& place) {
+  if (object.kind().kind == "PersistentVolumeClaim" && was_taken_over(object)) return false;
   return object.label(kProjectLabel) == place.project &&
          place.external.count({object.kind().kind, std::string(object.name())}) == 0;
 }
@@ -314,7 +329,7 @@ class Starter {
   }
 
   // Deletes the names and policies that the files no longer have, except those of services that
-  // keep running.
+  // keep running. Reports such claims.
   Status prune(const Translation& translation, bool remove_orphans) {
     std::set<ObjectKey> wanted;
     for (const json::value& object : translation.shared) wanted.insert(key_of(object.as_object()));
@@ -327,6 +342,13 @@ class Starter {
         if (!remove_orphans && find_workload(translation, service) == nullptr) continue;
         if (Status s = remove(session_, object); !s) return s;
       }
+    }
+    auto claims = objects_of(session_, schema::builtin_kind("", "persistentvolumeclaims"), place_);
+    if (!claims) return claims.error();
+    for (const Object& claim : *claims) {
+      if (wanted.count(claim.key()) == 0)
+        std::fprintf(stderr, "%s is no longer used; its files stay until `down --volumes`\n",
+                     display_name(claim.kind(), claim.name()).c_str());
     }
     return {};
   }
@@ -363,7 +385,7 @@ class Starter {
 
   Result<const char*> send(const json::object& object, bool dry_run) {
     return apply_manifest(session_, {"", key_of(object), object},
-                          {.field_manager = "kubus-compose", .force = true, .dry_run = dry_run});
+                          {.field_manager = kFieldManager, .force = true, .dry_run = dry_run});
   }
 
   Status try_out(json::object object) {

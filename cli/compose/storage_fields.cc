@@ -10,7 +10,6 @@
 #include "cli/compose/values.h"
 #include "cli/resources.h"
 #include "schemas/lib/codec/scalars.h"
-#include "schemas/lib/codec/text_file.h"
 #include "services/common/node/pod_options.h"
 
 namespace kubus::cli::compose {
@@ -408,7 +407,7 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
     bool secret = kind.list == kSecrets.list;
     json::object o =
         object(secret ? "Secret" : "ConfigMap", file_object_name(kind, &definition, name));
-    if (auto text = codec::decode_text(*content); text && *text == *content) {
+    if (codec::valid_utf8(*content) && content->find('\0') == std::string::npos) {
       o[secret ? "stringData" : "data"] = json::object{{"content", *content}};
     } else {
       o[secret ? "data" : "binaryData"] =

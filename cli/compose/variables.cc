@@ -4,6 +4,7 @@
 #include <cctype>
 #include <map>
 
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/text_file.h"
 
 namespace kubus::cli::compose {
@@ -230,7 +231,7 @@ class EnvReader {
 
   Status add(std::string_view name, std::optional<std::string> value) {
     if (!value) return {};
-    if (!codec::decode_text(*value)) return Error(Code::kBadRequest, "the value isn't UTF-8");
+    if (!codec::valid_utf8(*value)) return Error(Code::kBadRequest, "the value isn't UTF-8");
     bytes_ += value->size();
     if (bytes_ > kMaxEnvBytes) return Error(Code::kBadRequest, "the values exceed 16 MiB");
     latest_[std::string(name)] = *value;

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Compose projects on a real node: an update never has two writers, and `down` deletes only what the project created. Needs root.
+# Compose projects on a real node: an update never has two writers, `down` deletes only what the project created, and
+# containers run as in Docker. Needs root.
 web=${KUBUS_BIN:?}/../images/web.tar
 [[ $EUID == 0 && -e $web ]] || exit 77
 [[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside
@@ -44,12 +45,65 @@ YAML
 echo '{services: {db: {secrets: [mine]}}, secrets: {mine: {environment: PATH}}}' >secret.yaml
 refuse "secret/secret-mine exists" up -f compose.yaml -f secret.yaml
 expect "persistentvolumeclaim/own created" up
-# As if the volume had been the project's before it became external.
-kubus label pvc outside -n shop kubus.io/compose-project=shop >/dev/null
+# Earlier releases labelled such claims.
+kubus label pvc outside older -n shop kubus.io/compose-project=shop >/dev/null
 expect "namespace/shop stays" kubus compose down --volumes
 eventually_gone 30 kubus get pvc own -n shop
 kubus delete pvc outside older -n shop >/dev/null
 expect "it contains secret/secret-mine" kubus compose down
 kubus delete secret secret-mine -n shop >/dev/null
 expect "namespace/shop deleted" kubus compose down
+
+say "names, networks, users, devices, files of the image, and a command that ends"
+echo "www:x:33:34::/:/bin/sh" >passwd
+"$bin/kubus-image" --name kubus.local/app:1 --add "$(command -v busybox)=/bin/busybox" --add @busybox=/bin/sh --add passwd=/etc/passwd \
+  --add passwd=/conf/file --entrypoint /bin/false -o app.tar
+kubus image import app.tar >/dev/null
+cat >compose.yaml <<'YAML'
+x-server: &server {image: kubus.local/web:1, command: [-c, httpd -f -p 80 -h /], init: true}
+services:
+  my_db: {<<: *server, container_name: db.example, cpus: 1000}
+  hidden: {<<: *server, networks: [back]}
+  once:
+    image: kubus.local/app:1
+    entrypoint: []
+    command: [sh, -c, 'id; cat /conf/file /etc/hosts; head -c 1 /dev/mine | wc -c']
+    user: www
+    devices: [/dev/zero:/dev/mine]
+    extra_hosts: ["outside:host-gateway"]
+    volumes: [conf:/conf]
+networks: {back: {internal: true}}
+volumes: {conf: }
+YAML
+expect "deployment.apps/once created" up
+for line in "uid=33(www) gid=34" "www:x:33" $'192.0.2.10\toutside' "once | 1"; do eventually 20 "$line" kubus compose logs once; done
+eventually 20 Completed kubus compose ps once
+pod_of() { kubus compose ps "$1" | awk 'NR == 2 { print $1 }'; }
+# reaches SERVICE NAME
+reaches() { kubus exec -n shop "$(pod_of "$1")" -- sh -c "nc -w 2 $2 80 </dev/null && echo open || echo closed"; }
+eventually 20 open reaches my_db my_db
+expect open reaches my_db db.example
+eventually 20 open reaches hidden hidden
+expect closed reaches my_db hidden
+expect closed reaches hidden my_db
+expect '"restartCount": 0' kubus get pod -n shop "$(pod_of once)" -o json
+
+say "build uses the first builder that works"
+mkdir builders
+printf '#!/bin/sh\nexit 1\n' >builders/docker
+cat >builders/podman <<SH
+#!/bin/sh
+[ "\$1" != save ] || exec "$bin/kubus-image" --name "\$3" --add "$(command -v busybox)=/busybox" --add "$PWD/version=/version" -o "\${2#*=}"
+SH
+chmod +x builders/*
+PATH=$PWD/builders:$PATH
+echo 'services: {own: {build: ., command: [/busybox, cat, /version]}}' >compose.yaml
+echo first >version
+expect "building kubus.local/shop-own:latest with podman" up --remove-orphans
+echo second >version
+expect "deployment.apps/own" up
+eventually 20 first kubus compose logs own
+expect "building" up --build
+eventually 20 second kubus compose logs own
+expect "namespace/shop deleted" kubus compose down --volumes
 say "passed"
