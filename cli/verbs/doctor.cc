@@ -26,7 +26,8 @@ extern const Verb kVerb{
     .usage = {"doctor"},
     .details =
         "Checks this machine's processes, disk and certificates and, on the control plane, "
-        "backups, control plane, nodes, Pods and claims. Changes nothing. The exit code is 1 "
+        "backups, control plane, nodes, Pods, claims and writes without end. Changes nothing. The "
+        "exit code is 1 "
         "if there is a problem.",
     .examples = {{"kubus doctor"}},
     .run = run,

@@ -10,6 +10,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
+#include "tests/bench/before_restore.h"
 #include "tests/bench/load.h"
 
 namespace {
@@ -45,9 +46,10 @@ class Reader {
       for (const Object& o : page.items)
         pods_.push_back({std::string(o.ns()), std::string(o.name()), o.revision()});
     } while (!page.continue_token.empty());
-    kit::Answer bounds = ask(kit::events_after_request({}, Revision(UINT64_MAX)));
-    oldest_ = bounds.outcome().oldest();
-    newest_ = bounds.outcome().revision();
+    auto bounds = bench::bounds_before_restore(host_, client_);
+    if (!bounds) end(bounds.error());
+    oldest_ = bounds->outcome().oldest();
+    newest_ = bounds->outcome().revision();
     if (pods_.empty() || oldest_ >= newest_)
       end(Error(Code::kNotFound, "there is no history of Pods"));
   }

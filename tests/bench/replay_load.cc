@@ -14,6 +14,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/history/file/tracker.h"
+#include "tests/bench/before_restore.h"
 #include "tests/bench/load.h"
 
 namespace {
@@ -33,7 +34,12 @@ class Replay {
       : host_(host), client_(client), mode_(mode) {}
 
   bool run() {
-    ask(0, "", [this](const wire::Outcome& first) {
+    auto bounds = bench::bounds_before_restore(host_, client_);
+    if (!bounds) {
+      fail(bounds.error().message);
+      return false;
+    }
+    ask(bounds->outcome().revision(), "", [this](const wire::Outcome& first) {
       base_ = Revision(first.oldest());
       last_ = Revision(first.revision());
       at_ = next_ = base_.value();
