@@ -182,14 +182,28 @@ void JetStream::renew(uint64_t next, Did done) {
   auto finish = [done](Result<json::object> answer) {
     done(answer ? Status() : Status(answer.error()));
   };
-  auto number_it = [this, next, done, finish](Result<json::object> answer) {
+  // nats-server 2.9 keeps expecting the sequence from before a purge, until it has failed to store
+  // a message. So the stream begins without room, and gets a message that it must refuse.
+  auto make_room = [this, finish](const Result<json::object>&) {
+    ask(subjects_.api("STREAM.UPDATE"), configuration(), finish);
+  };
+  auto send_refused = [this, finish, make_room](Result<json::object> answer) {
+    if (!answer) return finish(std::move(answer));
+    ask(subjects_.message("", "none", "", "none"), {{"refused", true}}, make_room);
+  };
+  auto number_it = [this, next, finish, send_refused](Result<json::object> answer) {
     if (!answer || next <= 1) return finish(std::move(answer));
     // Purging an empty stream up to a sequence makes the next message continue there.
-    ask(subjects_.api("STREAM.PURGE"), {{"seq", next}}, finish);
+    ask(subjects_.api("STREAM.PURGE"), {{"seq", next}}, send_refused);
   };
-  remove([this, done, number_it](Status removed) {
+  remove([this, next, done, number_it](Status removed) {
     if (!removed) return done(removed);
-    ask(subjects_.api("STREAM.CREATE"), configuration(), number_it);
+    json::object first = configuration();
+    if (next > 1) {
+      first["discard"] = "new";
+      first["max_bytes"] = 1;
+    }
+    ask(subjects_.api("STREAM.CREATE"), first, number_it);
   });
 }
 

@@ -73,4 +73,12 @@ for expected, (sequence, revision) in enumerate(seen, 1):
     assert sequence == revision == expected, f"at {expected}: sequence {sequence}, revision {revision}"
 print(len(seen), "revisions;", lines[-2])
 EOF
+
+say "it starts again after a restore"
+kubus backup "$work/backup" >/dev/null
+kubus down >/dev/null
+kubus restore "$work/backup" --replace >/dev/null
+kubus up >/dev/null
+first=$(kubus get events -n kube-system --field-selector reason=Restored -o json | jq -r '.items[0].metadata.resourceVersion')
+eventually 30 "revisions $first to" kubus stream status
 say "ok"
