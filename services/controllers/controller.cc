@@ -3,6 +3,7 @@
 #include <flatbuffers/flatbuffers.h>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus::controllers {
@@ -66,10 +67,19 @@ Object of_metadata(const Object& object) {
   std::vector<flatbuffers::Offset<flatbuffers::String>> finalizers;
   for (size_t i = 0; from.finalizers() && i < from.finalizers()->size(); ++i)
     finalizers.push_back(text(from.finalizers()->Get(static_cast<flatbuffers::uoffset_t>(i))));
+  // The controller of token Secrets needs these two.
+  std::vector<flatbuffers::Offset<meta::v1::StringEntry>> annotations;
+  for (std::string_view key : {token::kAccountName, token::kFilledFor}) {  // sorted
+    if (auto value = object.annotation(key))
+      annotations.push_back(
+          meta::v1::CreateStringEntry(fbb, fbb.CreateString(key), fbb.CreateString(*value)));
+  }
   auto name = text(from.name()), ns = text(from.namespace_()), uid = text(from.uid());
   auto owner_list = owners.empty() ? 0 : fbb.CreateVector(owners);
   auto finalizer_list = finalizers.empty() ? 0 : fbb.CreateVector(finalizers);
+  auto annotation_list = annotations.empty() ? 0 : fbb.CreateVector(annotations);
   meta::v1::ObjectMetaBuilder meta(fbb);
+  meta.add_annotations(annotation_list);
   meta.add_name(name);
   meta.add_namespace_(ns);
   meta.add_uid(uid);

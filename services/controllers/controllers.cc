@@ -21,6 +21,7 @@
   X(podgc)                   \
   X(volumes)                 \
   X(autoscaler)              \
+  X(tokens)                  \
   X(certificates)            \
   X(disruption)
 

@@ -4,6 +4,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>
 
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/token.h"
 
 namespace kubus::token {
@@ -39,6 +41,13 @@ bool AccountToken::is_for(const std::string& audience) const {
   return std::find(audiences.begin(), audiences.end(), audience) != audiences.end();
 }
 
+bool AccountToken::is_held_by(const Object& found, std::string_view text) const {
+  json::value value = codec::to_value(found.kind(), found.bytes());
+  return found.uid() == secret_uid && !found.terminating() &&
+         text_field(object_field(value.as_object(), "data"), "token") ==
+             codec::base64(as_bytes(text));
+}
+
 Result<AccountToken> read_account(const json::object& claims) {
   const json::object& about = object_field(claims, "kubernetes.io");
   const json::object &account = object_field(about, "serviceaccount"),
@@ -53,6 +62,8 @@ Result<AccountToken> read_account(const json::object& claims) {
   out.account_uid = text_field(account, "uid");
   out.pod = text_field(pod, "name");
   out.pod_uid = text_field(pod, "uid");
+  out.secret = text_field(object_field(about, "secret"), "name");
+  out.secret_uid = text_field(object_field(about, "secret"), "uid");
   out.audiences = audiences_in(claims);
   const json::value* expires = claims.if_contains("exp");
   if (expires && expires->is_int64()) out.expires = expires->as_int64();

@@ -5,15 +5,26 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "schemas/lib/base/result.h"
+#include "schemas/lib/object.h"
 
 namespace kubus::token {
 
+// ---- Secrets that hold a token ----
+inline constexpr std::string_view kSecretType = "kubernetes.io/service-account-token";
+// Their annotations. Users set the first one.
+inline constexpr std::string_view kAccountName = "kubernetes.io/service-account.name";
+inline constexpr std::string_view kAccountUid = "kubernetes.io/service-account.uid";
+// The uid of the account for which the store filled the Secret; empty until then.
+inline constexpr std::string_view kFilledFor = "kubus.io/filled-for";
+
 struct AccountToken {
   std::string ns, account, account_uid;
-  std::string pod, pod_uid;  // "" : the token is bound to no Pod
+  std::string pod, pod_uid;        // "" : the token is bound to no Pod
+  std::string secret, secret_uid;  // "" : the token is bound to no Secret
   std::vector<std::string> audiences;
   int64_t expires = 0;  // unix seconds
 
@@ -23,6 +34,8 @@ struct AccountToken {
   std::map<std::string, std::vector<std::string>> extra;
 
   bool is_for(const std::string& audience) const;
+  // Whether `found` is the Secret that the token is bound to, and still holds its `text`.
+  bool is_held_by(const Object& found, std::string_view text) const;
 };
 
 // Reads the claims that Verifier::verify() returned. kUnauthorized: they have another issuer, or

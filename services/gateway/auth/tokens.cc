@@ -2,8 +2,6 @@
 
 #include <openssl/crypto.h>
 
-#include "schemas/lib/token/account.h"
-
 namespace kubus::gateway {
 namespace {
 
@@ -29,7 +27,7 @@ void Tokens::authenticate(const std::string& bearer, Done done) {
   if (auto machine = token::parse_join_token(bearer))
     return authenticate_machine(*machine, std::move(done));
   auto found = known_.find(bearer);
-  if (found != known_.end() && found->second.expires > ports_.clock.wall_seconds() &&
+  if (found != known_.end() && found->second.token.expires > ports_.clock.wall_seconds() &&
       ports_.clock.now() - found->second.checked < kTrusted)
     return done(found->second.peer);
   if (found != known_.end()) known_.erase(found);
@@ -64,23 +62,22 @@ Result<Tokens::Known> Tokens::read(const std::string& bearer) const {
   if (!account) return refused(account.error().message);
   if (!account->is_for(token::kIssuer)) return refused("the bearer token has another audience");
   Known out;
-  out.expires = account->expires;
-  out.account = {&schema::builtin_kind("", "serviceaccounts"), account->ns, account->account};
-  out.account_uid = account->account_uid;
-  out.pod = {&schema::builtin_kind("", "pods"), account->ns, account->pod};
-  out.pod_uid = account->pod_uid;
+  out.token = *account;
   out.peer = {account->user, account->groups, account->account_uid, account->extra};
   return out;
 }
 
 void Tokens::check_account(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
   std::weak_ptr<bool> alive = alive_;
-  client_.get(known->account, [this, alive, bearer, known, done](Result<Object> found) {
+  ObjectKey key{&schema::builtin_kind("", "serviceaccounts"), known->token.ns,
+                known->token.account};
+  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
     if (alive.expired()) return;
-    if (is_gone(found, known->account_uid))
+    if (is_gone(found, known->token.account_uid))
       return done(refused("the service account of the bearer token doesn't exist"));
     if (!found) return done(found.error());
-    if (!known->pod.name.empty()) return check_pod(bearer, known, done);
+    if (!known->token.pod.empty()) return check_pod(bearer, known, done);
+    if (!known->token.secret.empty()) return check_secret(bearer, known, done);
     keep(bearer, *known);
     done(known->peer);
   });
@@ -88,11 +85,25 @@ void Tokens::check_account(const std::string& bearer, std::shared_ptr<Known> kno
 
 void Tokens::check_pod(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
   std::weak_ptr<bool> alive = alive_;
-  client_.get(known->pod, [this, alive, bearer, known, done](Result<Object> found) {
+  ObjectKey key{&schema::builtin_kind("", "pods"), known->token.ns, known->token.pod};
+  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
     if (alive.expired()) return;
-    if (is_gone(found, known->pod_uid))
+    if (is_gone(found, known->token.pod_uid))
       return done(refused("the Pod that the bearer token is bound to doesn't exist"));
     if (!found) return done(found.error());
+    keep(bearer, *known);
+    done(known->peer);
+  });
+}
+
+void Tokens::check_secret(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
+  std::weak_ptr<bool> alive = alive_;
+  ObjectKey key{&schema::builtin_kind("", "secrets"), known->token.ns, known->token.secret};
+  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
+    if (alive.expired()) return;
+    if (!found && found.error().code != Code::kNotFound) return done(found.error());
+    if (!found || !known->token.is_held_by(*found, bearer))
+      return done(refused("the bearer token was removed from its Secret"));
     keep(bearer, *known);
     done(known->peer);
   });

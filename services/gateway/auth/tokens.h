@@ -1,6 +1,7 @@
 // Authenticates bearer tokens. For those of service accounts it checks the signature, the expiry,
-// and that the account and the Pod still exist; the store is asked at most every ten seconds per
-// token. Those with which machines join are compared with their Secrets. Loop thread only.
+// and that the account and its Pod or Secret still exist; the store is asked at most every ten
+// seconds per token. Those with which machines join are compared with their Secrets. Loop thread
+// only.
 #pragma once
 
 #include <functional>
@@ -10,6 +11,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/token/account.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/token.h"
 #include "services/gateway/http/http.h"
@@ -31,16 +33,15 @@ class Tokens {
  private:
   struct Known {
     Peer peer;
-    int64_t expires = 0;   // unix seconds
+    token::AccountToken token;
     bus::Instant checked;  // when the store was asked
-    std::string account_uid, pod_uid;
-    ObjectKey account, pod;  // without a Pod's name, the token is not bound to one
   };
 
   void authenticate_machine(const token::JoinToken& given, Done done);
   Result<Known> read(const std::string& bearer) const;
   void check_account(const std::string& bearer, std::shared_ptr<Known> known, Done done);
   void check_pod(const std::string& bearer, std::shared_ptr<Known> known, Done done);
+  void check_secret(const std::string& bearer, std::shared_ptr<Known> known, Done done);
   void keep(const std::string& bearer, const Known& known);
 
   bus::Ports ports_;

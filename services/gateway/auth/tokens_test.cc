@@ -8,6 +8,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/kit/testing/cluster.h"
+#include "schemas/lib/codec/scalars.h"
 
 namespace kubus::gateway {
 namespace {
@@ -132,6 +133,28 @@ TEST_F(TokensTest, WithoutTheStoreNobodyIsLetIn) {
   auto peer = ask(sign(claims()));
   ASSERT_FALSE(peer);
   EXPECT_NE(peer.error().code, Code::kUnauthorized);
+}
+
+TEST_F(TokensTest, OneOfASecretLastsWhileTheSecretHoldsIt) {
+  auto put = [&](const std::string& text) {
+    cluster_.put(
+        "secrets", "shop",
+        R"({"metadata":{"name":"t"},"data":{"token":")" + codec::base64(as_bytes(text)) + R"("}})");
+    cluster_.world.run_for(seconds(10));
+  };
+  put("none");
+  json::object c = claims();
+  json::object& about = c["kubernetes.io"].as_object();
+  about.erase("pod");
+  about["secret"] = json::object{
+      {"name", "t"}, {"uid", cluster_.get("secrets", "shop", "t").at("metadata").at("uid")}};
+  std::string bearer = sign(c);
+  EXPECT_FALSE(ask(bearer));
+  put(bearer);
+  EXPECT_TRUE(ask(bearer));
+  cluster_.erase("secrets", "shop", "t");
+  cluster_.world.run_for(seconds(10));
+  EXPECT_FALSE(ask(bearer));
 }
 
 }  // namespace

@@ -133,6 +133,11 @@ Result<token::AccountToken> verify(const Scope& s, std::string_view text) {
     return Error(Code::kUnauthorized, "the service account of the token doesn't exist");
   if (!account->pod.empty() && !exists(s, "pods", account->ns, account->pod, account->pod_uid))
     return Error(Code::kUnauthorized, "the Pod that the token is bound to doesn't exist");
+  if (account->secret.empty()) return account;
+  const schema::KindInfo& secrets = schema::builtin_kind("", "secrets");
+  Stored secret = s.find(secrets, account->ns, account->secret);
+  if (!secret || !account->is_held_by(secret.object(secrets), text))
+    return Error(Code::kUnauthorized, "the token was removed from its Secret");
   return account;
 }
 

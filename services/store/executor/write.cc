@@ -8,6 +8,7 @@
 #include "services/store/executor/admit.h"
 #include "services/store/executor/audit.h"
 #include "services/store/executor/emit.h"
+#include "services/store/executor/token_secret.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/pod_security.h"
@@ -306,6 +307,7 @@ Status change_object(Scope& s, Draft* draft) {
     if (Status st = apply_admission(s, draft); !st) return st;
     if (Status st = admit_change(s, draft); !st) return st;
   }
+  if (Status st = fill_token_secret(s, draft); !st) return st;
   // The rest is the same before and after, so it is neither copied nor compared.
   json::object rest = status ? take_rest(&draft->old) : json::object();
   own_fields(s, draft);

@@ -2,6 +2,7 @@
 #include <boost/json/parse.hpp>
 
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/token/account.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
 
@@ -9,7 +10,6 @@ namespace kubus::store::kinds {
 namespace {
 
 constexpr size_t kMaxSecretBytes = 1024 * 1024;
-constexpr std::string_view kAccountName = "kubernetes.io/service-account.name";
 
 void require_key(const json::object& data, std::string_view key, FieldErrors* errors) {
   if (text_in(data, key).empty()) errors->required(keyed("data", key));
@@ -28,7 +28,11 @@ void require_json(const json::object& data, std::string_view key, FieldErrors* e
 
 class Secret final : public KindBehaviour {
  public:
-  void prepare_create(Context&, json::object& object) const override { merge_text(object); }
+  void prepare_create(Context&, json::object& object) const override {
+    merge_text(object);
+    if (text_in(object, "type") == token::kSecretType)
+      make_object(make_object(object, "metadata"), "annotations")[token::kFilledFor] = "";
+  }
   void prepare_update(Context&, const json::object& before, json::object& after) const override {
     merge_text(after);
     // Clients can omit the type.
@@ -80,10 +84,10 @@ class Secret final : public KindBehaviour {
       require_json(data, ".dockercfg", errors);
     } else if (type == "kubernetes.io/dockerconfigjson") {
       require_json(data, ".dockerconfigjson", errors);
-    } else if (type == "kubernetes.io/service-account-token") {
+    } else if (type == token::kSecretType) {
       const json::object& annotations = object_in(object_in(object, "metadata"), "annotations");
-      if (text_in(annotations, kAccountName).empty())
-        errors->required(keyed("metadata.annotations", kAccountName));
+      if (text_in(annotations, token::kAccountName).empty())
+        errors->required(keyed("metadata.annotations", token::kAccountName));
     }
   }
 
