@@ -3,6 +3,7 @@
 #include <flatbuffers/flatbuffers.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -54,20 +55,43 @@ bool before_of(const Draft& draft, ByteView bytes, BeforeChange* out) {
   return out->labels_changed || !out->fields.empty();
 }
 
-// Returns whether an annotation would reveal a confidential value on an event: kubectl's copy of
-// the applied object does, and so does any text that repeats a value.
-bool reveals(const json::object& object, std::string_view key, std::string_view text) {
-  if (key == "kubectl.kubernetes.io/last-applied-configuration") return true;
+// Returns the confidential values of an object, encoded and plain.
+std::vector<std::string> confidential_texts(const json::object& object) {
+  std::vector<std::string> out;
   for (std::string_view field : {"data", "stringData"}) {
     for (const auto& [name, v] : object_in(object, field)) {
       std::string_view encoded = kinds::text_of(v);
-      if (!encoded.empty() && text.find(encoded) != std::string_view::npos) return true;
+      if (!encoded.empty()) out.emplace_back(encoded);
       auto plain = codec::from_base64(encoded);
-      bool long_enough = plain && plain->size() >= kMinValueBytes;
-      if (long_enough && text.find(as_text(*plain)) != std::string_view::npos) return true;
+      if (plain && plain->size() >= kMinValueBytes) out.emplace_back(as_text(*plain));
     }
   }
-  return false;
+  return out;
+}
+
+// Returns the annotations that reveal no confidential value on an event: kubectl's copy of the
+// applied object does, and so does any text that repeats a value. Each is searched for each value,
+// so those beyond a limit of work are left out unsearched.
+json::object harmless_annotations(const json::object& object) {
+  constexpr size_t kMaxSearchedBytes = 32 << 20, kBytesOfSearch = 32;
+  json::object out(object.storage());
+  const json::object& all = object_in(object_in(object, "metadata"), "annotations");
+  if (all.empty()) return out;
+  std::vector<std::string> values = confidential_texts(object);
+  size_t searched = 0;
+  for (const auto& annotation : all) {
+    if (annotation.key() == "kubectl.kubernetes.io/last-applied-configuration") continue;
+    std::string_view text = kinds::text_of(annotation.value());
+    size_t work = values.size() * (text.size() + kBytesOfSearch);
+    if (searched + work > kMaxSearchedBytes) continue;
+    searched += work;
+    bool reveals = std::any_of(values.begin(), values.end(), [&](const std::string& v) {
+      return v.size() <= text.size() &&
+             ::memmem(text.data(), text.size(), v.data(), v.size()) != nullptr;
+    });
+    if (!reveals) out[annotation.key()] = annotation.value();
+  }
+  return out;
 }
 
 Result<Buffer> metadata_alone(const Draft& draft, Revision revision) {
@@ -75,11 +99,7 @@ Result<Buffer> metadata_alone(const Draft& draft, Revision revision) {
   const json::object& object = draft.now.get_object();
   json::object& meta =
       v.get_object().emplace("metadata", object_in(object, "metadata")).first->value().get_object();
-  json::object kept(draft.now.storage());
-  for (const auto& [key, text] : object_in(object_in(object, "metadata"), "annotations")) {
-    if (!reveals(object, key, kinds::text_of(text))) kept[key] = text;
-  }
-  if (meta.contains("annotations")) meta["annotations"] = std::move(kept);
+  if (meta.contains("annotations")) meta["annotations"] = harmless_annotations(object);
   Result<Buffer> out = codec::from_value(*draft.kind, v, nullptr);
   if (out) set_revision(*draft.kind, revision, &*out);
   return out;

@@ -1,5 +1,6 @@
 // Service: allocates addresses and node ports, and adjusts the fields that depend on the type.
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "services/store/kinds/kinds.h"
@@ -64,14 +65,17 @@ void keep_node_ports(const json::array& old, json::array& ports) {
   std::set<int64_t> used;
   for (const json::value& v : ports) used.insert(number_in(object_of(v), "nodePort"));
   for (bool by_name : {true, false}) {
+    auto key_of = [&](const json::object& port) {
+      return by_name ? std::string(text_in(port, "name")) : std::to_string(number_in(port, "port"));
+    };
+    std::map<std::string, std::vector<const json::object*>> candidates;
+    for (const json::value& o : old) candidates[key_of(object_of(o))].push_back(&object_of(o));
     for (json::value& v : ports) {
       json::object* port = v.if_object();
       if (port == nullptr || number_in(*port, "nodePort") != 0) continue;
-      for (const json::value& o : old) {
-        const json::object& before = object_of(o);
-        int64_t number = number_in(before, "nodePort");
-        bool match = by_name ? text_in(before, "name") == text_in(*port, "name")
-                             : same_number(before, *port);
+      for (const json::object* before : candidates[key_of(*port)]) {
+        int64_t number = number_in(*before, "nodePort");
+        bool match = by_name || same_number(*before, *port);
         if (!match || number == 0 || !used.insert(number).second) continue;
         (*port)["nodePort"] = number;
         break;

@@ -1,6 +1,7 @@
 // Tests the audit log: who was refused, from where, what and why. It is limited in size, survives
 // restarts, and never contains values of Secrets.
 #include <gtest/gtest.h>
+#include <boost/json/serialize.hpp>
 
 #include "schemas/bus/event_generated.h"
 #include "services/store/testing/store_fixture.h"
@@ -187,6 +188,23 @@ TEST(Rekey, EventsOmitAnnotationsWithSecretValues) {
   EXPECT_EQ(text.find("aHVudGVyMg=="), std::string_view::npos);
   EXPECT_NE(text.find("shop"), std::string_view::npos);
   EXPECT_EQ(w.get("secrets", "default", "s").text("metadata.annotations.note"), "it is hunter2");
+}
+
+TEST(Rekey, EventsOmitAnnotationsThatAreTooManyToSearch) {
+  boost::json::object data, annotations;
+  for (int i = 1000; i < 4000; ++i) {
+    data["k" + std::to_string(i)] = "hunter2";
+    annotations["note" + std::to_string(i)] = "text" + std::to_string(i);
+  }
+  StoreWorld w;
+  boost::json::object secret{{"metadata", {{"name", "s"}, {"annotations", annotations}}},
+                             {"stringData", data}};
+  Got made = w.create("secrets", "default", boost::json::serialize(secret));
+  ASSERT_TRUE(made) << made.message();
+  Payload event = w.store().state().committed().event(Revision(made.revision()));
+  EXPECT_NE(as_text(event.view()).find("text1000"), std::string_view::npos);
+  EXPECT_EQ(as_text(event.view()).find("text3999"), std::string_view::npos);
+  EXPECT_EQ(w.get("secrets", "default", "s").text("metadata.annotations.note3999"), "text3999");
 }
 
 }  // namespace
