@@ -8,7 +8,8 @@ namespace kubus::dns {
 namespace {
 
 TEST(FurtherNames, HaveTheAddressesOfTheirService) {
-  Object db = testing::object_of(schema::builtin_kind("", "services"), R"({"metadata":{"name":"my-db",
+  Object db =
+      testing::object_of(schema::builtin_kind("", "services"), R"({"metadata":{"name":"my-db",
       "namespace":"shop","annotations":{"kubus.io/dns-names":"My_db,db.example,my-db,a b,a..b,"}},
       "spec":{"clusterIP":"None"}})");
   auto records = records_of(db, {testing::slice(R"({"addresses":["10.1.0.1"]})")}, "k");
