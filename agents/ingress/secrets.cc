@@ -45,7 +45,7 @@ void Secrets::follow() {
                  if (weak.expired() || !answer || !kit::status_of(answer->outcome())) return;
                  follow_timer_.reset();
                  feed_ = std::make_unique<kit::Feed>(
-                     ports_, client_, lane, Revision(answer->outcome().head()),
+                     ports_, client_, lane, Revision(answer->outcome().revision()),
                      [this](const kit::EventView& e) {
                        std::string name = string_of(e->namespace_()) + "/" + string_of(e->name());
                        if (requested_.contains(name)) read(name);
