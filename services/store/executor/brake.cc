@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/store/state/batch.h"
 
 namespace kubus::store {
 namespace {

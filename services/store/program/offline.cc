@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 
@@ -17,10 +16,6 @@ namespace {
 
 constexpr int64_t kNanos = 1'000'000'000;
 
-int64_t wall_ns() {
-  return std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
 // Updates one line on a terminal, otherwise prints a line each time.
 void print_progress(Revision at, Revision last) {
   const char* form = ::isatty(STDERR_FILENO) != 0 ? "\rrevision %" PRIu64 " of %" PRIu64 " "
@@ -31,7 +26,7 @@ void print_progress(Revision at, Revision last) {
 Status run_restore(const OptionValues& given) {
   RestoreOptions options{.file = given.text("restore"),
                          .directory = given.text("state"),
-                         .now_ns = wall_ns(),
+                         .now_ns = offline_time_ns(),
                          .to_revision = static_cast<uint64_t>(given.number("to-revision")),
                          .to_time_ns = given.number("to-time"),
                          .replace = given.flag("replace"),
@@ -78,7 +73,7 @@ Status run_check(const OptionValues& given) {
 
 Status run_found(const OptionValues& given) {
   if (given.text("member").empty()) return Error(Code::kBadRequest, "--found needs --member NAME");
-  return found_member(given.text("state"), map_bytes(given), given.text("member"), wall_ns());
+  return found_member(given.text("state"), map_bytes(given), given.text("member"));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <openssl/rand.h>
 
+#include <chrono>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
@@ -130,6 +131,10 @@ Status remove_journal(const std::string& directory) {
 
 }  // namespace
 
+int64_t offline_time_ns() {
+  return std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
 bool is_replicated(const std::string& directory) {
   return fs::exists(directory + "/log");
 }
@@ -153,8 +158,7 @@ Status run_member(const bus::HostOptions& host, const ProgramOptions& options,
   }
 }
 
-Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name,
-                    int64_t now_ns) {
+Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name) {
   if (!fs::exists(directory + "/tables/data.mdb"))
     return Error(Code::kUnavailable, directory + " has no state");
   bus::WorkLoop unused(0);
@@ -165,7 +169,7 @@ Status found_member(const std::string& directory, uint64_t map_bytes, const std:
   auto engine = open_lmdb({.directory = directory + "/tables", .map_size = map_bytes});
   if (!engine) return engine.error();
   // The lost members may have committed changes that this one lacks.
-  if (Status s = converts ? Status() : request_jump(**engine, now_ns); !s) return s;
+  if (Status s = converts ? Status() : request_jump(**engine, offline_time_ns()); !s) return s;
   if (converts) {
     Status s = drain_journal(**journal, **engine);
     if (s) s = remove_journal(directory);

@@ -14,9 +14,11 @@ bool is_replicated(const std::string& directory);
 Status run_member(const bus::HostOptions& host, const ProgramOptions& options,
                   const std::string& name);
 
+// Returns the time in unix nanoseconds, for work that runs without a host and its clock.
+int64_t offline_time_ns();
+
 // Makes the state, of a single store or of a member, the only member of a replicated store. The
-// revisions of a member jump; `now_ns` is the present time.
-Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name,
-                    int64_t now_ns);
+// revisions of a member jump.
+Status found_member(const std::string& directory, uint64_t map_bytes, const std::string& name);
 
 }  // namespace kubus::store
