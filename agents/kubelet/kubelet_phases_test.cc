@@ -50,6 +50,7 @@ TEST_F(KubeletPhases, PodsThatDoNotFitFail) {
       "requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchFields":[
       {"key":"metadata.name","operator":"In","values":["n2"]}]}]}}},)");
   EXPECT_EQ(rejection("port"), "NodePorts");
+  EXPECT_FALSE(status("port").as_object().contains("containerStatuses"));
   EXPECT_EQ(rejection("cpu"), "OutOfcpu");
   EXPECT_EQ(rejection("memory"), "OutOfmemory");
   EXPECT_EQ(rejection("selector"), "NodeAffinity");

@@ -114,16 +114,16 @@ void declare_options(kubus::Options* options) {
   options->text("pause-archive", "FILE",
                 "Archive of the sandbox image, imported if containerd lacks it; \"\": never import",
                 default_archive());
-  options->text("container-log-max-size", "SIZE", "Rotate the log of a container at this size",
-                "10Mi");
-  options
-      ->number("container-log-max-files", "N", "Log files to keep for each run of a container", 5)
-      .range(2, INT32_MAX);
   options->text("key-file", "FILE",
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
                 "(default: kubelet.key beside the credentials)",
                 "");
   declare_reclaim_options(options);
+  options
+      ->number("container-log-max-files", "N", "Log files to keep for each run of a container", 5)
+      .range(2, INT32_MAX);
+  options->text("container-log-max-size", "SIZE", "Rotate the log of a container at this size",
+                "10Mi");
 }
 
 Result<ProgramOptions> read_options(const OptionValues& given) {

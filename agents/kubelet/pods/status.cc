@@ -119,6 +119,8 @@ class StatusBuilder {
     // A regular container starts only after all init containers: what a sidecar does later doesn't
     // change that the Pod was initialized.
     initialized_ |= began_;
+    // kubectl shows why a Pod was rejected only if no container is waiting.
+    if (memory_.eviction && !observed_.sandbox() && !status_.contains("containerStatuses")) return;
     if (!inits.empty()) status_["initContainerStatuses"] = std::move(inits);
     status_["containerStatuses"] = std::move(mains);
     read_ephemeral();
