@@ -238,6 +238,9 @@ TEST_F(ProxyTest, HintsPreferTheNodeThenTheZoneIfAllEndpointsHaveThem) {
   EXPECT_EQ(endpoints({zone2, zone2, zone2}), "goto c3") << "none is meant for this zone";
   EXPECT_EQ(endpoints({zone1, zone2, ""}), "goto c3") << "one has no hint";
   EXPECT_EQ(endpoints({zone1, zone2}), "goto c1");
+  c.store.refer("n1", kit::testing::key("configmaps", "d", "of-a-pod"));
+  c.put("configmaps", "d", R"({"metadata":{"name":"of-a-pod"}})");
+  EXPECT_EQ(endpoints({zone1, zone2}), "goto c1") << "a notice says nothing about the zone";
   c.put("nodes", "", R"({"metadata":{"name":"n1","labels":{"topology.kubernetes.io/zone":"z3"}}})");
   c.world.settle();
   EXPECT_EQ(has("cluster_ports", "10.96.0.9 . tcp . 80"), "goto c2") << "the node moved";
