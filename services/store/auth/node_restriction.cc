@@ -89,10 +89,27 @@ std::string forbidden_on_pod(const NodeWrite& w) {
   return "";
 }
 
+// A kubelet only removes its finalizer. With these fields it could bind a volume on its disk to any
+// claim, whose Pods would follow.
+std::string forbidden_on_volume(const NodeWrite& w) {
+  if (w.before == nullptr) return "create volumes";
+  if (object_in(object_in(*w.before, "metadata"), "labels") !=
+      object_in(object_in(w.after, "metadata"), "labels"))
+    return "modify the labels of volumes";
+  if (w.of_status) return "";
+  for (const char* key : {"accessModes", "capacity", "claimRef", "nodeAffinity",
+                          "persistentVolumeReclaimPolicy", "storageClassName"}) {
+    if (!kinds::same(object_in(*w.before, "spec"), object_in(w.after, "spec"), key))
+      return std::string("modify spec.") + key;
+  }
+  return "";
+}
+
 std::string forbidden_action(const NodeWrite& w) {
   std::string_view resource = w.kind.resource;
   if (resource == "nodes") return forbidden_on_node(w);
   if (resource == "pods") return forbidden_on_pod(w);
+  if (resource == "persistentvolumes") return forbidden_on_volume(w);
   if (resource == "leases" &&
       kinds::text_in(object_in(w.after, "metadata"), "namespace") != "kube-node-lease")
     return "modify leases outside of kube-node-lease";

@@ -429,6 +429,9 @@ TEST(Actors, KubeletsMaintainTheVolumesOnTheirDisk) {
             Code::kForbidden);
   EXPECT_EQ(w.list("persistentvolumes", "", "kubernetes.io/hostname=n1", "", me).items.size(), 1u);
   EXPECT_TRUE(w.patch("persistentvolumes", "", "mine", patch, "", me));
+  for (const char* attracts :
+       {R"({"spec":{"claimRef":{"name":"data"}}})", R"({"metadata":{"labels":{"tier":"gold"}}})"})
+    EXPECT_EQ(w.patch("persistentvolumes", "", "mine", attracts, "", me).code(), Code::kForbidden);
   EXPECT_EQ(w.get("persistentvolumes", "", "other", me).code(), Code::kForbidden);
   EXPECT_TRUE(w.get("persistentvolumes", "", "used", me)) << "a Pod of the node claims it";
   EXPECT_EQ(w.patch("persistentvolumes", "", "used", patch, "", me).code(), Code::kForbidden);
