@@ -66,11 +66,14 @@ std::string renamed_in(const char* family, const std::string& commands, const st
 
 // `form`: "3" for three endpoints, "a3t60" with session affinity for 60 seconds. `lookup`: of the
 // connection's mark in a map, whose name lacks the ending.
-std::vector<std::string> balancing_rules(const std::string& form, const std::string& lookup) {
+std::vector<std::string> balancing_rules(const std::string& form, const std::string& lookup,
+                                         ip::Family family) {
   const std::string pick = "ct mark set numgen random mod ", forward = "dnat {ip} to " + lookup;
   if (!form.starts_with('a')) return {pick + form, forward + "_endpoints"};
   size_t seconds = form.find('t') + 1;
-  const std::string client = "{ip} saddr . {ip} daddr . meta l4proto . th dport";
+  std::string client = "{ip} saddr . {ip} daddr . meta l4proto . th dport";
+  // nftables 1.0.6 aborts at a rule that updates a map whose keys have more than 16 bytes.
+  if (family == ip::Family::kV6) client = "jhash " + client + " mod 4294967295 seed 0x6b756275";
   const std::string remember =
       "update @clients {{ " + client + " timeout " + form.substr(seconds) + "s : ct mark }}";
   // The first rule ends without effect for new clients, and for those whose endpoint is gone.
@@ -186,7 +189,7 @@ std::string Table::chain_for(const std::string& value, std::set<std::string>* ch
                      : kind == 'e' || kind == 'n' ? "meta mark set meta mark or 0x4000"
                                                   : "";
   std::string out = fmt::format("add chain {0} {1}\nflush chain {0} {1}\n", table_, chain);
-  std::vector<std::string> rules = balancing_rules(chain.substr(1), lookup);
+  std::vector<std::string> rules = balancing_rules(chain.substr(1), lookup, family_);
   rules.insert(rules.begin(), mark);
   for (const std::string& rule : rules) {
     if (!rule.empty()) out += fmt::format("add rule {} {} {}\n", table_, chain, expand(rule));
@@ -265,7 +268,9 @@ std::string Table::maps() const {
     map(name, "type inet_proto . inet_service . mark : mark");
   // The kernel fills this one. It isn't emptied: clients keep their endpoints across restarts.
   out += fmt::format("add map {} clients {{ {}; size 262144; flags dynamic,timeout; }}\n", t,
-                     expand("type {address} . {address} . inet_proto . inet_service : mark"));
+                     family_ == ip::Family::kV6
+                         ? "typeof numgen random mod 1 : ct mark"
+                         : "type ipv4_addr . ipv4_addr . inet_proto . inet_service : mark");
   for (const char* name : {"cluster_ports", "cluster_local_ports"})
     map(name, "type {address} . inet_proto . inet_service : verdict");
   for (const char* name : {"node_ports", "node_local_ports"})
