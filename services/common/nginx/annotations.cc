@@ -123,8 +123,7 @@ class AnnotationReader {
       text += (text.find('?') == text.npos ? "?" : "&") + parameter +
               "=$scheme://$http_host$escaped_request_uri";
     auto pieces = text.size() <= kMaxText ? parse_template(text) : std::nullopt;
-    pieces ? void(out_.auth->sign_in = *std::move(pieces))
-           : ignore(": it " + wrong);
+    pieces ? void(out_.auth->sign_in = *std::move(pieces)) : ignore(": it " + wrong);
   }
 
   void read_paths() {
@@ -136,8 +135,7 @@ class AnnotationReader {
     auto target = take("rewrite-target");
     if (!target) return;
     bool valid = target->size() <= kMaxText && !target->starts_with("http://") &&
-                 !target->starts_with("https://") &&
-                 consists_of(*target, kTargetCharacters);
+                 !target->starts_with("https://") && consists_of(*target, kTargetCharacters);
     for (size_t at = 0; (at = target->find('$', at)) != target->npos;)
       valid &= ++at < target->size() && (*target)[at] >= '1' && (*target)[at] <= '9';
     // Without the rewrite, clients could reach paths of the backend that weren't meant for them.
