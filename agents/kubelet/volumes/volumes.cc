@@ -26,8 +26,8 @@ using core::v1::Volume;
 constexpr int kFileMode = 0644, kSecretMode = 0600;
 constexpr int64_t kHour = 3600;
 
-Error no_support(const std::string& what) {
-  return Error(Code::kInvalid, what + " isn't supported");
+Error no_support(std::string_view what) {
+  return Error(Code::kInvalid, std::string(what).append(" isn't supported"));
 }
 
 std::optional<int64_t> fs_group_of(const Object& pod) {
