@@ -155,6 +155,10 @@ Brake::Series Brake::creations_of(const Write& write, const View& view) const {
                 .changes = outside_changes_in_namespace_[hash_of_parts({ns}) % kCounters],
                 .subject = workload,
                 .creates = true};
+  // Only "@every" can schedule more than one Job a minute; its shortest period is a second.
+  if (workload.kind().resource == "cronjobs" &&
+      workload.field("spec.schedule").value_or("").starts_with("@every "))
+    series.limits.per_second += 1;
   if (!pod) return series;
   double pods = pods_of(workload, view);
   series.limits.burst += kCreationsPerPod * pods;

@@ -177,8 +177,9 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
   if (Status st = check_node_restriction(s, draft); !st) return st.error();
   if (Status st = heed_admission(s, type, draft, bytes); !st) return st.error();
-  if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
   if (Status st = charge_quotas(s, type, draft, bytes); !st) return st.error();
+  // Last, so that it counts no write that is refused for another reason.
+  if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
   Change c;
   c.type = type;
   c.kind = &kind;

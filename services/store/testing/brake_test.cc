@@ -138,6 +138,16 @@ TEST_F(BrakeTest, ABigWorkloadIsNotSlowedDown) {
   EXPECT_TRUE(braked().empty());
 }
 
+TEST_F(BrakeTest, CreationsThatAQuotaRefusesDoNotCount) {
+  Got owner = create_workload("replicasets", 1);
+  ASSERT_TRUE(w.create("resourcequotas", "default",
+                       R"({"metadata":{"name":"q"},"spec":{"hard":{"pods":"0"}}})"));
+  for (int i = 0; i < 100; ++i) ASSERT_EQ(create_pod_of(owner).code(), Code::kForbidden);
+  ASSERT_TRUE(w.remove("resourcequotas", "default", "q"));
+  EXPECT_TRUE(create_pod_of(owner));
+  EXPECT_TRUE(braked().empty());
+}
+
 TEST_F(BrakeTest, ReplicaSetsWithoutEndAreSlowedDown) {
   Got web = create_workload("deployments", 1);
   auto create = [&] { return create_owned("replicasets", web, "Deployment", workload_spec(1)); };
