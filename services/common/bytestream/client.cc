@@ -122,10 +122,12 @@ std::unique_ptr<Stream> StreamClient::connect(const Ticket& ticket, Stream::Hand
   if (connected) connected = c->socket->connect(ticket.endpoint);
   c->watch->start();
   c->socket->start();
-  flow->connect(ticket.id);
-  // Errors are reported after this call, like all others.
-  if (!connected)
+  if (connected) {
+    flow->connect(ticket.id);
+  } else {
+    // Errors are reported after this call, like all others.
     c->last = clock.after({}, [flow, why = connected.error()] { flow->on_lost(why); });
+  }
   return stream_on(flow);
 }
 

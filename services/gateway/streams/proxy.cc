@@ -89,8 +89,9 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     stream_ = path_.name.starts_with("https:") && path_.name.find(':') != path_.name.rfind(':')
                   ? stream::connect_tls(dialer, ticket, std::move(h))
                   : dialer.connect(ticket, std::move(h));
-    stream_->write(Channel::kIn, proxied_head(exchange_->request(), url_));
-    stream_->write(Channel::kIn, exchange_->request().body);
+    // A stream that fails at once ends the exchange.
+    if (exchange_) stream_->write(Channel::kIn, proxied_head(exchange_->request(), url_));
+    if (exchange_) stream_->write(Channel::kIn, exchange_->request().body);
   }
 
  private:
