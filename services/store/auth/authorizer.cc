@@ -7,6 +7,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
+#include "schemas/lib/validation/validation.h"
 #include "services/common/queues/names.h"
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/outside.h"
@@ -202,8 +203,12 @@ class FixedRoles final : public Authorizer {
     }
     if (r == "namespaces") return follows(a);
     // Each node that serves has a Lease, which the others delete when it expires.
-    if (r == "leases")
-      return a.ns == "kube-system" && (follows(a) || a.name.starts_with("ingress-"));
+    if (r == "leases") {
+      constexpr std::string_view kPrefix = "ingress-";
+      bool of_a_node = a.name.starts_with(kPrefix) &&
+                       validation::check_ip(a.name.substr(kPrefix.size())).empty();
+      return a.ns == "kube-system" && (follows(a) || of_a_node);
+    }
     if (r == "events") return one_of(a.verb, kEventWrites);
     if (r != "secrets") return false;
     bool reads = a.verb == Verb::Get && a.subresource.empty();

@@ -458,8 +458,9 @@ TEST(Actors, TheIngressControllerReadsTheSecretsOfCertificatesOnly) {
   EXPECT_EQ(w.list("pods", "", "", "", me).code(), Code::kForbidden);
   EXPECT_TRUE(
       w.create("leases", "kube-system", R"({"metadata":{"name":"ingress-192.0.2.1"}})", me));
-  EXPECT_EQ(w.create("leases", "kube-system", R"({"metadata":{"name":"scheduler"}})", me).code(),
-            Code::kForbidden);
+  EXPECT_EQ(
+      w.create("leases", "kube-system", R"({"metadata":{"name":"ingress-leader"}})", me).code(),
+      Code::kForbidden);
 }
 
 TEST(Actors, AKubeletWithoutANodeHasNoPermissions) {
