@@ -32,11 +32,13 @@ class Secret final : public KindBehaviour {
     merge_text(object);
     if (text_in(object, "type") == token::kSecretType)
       make_object(make_object(object, "metadata"), "annotations")[token::kFilledFor] = "";
+    unmark_copy(object);
   }
   void prepare_update(Context&, const json::object& before, json::object& after) const override {
     merge_text(after);
     // Clients can omit the type.
     if (!has(after, "type")) carry(before, after, "type");
+    unmark_copy(after);
   }
   void default_before(json::object& object) const override { default_to(object, "type", "Opaque"); }
 
@@ -55,6 +57,14 @@ class Secret final : public KindBehaviour {
   }
 
  private:
+  // The token controller sees only metadata, and would delete a marked Secret of another type.
+  static void unmark_copy(json::object& object) {
+    json::object* metadata = object_at(object, "metadata");
+    json::object* annotations = metadata ? object_at(*metadata, "annotations") : nullptr;
+    if (annotations && text_in(object, "type") != token::kSecretType)
+      annotations->erase(token::kFilledFor);
+  }
+
   static void merge_text(json::object& object) {
     const json::object* text = object_at(object, "stringData");
     if (text != nullptr && !text->empty()) {

@@ -463,6 +463,15 @@ TEST(Actors, TheIngressControllerReadsTheSecretsOfCertificatesOnly) {
       Code::kForbidden);
 }
 
+TEST(Secrets, ACopyOfATokenWithAnotherTypeLosesItsMark) {
+  StoreWorld w;
+  Got copy = w.create("secrets", "default",
+                      R"({"metadata":{"name":"s","annotations":{"kubus.io/filled-for":"uid"}}})");
+  ASSERT_TRUE(copy);
+  EXPECT_EQ(boost::json::serialize(copy.at("metadata.annotations")).find("filled-for"),
+            std::string::npos);
+}
+
 TEST(Actors, AKubeletWithoutANodeHasNoPermissions) {
   StoreWorld w;
   ASSERT_TRUE(w.create_pod("p"));
