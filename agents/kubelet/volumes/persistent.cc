@@ -60,8 +60,11 @@ std::string own_directory(const std::string& state_dir, const Object& volume) {
   std::error_code code;
   // Earlier releases used this directory whatever the path was: it may hold the data.
   if (fs::exists(named, code) && !fs::is_empty(named, code)) return named.string();
-  if (path.parent_path().filename() == "volumes" && fs::exists(all / path.filename(), code))
-    return (all / path.filename()).string();
+  // The state directory may have moved. But a copy that exists elsewhere isn't the original.
+  fs::path here = all / path.filename();
+  if (path.parent_path().filename() == "volumes" && fs::exists(here, code) &&
+      (here == named || !fs::exists(path, code) || fs::equivalent(path, here, code)))
+    return here.string();
   if (fs::exists(path, code)) return "";
   return path.filename() == volume.name() || fs::exists(named, code) ? named.string() : "";
 }

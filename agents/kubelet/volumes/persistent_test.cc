@@ -86,6 +86,8 @@ TEST_F(PersistentData, AVolumeUnderANewNameHasTheDirectoryInItsPath) {
   EXPECT_EQ(source(retained).path, retained);
   EXPECT_EQ(source("/moved/volumes/pvc-1/").path, retained);
   EXPECT_EQ(source(retained).kind, Kind::kOwn);
+  fs::create_directories(dir + "/backup/volumes/pvc-1");
+  EXPECT_EQ(source(dir + "/backup/volumes/pvc-1").path, dir + "/backup/volumes/pvc-1");
   for (const std::string& other : {dir, dir + "/volumes", dir + "/volumes/..", dir + "/volumes/."})
     EXPECT_EQ(source(other).kind, Kind::kLocal) << "the node must not delete " << other;
   // Earlier releases created a directory of the volume's name.
