@@ -52,13 +52,14 @@ class Router {
     }
     for (const Object& ingress : ingresses) {
       enter(ingress);
+      if (own_->annotations().canary) continue;
       add_rules();
       add_certificates();
     }
     // Whatever rule there is comes before them.
     for (const Object& ingress : ingresses) {
       enter(ingress);
-      add_default_backend();
+      if (!own_->annotations().canary) add_default_backend();
     }
     add_choices();
     for (auto& [place, claim] : claims_) out_.model.routes.push_back(std::move(claim.route));
@@ -112,8 +113,10 @@ class Router {
     if (is_pattern) {
       std::string wrong = is_printable(path) ? check_pattern(path) : "it has control characters";
       if (wrong.empty()) wrong = check_pattern(pattern);
-      if (!wrong.empty())
+      if (!wrong.empty()) {
+        close_if_protected(host, path);
         return report("InvalidPath", "the regular expression " + in_quotes(path) + ": " + wrong);
+      }
     }
     auto service = backend_of(from.backend());
     if (!service) return;
@@ -121,6 +124,16 @@ class Router {
                 own_->backend_for(*service, host, path, pattern),
                 is_https_only(host) && !is_acme_path(path)};
     is_pattern ? add_pattern(route, std::move(pattern)) : add(std::move(route), true);
+  }
+
+  // Keeps the requests for an invalid regular expression away from an open route of the host.
+  void close_if_protected(const std::string& host, const std::string& path) {
+    const nginx::Annotations& a = own_->annotations();
+    bool has_guards =
+        !a.allowed.empty() || !a.denied.empty() || !a.password_secret.empty() || a.auth;
+    std::string literal = path.substr(0, path.find_first_of("([*+?|$\\"));
+    if ((a.closed || has_guards) && is_printable(literal))
+      add({host, PathMatch::kPrefix, literal, kClosedBackend}, false);
   }
 
   void add_pattern(const Route& route, std::string pattern) {

@@ -77,6 +77,17 @@ TEST_F(IngressesTest, TheOldestHasAPlaceThatSeveralClaim) {
             "shop/api Conflict: the Ingress shop/web has the host \"a.b\" with the path \"/\"\n");
 }
 
+TEST_F(IngressesTest, NoProtectionIsLostToACanaryOrAnInvalidPath) {
+  auto in = [&](const std::string& name, const std::string& at, const std::string& annotation) {
+    return ingress(name, R"("rules":[)" + rule("a.b", path(at, name)) + "]",
+                   R"(,"annotations":{"nginx.ingress.kubernetes.io/)" + annotation + "}");
+  };
+  Object open = in("web", "/", R"(use-regex":"true")");
+  EXPECT_EQ(text_of(run({in("api", "/", R"(canary":"true")"), open})), "a.b/ shop/web/80");
+  EXPECT_EQ(text_of(run({in("api", "/admin/(", R"(whitelist-source-range":"10.0.0.0/8")"), open})),
+            "a.b/ shop/web/80, a.b/admin closed");
+}
+
 TEST_F(IngressesTest, ADefaultBackendAnswersWhatNoRuleMatches) {
   const std::string backend = R"("defaultBackend":{"service":{"name":"api","port":{"number":80}}})";
   Routing r = run({ingress("a", backend + R"(,"rules":[)" + rule("a.b", path("/x", "web")) + "]"),

@@ -53,6 +53,9 @@ class AnnotationReader {
     read_external_auth();
     read_paths();
     read_backend();
+    read_flag("canary", &out_.canary);
+    if (out_.canary)
+      out_.warnings.push_back({key_, "isn't supported: this Ingress gets no requests"});
     for (const auto& [key, value] : unread_) check_other(key, trimmed(value));
     return std::move(out_);
   }

@@ -46,6 +46,8 @@ struct Warning {
 struct Annotations {
   // A protection can't be enforced, so no request may pass.
   bool closed = false;
+  // It relies on the protections of another Ingress, so it must not get that one's paths.
+  bool canary = false;
   std::vector<Warning> warnings;
 
   std::vector<std::string> allowed, denied;  // clients, in CIDR notation; none allowed: all are

@@ -51,6 +51,7 @@ TEST(Annotations, ProtectionsThatCannotBeEnforcedClose) {
            {{"auth-tls-secret", "shop/ca"}},
            {{"enable-modsecurity", "true"}},
            {{"rewrite-target", "/$uri"}},
+           {{"configuration-snippet", "proxy_set_header X-User $remote_user;"}},
            {{"server-snippet", "location /admin { deny all; }"}},
            {{"configuration-snippet", "add_header a b'; deny all; add_header c d';"}},
            {{"traefik.ingress.kubernetes.io/router.middlewares", "shop-login@kubernetescrd"}},

@@ -24,28 +24,17 @@ constexpr std::pair<std::string_view, Piece::Kind> kVariables[] = {
     {"escaped_request_uri", Piece::Kind::kEscapedUri},
     {"request_method", Piece::Kind::kMethod}};
 
-// Beginnings of the names of directives.
-constexpr std::string_view kHarmless[] = {"add_header",
-                                          "charset",
-                                          "chunked_",
-                                          "client_",
-                                          "expires",
-                                          "grpc_read_",
-                                          "grpc_send_",
-                                          "gzip",
-                                          "keepalive_",
-                                          "large_client_",
-                                          "more_set_headers",
-                                          "more_clear_headers",
-                                          "proxy_buffer",
-                                          "proxy_cache",
-                                          "proxy_connect_",
-                                          "proxy_hide_header",
-                                          "proxy_http_version",
-                                          "proxy_read_",
-                                          "proxy_send_",
-                                          "proxy_set_header",
-                                          "server_tokens"};
+// Beginnings of directives.
+constexpr std::string_view kHarmless[] = {
+    "add_header", "charset", "chunked_", "client_", "expires", "grpc_read_", "grpc_send_", "gzip",
+    "keepalive_", "large_client_", "more_set_headers", "more_clear_headers", "proxy_buffer",
+    "proxy_cache", "proxy_connect_", "proxy_hide_header", "proxy_http_version", "proxy_read_",
+    "proxy_send_",
+    // Other headers can tell the backend who the user is.
+    "proxy_set_header Connection ", "proxy_set_header Host ", "proxy_set_header Upgrade ",
+    "proxy_set_header X-Forwarded-For ", "proxy_set_header X-Forwarded-Host ",
+    "proxy_set_header X-Forwarded-Port ", "proxy_set_header X-Forwarded-Proto ",
+    "proxy_set_header X-Real-IP ", "server_tokens"};
 
 // Returns the parts between commas, except for empty ones.
 std::vector<std::string_view> items_of(std::string_view text) {
