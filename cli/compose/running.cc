@@ -424,10 +424,25 @@ class Starter {
   std::set<ObjectKey> borrowed_;
 };
 
+// Refuses to start a service on an empty folder or export while its data is in a claim.
+Status check_unclaimed(Session& session, const Place& place, const Translation& translation) {
+  for (const std::string& name : translation.unclaimed) {
+    auto claim = session.get({&schema::builtin_kind("", "persistentvolumeclaims"), place.ns, name});
+    if (!claim && claim.error().code != Code::kNotFound) return claim.error();
+    if (claim && is_ours(*claim, place) && !claim->terminating())
+      return Error(Code::kConflict, "the data of the volume " + name +
+                                        " is in a claim, not where its driver_opts say; copy the "
+                                        "data there and delete persistentvolumeclaim/" +
+                                        name + ", or remove driver_opts");
+  }
+  return {};
+}
+
 }  // namespace
 
 Status start(Session& session, const Place& place, const Translation& translation,
              const StartOptions& options, const Deadline& deadline, const schema::Registry& kinds) {
+  if (Status s = check_unclaimed(session, place, translation); !s) return s;
   Starter starter(session, place, deadline, kinds);
   if (Status s = starter.create_namespace(); !s) return s;
   for (const json::value& object : translation.shared) {

@@ -6,6 +6,7 @@
 #include <boost/json/object.hpp>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,8 @@ bool is_internal(const Project& project, const Node& service);
 std::optional<boost::json::object> network_policy(const Service& service);
 
 // Returns the manifests of the project's volumes, and of the configs and secrets that services use.
-boost::json::array storage_objects(const Project& project, Report* report);
+// Adds the names of the volumes that are no claims to `unclaimed`.
+boost::json::array storage_objects(const Project& project, Report* report,
+                                   std::set<std::string>* unclaimed);
 
 }  // namespace kubus::cli::compose

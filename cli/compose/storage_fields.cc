@@ -444,7 +444,8 @@ std::set<ObjectName> external_objects(const Project& project) {
   return out;
 }
 
-json::array storage_objects(const Project& project, Report* report) {
+json::array storage_objects(const Project& project, Report* report,
+                            std::set<std::string>* unclaimed) {
   json::array out;
   const Node* volumes = project.root.find("volumes");
   for (size_t i = 0; volumes != nullptr && i < volumes->members.size(); ++i) {
@@ -453,6 +454,7 @@ json::array storage_objects(const Project& project, Report* report) {
     if (const Node* driver = definition.find("driver")) is_one_of(*driver, {"local"}, report);
     if (!is_claim(definition)) {
       driver_volume(project, *definition.find("driver_opts"), report);
+      unclaimed->insert(defined_name(definition, name));
       continue;
     }
     json::object claim = object("PersistentVolumeClaim", defined_name(definition, name));

@@ -368,7 +368,8 @@ bool Service::check(const Node& at, const std::string& what, const std::string& 
 Translation translate(const Project& project, Report* report) {
   Translation out;
   for (const std::string& note : project.report.notes()) report->note(note);
-  if (check_file_shape(project.root, report)) out.shared = storage_objects(project, report);
+  if (check_file_shape(project.root, report))
+    out.shared = storage_objects(project, report, &out.unclaimed);
   for (const auto& [given, node] : project.inactive.members) {
     check_service_shape(node, given, report);
     out.inactive.insert(service_name(given));

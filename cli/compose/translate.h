@@ -42,7 +42,8 @@ struct Translation {
   boost::json::array shared;        // volumes, configs, secrets, Services and NetworkPolicies
   std::vector<Workload> workloads;  // each behind those that it depends on
   std::vector<Build> builds;
-  std::set<std::string> inactive;  // services of other profiles
+  std::set<std::string> unclaimed;  // volumes whose `driver_opts` name a folder or an export
+  std::set<std::string> inactive;   // services of other profiles
 };
 
 // Reports all that has no equivalent. If there are errors, the result is incomplete.

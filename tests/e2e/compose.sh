@@ -45,6 +45,8 @@ YAML
 echo '{services: {db: {secrets: [mine]}}, secrets: {mine: {environment: PATH}}}' >secret.yaml
 refuse "secret/secret-mine exists" up -f compose.yaml -f secret.yaml
 expect "persistentvolumeclaim/own created" up
+echo '{volumes: {own: {driver_opts: {o: bind, type: none, device: ./data}}}}' >bind.yaml
+refuse "the data of the volume own is in a claim" up -f compose.yaml -f bind.yaml
 # Earlier releases labelled such claims.
 kubus label pvc outside older -n shop kubus.io/compose-project=shop >/dev/null
 expect "namespace/shop stays" kubus compose down --volumes
