@@ -176,6 +176,8 @@ Status QuotaLedger::count(const Transaction& tx, const Entry& entry, Space* spac
     if (!why.empty()) return kinds::forbidden(entry.kind, entry.name, why);
   }
   if (after) space->valid_until = std::min(space->valid_until, end_of_usage(after));
+  // Time has ended its usage, but the status may still include it.
+  if (before && end_of_usage(before) <= now) changed_[std::string(entry.ns)] = tx.next_revision();
   if (!has_amounts(added)) return {};
   for (size_t q = 0; q < added.size(); ++q) add_used(added[q], &space->quotas[q]);
   changed_[std::string(entry.ns)] = tx.next_revision();

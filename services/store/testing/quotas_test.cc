@@ -229,6 +229,18 @@ TEST_F(Quotas, DoNotCountPodsThatShouldHaveEnded) {
   EXPECT_EQ(used(), "pods=1");
 }
 
+TEST_F(Quotas, ShowThatAnOverduePodIsGone) {
+  ASSERT_TRUE(limit(R"("pods":"1")"));
+  w.create_node("n1");
+  ASSERT_TRUE(w.create_pod("slow", "n1"));
+  ASSERT_TRUE(w.remove("pods", "default", "slow"));
+  w.world.run_for(seconds(62));
+  auto request = StoreWorld::request(wire::Verb::Delete, "pods", "default", "slow");
+  request.operations[0]->grace_seconds = 0;
+  ASSERT_TRUE(w.call(std::move(request)));
+  EXPECT_EQ(used(), "pods=0");
+}
+
 TEST_F(Quotas, ManyCreatesOfABatchShareOneStatusWrite) {
   ASSERT_TRUE(limit(R"("pods":"100")"));
   uint64_t before = w.store().state().committed().revision().value();
