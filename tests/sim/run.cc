@@ -45,6 +45,7 @@ class Run {
         past_(chronicle_, cluster_),
         stage_{cluster_, chronicle_, story_, acknowledged_, history_, past_},
         injector_(cluster_, story_) {
+    watch_replica_sets(chronicle_, story_);
     if (scenario_.cluster.gateways > 0)
       watcher_ = std::make_unique<ApiWatcher>(cluster_, chronicle_, story_, "/api/v1/pods",
                                               schema::builtin_kind("", "pods"));
@@ -169,6 +170,7 @@ class Run {
     history_.check(chronicle_, story_);
     for (auto& user : users_) user->check_end();
     check_replay(cluster_, chronicle_, past_, story_);
+    check_rest(cluster_, chronicle_, story_);
     expect();
   }
 
@@ -188,7 +190,9 @@ class Run {
   }
 
   void pass_second() {
-    cluster_.world.run_for(seconds(1));
+    // In steps, because a second of writes without end takes minutes.
+    for (int i = 0; i < 10 && story_.wrongs() == 0; ++i)
+      cluster_.world.run_for(std::chrono::milliseconds(100));
     runtime_.look();
     if (cluster_.members()) check_members();
   }
@@ -209,6 +213,8 @@ class Run {
 
   // Runs until `why_not` has returned "" for three seconds in a row.
   bool settles(bus::Duration limit, const std::function<std::string()>& why_not) {
+    constexpr size_t kMaxWrites = 10'000;  // ends a run early that would only fill the memory
+    size_t writes_before = chronicle_.events().size();
     int calm = 0;
     std::string why;
     for (auto left = limit; left.count() > 0 && story_.wrongs() == 0; left -= seconds(1)) {
@@ -216,6 +222,8 @@ class Run {
       why = why_not();
       calm = why.empty() ? calm + 1 : 0;
       if (calm == 3) return true;
+      if (chronicle_.events().size() > writes_before + kMaxWrites)
+        story_.wrong("rest", "without end, " + describe_write(chronicle_.events().back().event()));
     }
     if (story_.wrongs() == 0)
       story_.wrong("convergence", "not after " + std::to_string(limit / seconds(1)) + " s: " + why);

@@ -92,6 +92,16 @@ void check_reads(Cluster& cluster, Chronicle& chronicle, Past& past, Story& stor
 // events, byte for byte, and reads at random revisions must return the state of that time.
 void check_replay(Cluster& cluster, Chronicle& chronicle, Past& past, Story& story);
 
+// Call it when the cluster is idle. For two minutes only periodic writes may occur: Leases are
+// renewed, Events expire, nodes report their status. Afterwards nothing may be terminating.
+void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story);
+
+// Checks from now on that a Deployment gets at most one new ReplicaSet for each change of its spec.
+void watch_replica_sets(Chronicle& chronicle, Story& story);
+
+// Returns a text such as "controllers writes pods/default/web metadata.labels".
+std::string describe_write(const wire::Event& event);
+
 // Returns "" if every workload is complete on working nodes and nothing is terminating; otherwise
 // what is missing.
 std::string unsettled(const Chronicle& chronicle);

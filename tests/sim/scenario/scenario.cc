@@ -39,6 +39,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"past", {P::kWorkload, {"every"}, {"clients"}}},
       {"people", {P::kWorkload, {"every", "patience"}, {"clients"}}},
       {"secrets", {P::kWorkload, {"every"}, {"clients"}}},
+      {"sources", {P::kWorkload, {"every"}, {}}},
       {"rekey", {P::kWorkload, {"every"}, {}}},
       {"pods", {P::kWorkload, {"every", "life"}, {"most"}}},
       {"kill", {P::kFault, {"every", "for"}, {}}},

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "tests/sim/workload/user.h"
+#include "tests/sim/workload/variety.h"
 
 namespace kubus::sim {
 namespace {
@@ -38,7 +39,7 @@ class JobUser : public User {
     json::object spec =
         job_spec(up_to("completions"), up_to("parallelism"), 1 + ports_.random.below(5));
     if (++count_ % 2 == 0) spec["completionMode"] = "Indexed";
-    std::string name = "job-" + std::to_string(count_);
+    std::string name = varied_name(count_, ports_.random);
     create("batch", "jobs", "default", {{"metadata", {{"name", name}}}, {"spec", std::move(spec)}});
   }
   int count_ = 0;

@@ -3,6 +3,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "tests/sim/workload/variety.h"
+
 namespace kubus::sim {
 
 namespace json = boost::json;
@@ -58,7 +60,8 @@ void User::create(std::string_view group, std::string_view resource, const std::
                   const json::value& object, Then then) {
   std::string name(object.at("metadata").at("name").as_string());
   ObjectKey k = key(group, resource, ns, name);
-  client_.create(*k.kind, ns, object, {}, note("creates", k, std::move(then)));
+  client_.create(*k.kind, ns, varied(object, ports_.random), {},
+                 note("creates", k, std::move(then)));
 }
 
 void User::patch(const ObjectKey& k, const std::string& merge, kit::WriteOptions options,

@@ -44,7 +44,8 @@ class User {
   virtual void act() = 0;
   void start();
 
-  // These log the request and record acknowledged writes. `then` can be empty.
+  // These log the request and record acknowledged writes. `then` can be empty. `create` adds random
+  // labels, annotations and optional fields.
   using Then = std::function<void(const Result<Object>&)>;
   void create(std::string_view group, std::string_view resource, const std::string& ns,
               const boost::json::value& object, Then then = {});
@@ -91,6 +92,8 @@ std::unique_ptr<User> make_saver(Stage& stage, const Step& step);
 std::unique_ptr<User> make_person(Stage& stage, const Step& step, int number);
 // Users that write Secrets and read their current and past values.
 std::vector<std::unique_ptr<User>> make_keepers(Stage& stage, const Step& step);
+// A user that checks which content of a ConfigMap and a Secret its Pods get.
+std::unique_ptr<User> make_source_user(Stage& stage, const Step& step);
 // A user that rotates the encryption key of Secrets.
 std::unique_ptr<User> make_locksmith(Stage& stage, const Step& step);
 // A user that creates Jobs, and one that adds and removes the label that DaemonSets select.

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "tests/sim/workload/user.h"
+#include "tests/sim/workload/variety.h"
 
 namespace kubus::sim {
 namespace {
@@ -50,6 +51,7 @@ class Roller : public User {
     bool bad = !last_ && ports_.random.below(100) < static_cast<uint64_t>(step_.number("bad", 0));
     std::string image = bad ? "web:none" : "web:" + std::to_string(1 + ports_.random.below(3));
     json::value patch_value{{"spec", {{"template", pod_template(step_.name(), image, "200m")}}}};
+    if (ports_.random.below(3) == 0) patch_value = varied(patch_value, ports_.random);
     bool was_last = last_;
     patch(workload(step_.name()), json::serialize(patch_value), {},
           [this, was_last](const Result<Object>& answer) {
@@ -136,7 +138,7 @@ class Settler : public User {
 
  private:
   void act() override {
-    std::string name = "town-" + std::to_string(++count_);
+    std::string name = varied_name(++count_, ports_.random);
     create("", "namespaces", "", {{"metadata", {{"name", name}}}}, [this, name](const auto& made) {
       if (!made) return;
       create("apps", "deployments", name, deployment("web", "web:1", step_));
@@ -163,7 +165,7 @@ class Churner : public User {
 
  private:
   void act() override {
-    std::string name = "lone-" + std::to_string(++count_);
+    std::string name = varied_name(++count_, ports_.random);
     json::value pod = pod_template("lone", "web:1", "100m");
     pod.at("metadata").as_object()["name"] = name;
     create("", "pods", "default", pod);
@@ -274,6 +276,7 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "jobs") out.push_back(make_job_user(stage, step));
   if (step.word == "label") out.push_back(make_labeller(stage, step));
   if (step.word == "secrets") out = make_keepers(stage, step);
+  if (step.word == "sources") out.push_back(make_source_user(stage, step));
   if (step.word == "rekey") out.push_back(make_locksmith(stage, step));
   if (step.word == "backup") out.push_back(make_saver(stage, step));
   for (int i = 1; step.word == "past" && i <= step.number("clients", 1); ++i)

@@ -1,0 +1,62 @@
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/controllers/owners.h"
+#include "tests/sim/checkers/checkers.h"
+
+namespace kubus::sim {
+namespace {
+
+// Late writes, such as the counts of repeated Events, may come during the grace period.
+constexpr std::chrono::seconds kRestGrace(30), kRestTime(120);
+
+bool renews_or_expires(const wire::Event& event) {
+  std::string_view resource = text_of(event.resource());
+  return (resource == "leases" && event.type() == wire::EventType::Modified) ||
+         (resource == "events" && event.type() == wire::EventType::Deleted);
+}
+
+bool reports_node_status(const wire::Event& event) {
+  return text_of(event.resource()) == "nodes" && text_of(event.subresource()) == "status" &&
+         text_of(event.actor()).starts_with("kubelet:");
+}
+
+}  // namespace
+
+std::string describe_write(const wire::Event& event) {
+  std::string out = std::string(text_of(event.actor())) + " writes " + name_of(event);
+  if (event.changed() == nullptr) return out;
+  for (const auto* path : *event.changed()) out += " " + path->str();
+  return out;
+}
+
+void watch_replica_sets(Chronicle& chronicle, Story& story) {
+  auto created = std::make_shared<std::map<std::string, int64_t>>();  // by the owner's uid
+  chronicle.listen([&chronicle, &story, created](const kit::EventView& event,
+                                                 const Object& before) {
+    if (before || text_of(event->resource()) != "replicasets") return;
+    Object set = *event.object();
+    auto owner = controllers::controller_of(set);
+    auto deployment = chronicle.state().find({&schema::builtin_kind("apps", "deployments"),
+                                              std::string(set.ns()), std::string(owner.name)});
+    if (deployment == chronicle.state().end() || deployment->second.uid() != owner.uid) return;
+    if (++(*created)[std::string(owner.uid)] > deployment->second.generation())
+      story.wrong("rest", deployment->first.str() + " got more ReplicaSets than it had versions");
+  });
+}
+
+void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story) {
+  cluster.world.run_for(kRestGrace);
+  size_t first = chronicle.events().size();
+  cluster.world.run_for(kRestTime);
+  std::set<std::string> reported;  // a node reports every five minutes, so once at most
+  for (size_t i = first; i < chronicle.events().size(); ++i) {
+    const wire::Event& event = chronicle.events()[i].event();
+    if (renews_or_expires(event)) continue;
+    if (reports_node_status(event) && reported.insert(name_of(event)).second) continue;
+    return story.wrong("rest", describe_write(event));
+  }
+  if (std::string why = unsettled(chronicle); !why.empty()) story.wrong("rest", why);
+  story.count("rest");
+}
+
+}  // namespace kubus::sim
