@@ -78,6 +78,8 @@ def view(resource: str, item: Json, namespace: Namespace) -> Json:
             part["observedGeneration"] = "CURRENT" if part["observedGeneration"] == item["metadata"].get("generation") else "OLD"
     if status.get("failedIndexes") == "":
         del status["failedIndexes"]
+    if "SuccessCriteriaMet" in status.get("conditions", {}):
+        status["conditions"].pop("Suspended", None)  # Kubernetes omits it if the suspension decides the Job
     progress = status.get("conditions", {}).get("Progressing", {})
     if progress.get("reason") in ("NewReplicaSetCreated", "FoundNewReplicaSet"):
         progress["reason"] = "ReplicaSetUpdated"

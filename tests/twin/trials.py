@@ -65,18 +65,18 @@ class Player:
                 shown = (f"{status} {body.decode() if status >= 300 else ''}" for status, body in (ours, theirs))
                 self.record([Difference(step["do"], "response", *shown)])
                 return
-            yield from self.agree()
+            yield from self.agree("ticks" not in step)
             for _ in range(step.get("ticks", MAX_TICKS)):
                 if self.trial.differences or not self.tick():
                     break
-                yield from self.agree()
+                yield from self.agree("ticks" not in step)
             if self.trial.differences:
                 return
 
     def tick(self) -> bool:
         return any([kubelet.tick(cluster.api, content.all("pods")) for cluster, content in zip(self.clusters, self.contents)])
 
-    def agree(self) -> Iterator[bool]:
+    def agree(self, tick_follows: bool) -> Iterator[bool]:
         """Waits until both clusters have settled in the same state, or records how they differ."""
         yield True
         if self.contents[1].all("resourcequotas"):
@@ -85,7 +85,8 @@ class Player:
             yield True
         self.trial.comparisons += 1
         for waited in range(PATIENCE_ROUNDS):
-            if not differences(*self.contents):
+            found = differences(*self.contents)
+            if not found or tick_follows and situations.find(self.contents[0], self.contents[1], found).get("ends_with_tick"):
                 return
             if waited == 1:  # Kubernetes' endpoints miss the end of a Pod that wasn't ready
                 steps.nudge(self.clusters[1], self.namespace, "services")
@@ -95,7 +96,7 @@ class Player:
 
     def record(self, found: list[Difference]) -> None:
         self.trial.differences = found
-        self.trial.situation = situations.find(*self.contents)
+        self.trial.situation = situations.find(self.contents[0], self.contents[1], found).get("name")
         for cluster, content in zip(self.clusters, self.contents):
             self.trial.objects[cluster.name] = [{"resource": resource} | item for (resource, _), items in sorted(views(content).items()) for item in items]
 
