@@ -95,7 +95,10 @@ class Planner {
     PodList pods = at == pods_.end() ? PodList() : std::move(at->second);
     if (at != pods_.end()) pods_.erase(at);
     count(fit, pods);
-    if (fit == Fit::kRun && pods.empty()) plan_.create.emplace_back(node.name());
+    // With a surge, a Pod may start while another one terminates.
+    bool vacant = std::all_of(pods.begin(), pods.end(),
+                              [&](const Object* p) { return max_surge_ > 0 && p->terminating(); });
+    if (fit == Fit::kRun && vacant) plan_.create.emplace_back(node.name());
     if (fit == Fit::kNone) return remove_all(pods);
     Pair pair = working(pods);
     pair.node = node.name();

@@ -131,6 +131,7 @@ TEST_F(DaemonSetPlan, DecidesByThePresentPods) {
       {kManual, "1o 2o 3o", ""},
       {kManual, "1o 2o", "+3"},
       // With a surge, the old Pod stays until the new one is available.
+      {kSurge, "1n 2n- 3n", "+2"},
       {kSurge, "1o 2o 3o", "+1"},
       {kSurge, "1o 1n! 2o 3o", ""},
       {kSurge, "1o 1n 2o 3o", "+2 -1o"},

@@ -163,6 +163,30 @@ TEST(Deployments, PausedOnesScaleButDoNotRoll) {
   EXPECT_EQ(w.condition("Progressing"), "Progressing=True/NewReplicaSetAvailable");
 }
 
+TEST(Deployments, ACompleteOneRestsWhenPaused) {
+  Workloads w;
+  w.deploy("one", 2);
+  w.run();
+  size_t before = w.c.store.writes().size();
+  w.edit("deployments", "web", [](json::object& o) { o["spec"].as_object()["paused"] = true; });
+  w.run(seconds(1));
+  EXPECT_LT(w.c.store.writes().size(), before + 5);
+  EXPECT_EQ(w.condition("Progressing"), "Progressing=Unknown/DeploymentPaused");
+}
+
+TEST(Deployments, RecreateWithoutAHistoryWaitsForTheOldPods) {
+  Workloads w;
+  w.deploy("one", 2, std::string(kRecreate) + R"(,"revisionHistoryLimit":0)");
+  w.run();
+  w.kubelet_works = false;
+  w.set_image("two");
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"one", 0, 1}, {"two", 0, 2}}));
+  w.kubelet_works = true;
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"two", 2, 2}}));
+}
+
 TEST(Deployments, ScaleDuringARollout) {
   Workloads w;
   w.deploy("one", 4);

@@ -196,6 +196,8 @@ class Planner {
       bool in_use = s.object.terminating() || s.spec > 0 || s.replicas > 0 ||
                     int_in(object_in(s.value, "status"), "observedGeneration").value_or(0) <
                         s.object.generation();
+      // With Recreate, the new Pods wait for the terminating ones of this set.
+      in_use |= limits_.recreate && o_.has_pods(s.object);
       if (!in_use && controller_of(s.object)) idle.push_back(&s);
     }
     std::sort(idle.begin(), idle.end(),

@@ -184,6 +184,8 @@ class Reporter {
       case RolloutEvent::kNone:
         break;
     }
+    // A paused Deployment makes no progress. Another reason would count as a new pause.
+    if (conditions_.reason("Progressing") == "DeploymentPaused") return;
     bool was_complete = conditions_.reason("Progressing") == "NewReplicaSetAvailable";
     if (was_complete && counts_.replicas == counts_.updated) return;
     if (complete(in_)) {
@@ -208,10 +210,7 @@ class Reporter {
 
   void check_deadline() {
     const json::object* c = conditions_.find("Progressing");
-    if (!c || text_in(*c, "reason") == "ProgressDeadlineExceeded" ||
-        text_in(*c, "reason") == "DeploymentPaused") {
-      return;
-    }
+    if (!c || text_in(*c, "reason") == "ProgressDeadlineExceeded") return;
     auto since = parse_time_text(text_in(*c, "lastUpdateTime"));
     if (!since) return;
     int64_t left = *since + *deadline_ - now_;
