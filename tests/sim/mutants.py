@@ -33,6 +33,8 @@ MUTANTS = [
      "  position_ = event.revision();\n  if (object) {", "  position_ = event.revision();\n  if (position_.value() % 7 == 0) return notify();\n  if (object) {"),
     ("lets a Pod's phase return to Pending", "agents/kubelet/pods/status.cc", "node-loss", 10,
      "if (phase == \"Pending\" && ran_before) phase = \"Running\";", "if (false && ran_before) phase = \"Running\";"),
+    ("caches sources that no Pod uses", "agents/kubelet/pods/reference_cache.cc", "sources", 3,
+     "    if (--entries_[{ns, key}].pods > 0) continue;", "    if (entries_[{ns, key}].pods > 0) continue;"),
     ("evicts although all nodes are silent", "services/controllers/nodelifecycle/heartbeats.cc", "silence", 20,
      "  if (all) return EvictionRate::kCancel;", "  if (all) return EvictionRate::kNormal;"),
     ("creates one Pod too many", "services/controllers/replicaset/plan.cc", "mixed", 5,

@@ -96,7 +96,7 @@ void check_replay(Cluster& cluster, Chronicle& chronicle, Past& past, Story& sto
 // renewed, Events expire, nodes report their status. Afterwards nothing may be terminating.
 void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story);
 
-// Checks from now on that a Deployment gets at most one new ReplicaSet for each change of its spec.
+// Checks from now on that a Deployment gets at most one new ReplicaSet for each change by a user.
 void watch_replica_sets(Chronicle& chronicle, Story& story);
 
 // Returns a text such as "controllers writes pods/default/web metadata.labels".

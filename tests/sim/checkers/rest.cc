@@ -30,17 +30,15 @@ std::string describe_write(const wire::Event& event) {
 }
 
 void watch_replica_sets(Chronicle& chronicle, Story& story) {
-  auto created = std::make_shared<std::map<std::string, int64_t>>();  // by the owner's uid
-  chronicle.listen([&chronicle, &story, created](const kit::EventView& event,
-                                                 const Object& before) {
-    if (before || text_of(event->resource()) != "replicasets") return;
+  auto allowed = std::make_shared<std::map<std::string, int>>();  // by the Deployment's uid
+  chronicle.listen([&story, allowed](const kit::EventView& event, const Object& before) {
+    std::string_view resource = text_of(event->resource());
+    if (resource == "deployments" && !text_of(event->actor()).starts_with("controllers"))
+      ++(*allowed)[std::string(text_of(event->uid()))];
+    if (before || resource != "replicasets") return;
     Object set = *event.object();
-    auto owner = controllers::controller_of(set);
-    auto deployment = chronicle.state().find({&schema::builtin_kind("apps", "deployments"),
-                                              std::string(set.ns()), std::string(owner.name)});
-    if (deployment == chronicle.state().end() || deployment->second.uid() != owner.uid) return;
-    if (++(*created)[std::string(owner.uid)] > deployment->second.generation())
-      story.wrong("rest", deployment->first.str() + " got more ReplicaSets than it had versions");
+    if (--(*allowed)[std::string(controllers::controller_of(set).uid)] < 0)
+      story.wrong("rest", set.key().str() + " is created, but its Deployment didn't change");
   });
 }
 
