@@ -369,6 +369,13 @@ TEST(JobPlan, LimitsFailuresOfEachIndex) {
        {"a Failed index=0", "b Running index=1"},
        R"(remove b; release a; failed=1 failedIndexes="0" )"
        "active=0 FailureTarget=True/MaxFailedIndexesExceeded"},
+      {"the index of a Pod that the failing Job stopped hasn't failed",
+       R"("completionMode":"Indexed","completions":9,"parallelism":3,"backoffLimitPerIndex":0,
+           "maxFailedIndexes":0,"podReplacementPolicy":"Failed")",
+       R"("failed":1,"failedIndexes":"0","terminating":1,"conditions":[{"type":"FailureTarget",
+           "status":"True","reason":"MaxFailedIndexesExceeded"}])",
+       {"b Failed index=1 terminating", "c Running index=2 terminating"},
+       "release b; failed=2"},
   });
 }
 

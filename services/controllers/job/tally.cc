@@ -5,6 +5,7 @@
 #include <set>
 
 #include "services/controllers/job/job_pods.h"
+#include "services/controllers/job/verdict.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
 
@@ -67,7 +68,9 @@ class Counter {
       if (ended.index) out_.completed.add(*ended.index);
     } else if (counts) {
       if (ended.fails()) ++out_.failed;
-      if (ended.index && spec_.backoff_limit_per_index) add_failed_index(ended);
+      // An index hasn't failed if the failing Job itself stopped its Pod.
+      bool stopped = ended.pod.terminating() && true_condition(status_, "FailureTarget") != nullptr;
+      if (ended.index && spec_.backoff_limit_per_index && !stopped) add_failed_index(ended);
     }
     out_.ended.push_back(std::move(ended));
   }
