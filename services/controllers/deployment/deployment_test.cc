@@ -215,6 +215,30 @@ TEST(Deployments, RespectRevisionHistoryLimit) {
   EXPECT_EQ(sets(w), (Sets{{"3", 0, 4}, {"4", 0, 5}, {"5", 1, 6}}));
 }
 
+TEST(Deployments, KeepTheirHistoryUntilTheRolloutIsComplete) {
+  Workloads w;
+  w.deploy("one", 1, std::string(kRecreate) + R"(,"revisionHistoryLimit":0)");
+  w.run();
+  w.set_image("bad");
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"one", 0, 1}, {"bad", 1, 2}}));
+  w.set_image("two");
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"two", 1, 3}}));
+}
+
+TEST(Deployments, PausedOnesLimitTheirHistory) {
+  Workloads w;
+  w.deploy("one", 1, R"("revisionHistoryLimit":1)");
+  w.run();
+  w.set_image("two");
+  w.run();
+  w.edit("deployments", "web", [](json::object& o) { o["spec"].as_object()["paused"] = true; });
+  w.set_image("three");
+  w.run();
+  EXPECT_EQ(sets(w), (Sets{{"two", 1, 2}}));
+}
+
 TEST(Deployments, AvoidNamesInUse) {
   Workloads probe;
   probe.kubelet_works = false;

@@ -50,6 +50,7 @@ class Planner {
         if (fresh_) annotate_fresh();
         apply(scale(limits_, fresh(), old_));
         detect_pause(paused);
+        if (paused) clean_up();
       } else {
         detect_pause(false);
         roll_out();
@@ -124,7 +125,8 @@ class Planner {
     } else {
       apply(roll(limits_, fresh(), old_));
     }
-    clean_up();
+    // Until then, a rollback may need the old sets.
+    if (complete(status_input())) clean_up();
   }
 
   // false: the name is in use; the next pass tries another.
@@ -188,23 +190,26 @@ class Planner {
     for (const Set& s : old_) annotated(s);
   }
 
-  // Deletes the oldest unused sets beyond revisionHistoryLimit.
+  // Deletes the oldest sets beyond revisionHistoryLimit, except those in use.
   void clean_up() {
-    int64_t keep = int_in(spec_, "revisionHistoryLimit").value_or(10);
-    std::vector<const Set*> idle;
+    auto keep = static_cast<size_t>(int_in(spec_, "revisionHistoryLimit").value_or(10));
+    std::vector<const Set*> history;
     for (const Set& s : old_) {
-      bool in_use = s.object.terminating() || s.spec > 0 || s.replicas > 0 ||
-                    int_in(object_in(s.value, "status"), "observedGeneration").value_or(0) <
-                        s.object.generation();
-      // With Recreate, the new Pods wait for the terminating ones of this set.
-      in_use |= limits_.recreate && o_.has_pods(s.object);
-      if (!in_use && controller_of(s.object)) idle.push_back(&s);
+      if (!s.object.terminating() && controller_of(s.object)) history.push_back(&s);
     }
-    std::sort(idle.begin(), idle.end(),
+    std::sort(history.begin(), history.end(),
               [](const Set* a, const Set* b) { return a->revision < b->revision; });
-    for (size_t i = 0; i + static_cast<size_t>(keep) < idle.size(); ++i) {
-      plan_.remove.push_back(idle[i]->object);
+    for (size_t i = 0; i + keep < history.size(); ++i) {
+      if (!in_use(*history[i])) plan_.remove.push_back(history[i]->object);
     }
+  }
+
+  bool in_use(const Set& s) const {
+    int64_t observed = int_in(object_in(s.value, "status"), "observedGeneration").value_or(0);
+    // With Recreate, the new Pods wait for the terminating ones of this set.
+    return s.spec > 0 || s.replicas > 0 || observed < s.object.generation() ||
+           changes_.contains(std::string(s.object.name())) ||
+           (limits_.recreate && o_.has_pods(s.object));
   }
 
   void detect_pause(bool paused) {
@@ -251,11 +256,13 @@ class Planner {
     }
   }
 
+  StatusInput status_input() {
+    return {o_.deployment, o_.value, limits_, fresh(), old_, event_, fresh_name_, collisions_};
+  }
+
   void report() {
     if (fresh_ && fresh_name_.empty()) fresh_name_ = std::string(fresh_->object.name());
-    StatusInput in{o_.deployment, o_.value, limits_,     fresh(),
-                   old_,          event_,   fresh_name_, collisions_};
-    StatusOutput out = status_of(in, now_);
+    StatusOutput out = status_of(status_input(), now_);
     plan_.status_patch = std::move(out.patch);
     plan_.urgent = out.urgent;
     plan_.retry_in = out.retry_in;

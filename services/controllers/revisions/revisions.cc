@@ -118,6 +118,8 @@ json::object History::new_revision(const std::string& hash, int64_t number) cons
 }
 
 std::vector<Object> History::expired(const std::vector<Object>& pods, const Version* kept) const {
+  // The new number of a rollback follows from the others, and its write may have to be repeated.
+  if (present_ && present_ != &versions_.back()) return {};
   std::set<std::string_view> labels;
   for (const Object& p : pods) labels.insert(p.label(kPodLabel).value_or(""));
   auto limit =
@@ -127,6 +129,9 @@ std::vector<Object> History::expired(const std::vector<Object>& pods, const Vers
     bool used = &v == present_ || &v == kept || v.object.terminating() ||
                 labels.contains(v.name()) || labels.contains(v.hash());
     if (!used) out.push_back(v.object);
+    // In a DaemonSet, the old versions that Pods still have count toward the limit.
+    bool old = &v != present_ && !v.object.terminating();
+    if (used && old && limit > 0 && owner_.kind().kind == "DaemonSet") --limit;
   }
   out.resize(out.size() > limit ? out.size() - limit : 0);
   return out;

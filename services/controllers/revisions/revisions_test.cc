@@ -129,5 +129,40 @@ TEST_F(RevisionHistory, KeepsALimitedNumber) {
   EXPECT_EQ(number_of(last), 5);
 }
 
+TEST_F(RevisionHistory, DeletesNothingBeforeARollbackHasItsNumber) {
+  set("one");
+  update();
+  set("two");
+  update();
+  set("one", R"(,"revisionHistoryLimit":0)");
+  std::string one = update();
+  EXPECT_EQ(all().size(), 2u);
+  update();
+  EXPECT_EQ(all().size(), 1u);
+  EXPECT_EQ(number_of(one), 3);
+}
+
+TEST_F(RevisionHistory, CountsVersionsInUseOnlyForDaemonSets) {
+  set("one");
+  std::string one = update();
+  for (const char* image : {"two", "three"}) {
+    set(image);
+    update();
+  }
+  set("three", R"(,"revisionHistoryLimit":1)");
+  Object owner = c.store.find({&kit::testing::kind("statefulsets", "apps"), "d", "db"});
+  json::value value = codec::to_value(owner.kind(), owner.bytes());
+  History stateful(owner, value.as_object(), all());
+  EXPECT_EQ(stateful.expired({}, stateful.find(one)).size(), 0u);
+
+  const schema::KindInfo& daemon_sets = kit::testing::kind("daemonsets", "apps");
+  c.store.put(daemon_sets, "d", kit::testing::parse(R"({"metadata":{"name":"db"}})"));
+  Object daemon_set = c.store.find({&daemon_sets, "d", "db"});
+  History daemon(daemon_set, value.as_object(), all());
+  std::vector<Object> expired = daemon.expired({}, daemon.find(one));
+  ASSERT_EQ(expired.size(), 1u);
+  EXPECT_EQ(number_of(std::string(expired[0].name())), 2);
+}
+
 }  // namespace
 }  // namespace kubus::controllers::revisions
