@@ -101,7 +101,8 @@ def view(resource: str, item: Json, namespace: Namespace) -> Json:
 def rank(item: Json) -> tuple[str, ...]:
     """Orders the views of objects with generated names in the same way in both clusters."""
     meta, status = item["metadata"], item.get("status", {})
-    return (meta["name"], text(meta.get("labels")), text(meta.get("ownerReferences")), meta.get("deletionTimestamp", ""), status.get("phase", ""),
+    labels = {key: value for key, value in meta.get("labels", {}).items() if key != "pod-template-generation"}  # only Kubernetes has it
+    return (meta["name"], text(labels), text(meta.get("ownerReferences")), meta.get("deletionTimestamp", ""), status.get("phase", ""),
             text(status.get("containerStatuses")), text(item.get("spec", {}).get("affinity")), text(meta.get("annotations")), text(item.get("ports")))
 
 

@@ -1,4 +1,4 @@
-"""Recognizes the situations of differences.toml, in which Kubus acts differently on purpose."""
+"""Recognizes the situations of differences.toml, in which Kubus acts differently on purpose, or Kubernetes has a race or a fault."""
 import re
 from collections.abc import Callable
 
@@ -38,11 +38,47 @@ def failing_job(_: Namespace, kubernetes: Namespace) -> bool:
     return pods_terminate(kubernetes) and any(condition["type"] == "FailureTarget" for condition in conditions)
 
 
+def reason_of(item: Json, condition: str) -> str | None:
+    return next((c.get("reason") for c in item.get("status", {}).get("conditions", []) if c["type"] == condition), None)
+
+
+def parallel_update_waits(kubus: Namespace, kubernetes: Namespace) -> bool:
+    parallel = any(item["spec"]["podManagementPolicy"] == "Parallel" for item in kubus.all("statefulsets"))
+    return parallel and pods_terminate(kubernetes) and not pods_terminate(kubus) and not all(is_ready(pod) for pod in kubus.all("pods"))
+
+
+def recreate_rolls_back(_: Namespace, kubernetes: Namespace) -> bool:
+    reused = any("deployment.kubernetes.io/revision-history" in item["metadata"].get("annotations", {}) for item in kubernetes.all("replicasets"))
+    return reused and any(item["spec"]["strategy"]["type"] == "Recreate" and reason_of(item, "Progressing") == "NewReplicaSetAvailable"
+                          and item["status"].get("unavailableReplicas") for item in kubernetes.all("deployments"))
+
+
+def paused_failure(kubus: Namespace, _: Namespace) -> bool:
+    fails = any(reason_of(item, "ReplicaFailure") for item in kubus.all("replicasets"))
+    return any(item["spec"].get("paused") and bool(reason_of(item, "ReplicaFailure")) == fails for item in kubus.all("deployments"))
+
+
+def budget_cannot_count(*contents: Namespace) -> bool:
+    return all(any(reason_of(item, "DisruptionAllowed") == "SyncFailed" for item in content.all("poddisruptionbudgets")) for content in contents)
+
+
+def empty_label_of_empty_slice(kubus: Namespace, kubernetes: Namespace) -> bool:
+    def filled_labels(content: Namespace) -> list[Json]:
+        return [{k: v for k, v in item["metadata"]["labels"].items() if v} for item in content.all("endpointslices") if not item.get("endpoints")]
+
+    return bool(filled_labels(kubus)) and filled_labels(kubus) == filled_labels(kubernetes)
+
+
 RECOGNIZERS: dict[str, Callable[[Namespace, Namespace], bool]] = {
     "outdated-unready-member": outdated_unready_member,
     "partition-holds": partition_holds,
     "recreating": recreating,
     "failing-job": failing_job,
+    "parallel-update-waits": parallel_update_waits,
+    "recreate-rolls-back": recreate_rolls_back,
+    "paused-failure": paused_failure,
+    "budget-cannot-count": budget_cannot_count,
+    "empty-label-of-empty-slice": empty_label_of_empty_slice,
 }
 
 

@@ -88,8 +88,9 @@ class Player:
             found = differences(*self.contents)
             if not found or tick_follows and situations.find(self.contents[0], self.contents[1], found).get("ends_with_tick"):
                 return
-            if waited == 1:  # Kubernetes' endpoints miss the end of a Pod that wasn't ready
-                steps.nudge(self.clusters[1], self.namespace, "services")
+            if waited == 1:
+                # Kubernetes' endpoints miss the end of a Pod that wasn't ready. Recreate misses that of the last old Pod if a failed one remains.
+                steps.nudge(self.clusters[1], self.namespace, "services", "deployments")
             yield True
         if found := differences(*self.contents):
             self.record(found)
