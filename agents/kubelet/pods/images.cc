@@ -30,15 +30,15 @@ std::vector<std::string> split(const std::string& text, char by) {
 }
 
 // "https://host:port/path/v1/" → host:port/path
-std::string plain_key(std::string key) {
-  for (const char* scheme : {"https://", "http://"}) {
-    if (key.rfind(scheme, 0) == 0) key.erase(0, std::string(scheme).size());
+std::string plain_key(std::string_view key) {
+  for (std::string_view scheme : {"https://", "http://"}) {
+    if (key.starts_with(scheme)) key.remove_prefix(scheme.size());
   }
-  key.resize(key.find_last_not_of('/') + 1);
+  while (key.ends_with('/')) key.remove_suffix(1);
   for (const char* end : {"/v1", "/v2"}) {
-    if (key.size() > 3 && key.ends_with(end)) key.resize(key.size() - 3);
+    if (key.size() > 3 && key.ends_with(end)) key.remove_suffix(3);
   }
-  return key;
+  return std::string(key);
 }
 
 bool host_matches(const std::string& pattern, const std::string& host) {
@@ -53,9 +53,8 @@ bool host_matches(const std::string& pattern, const std::string& host) {
 }
 
 bool matches(const std::string& key, const ImageName& image) {
-  size_t slash = key.find('/');
-  std::string host = key.substr(0, slash);
-  std::string path = slash == std::string::npos ? "" : key.substr(slash + 1);
+  auto slash = std::find(key.begin(), key.end(), '/');
+  std::string host(key.begin(), slash), path(slash == key.end() ? slash : slash + 1, key.end());
   if (host == "index.docker.io" || host == "registry-1.docker.io") host = kDockerHub;
   if (!host_matches(host, image.registry)) return false;
   return path.empty() || image.repository == path || image.repository.rfind(path + "/", 0) == 0;
