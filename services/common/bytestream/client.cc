@@ -38,7 +38,8 @@ struct Connection : std::enable_shared_from_this<Connection> {
                     : Error(Code::kUnavailable,
                             "the connection to the node's kubelet at " + endpoint + " broke");
     if (event == ZMQ_EVENT_CLOSED)
-      why.message = "nothing listens on the node's stream endpoint " + endpoint;
+      why.message =
+          "can't connect to the node's kubelet at " + endpoint + "; check that the node is Ready";
     std::shared_ptr<Flow>(flow)->on_lost(std::move(why));
   }
 
