@@ -13,6 +13,7 @@ on a ip route add default via 10.77.0.254
 on a mount -t tmpfs opt /opt
 mkdir -p "$work/etc" "$work/changes"
 on a mount -t overlay -o "lowerdir=/etc,upperdir=$work/etc,workdir=$work/changes" etc /etc
+on a sh -c 'mkdir -p /etc/cni && mount -t tmpfs cni /etc/cni' # podman has a configuration there
 export KUBUS_STATE=$work/a
 kubus() { on a "$bin/kubus" "$@"; }
 
