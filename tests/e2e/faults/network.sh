@@ -37,4 +37,7 @@ pause "$cut"
 heal
 end_history
 settles web 2 30
+# Before the cluster loses its address.
+"$rest" "$bin/kubus"
+kubus down >/dev/null
 say "ok"
