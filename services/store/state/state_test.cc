@@ -55,8 +55,9 @@ TEST_F(StateTest, a_transaction_sees_itself_and_rolls_back) {
   auto inner = t.savepoint();
   EXPECT_EQ(t.add(add("b", "1").change(), {}), Revision(3));
   EXPECT_EQ(text(t.view().find(maps_, "default", "b")), "1");
-  EXPECT_EQ(t.view().count(maps_, std::nullopt), 1u);  // lanes change when the batch is complete
+  EXPECT_EQ(t.view().count(maps_, std::nullopt), 2u);
   t.rollback(inner);
+  EXPECT_EQ(t.view().count(maps_, std::nullopt), 1u);
   EXPECT_FALSE(t.view().find(maps_, "default", "b"));
   EXPECT_EQ(text(t.view().find(maps_, "default", "a")), "2");
   t.rollback(begin);
