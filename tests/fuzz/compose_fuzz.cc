@@ -41,6 +41,8 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string written;
   for (const auto& [name, value] : *variables)
     written += name + "=\"" + escaped(value, "\\\"$", '\\') + "\"\n";
+  // A bare carriage return would end its line.
+  for (size_t at = 0; (at = written.find('\r', at)) != written.npos;) written.replace(at, 1, "\\r");
   auto again = compose::parse_env_file(written, lookup);
   KUBUS_CHECK(again && *again == *variables);
   return 0;
