@@ -80,6 +80,8 @@ class NodeReader {
 
 }  // namespace
 
+Node::Node() = default;
+
 const Node* Node::find(std::string_view name) const {
   auto found =
       std::find_if(members.begin(), members.end(), [&](const auto& m) { return m.first == name; });

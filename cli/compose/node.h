@@ -16,6 +16,9 @@ namespace kubus::cli::compose {
 struct Node {
   enum class Type : uint8_t { kNull, kScalar, kList, kMap };
 
+  // Not inline: clang would need the pairs of `members` while it completes them.
+  Node();
+
   Type type = Type::kNull;
   std::string text;                                   // kScalar
   std::vector<Node> items;                            // kList
