@@ -82,7 +82,7 @@ class Run {
   // Counts the writes and events of a process, and injects the sieve's fault.
   void watch_one(const Sieve& sieve) {
     chronicle_.listen([this, sieve](const kit::EventView& event, const Object&) {
-      if (text_of(event->actor()) != sieve.actor || ++sieve_writes_ != sieve.at) return;
+      if (resting_ || text_of(event->actor()) != sieve.actor || ++sieve_writes_ != sieve.at) return;
       if (sieve.pattern == Sieve::Pattern::kStale)
         stale_until_ = cluster_.world.now_ns() + std::chrono::nanoseconds(seconds(15)).count();
       if (sieve.pattern != Sieve::Pattern::kCrash) return;
@@ -95,7 +95,7 @@ class Run {
     });
     cluster_.world.faults().lose = [this, sieve](const std::string&, const std::string& to,
                                                  const std::string& subject) {
-      if (to != sieve.process) return false;
+      if (resting_ || to != sieve.process) return false;
       bool event = subject.find(".event.") != subject.npos;
       if (event && ++sieve_events_ == sieve.at && sieve.pattern == Sieve::Pattern::kMissed)
         return true;
@@ -170,6 +170,7 @@ class Run {
     history_.check(chronicle_, story_);
     for (auto& user : users_) user->check_end();
     check_replay(cluster_, chronicle_, past_, story_);
+    resting_ = true;
     check_rest(cluster_, chronicle_, story_);
     expect();
   }
@@ -255,6 +256,7 @@ class Run {
   Injector injector_;
   std::vector<std::unique_ptr<User>> users_;
   size_t sieve_writes_ = 0, sieve_events_ = 0;
+  bool resting_ = false;  // the check for rest needs a time without faults
   int64_t stale_until_ = 0, seconds_ = 0;
   std::unique_ptr<bus::Timer> sieve_timer_;
 };
