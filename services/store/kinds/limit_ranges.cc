@@ -1,6 +1,6 @@
 #include "services/store/kinds/limit_ranges.h"
 
-#include <algorithm>
+#include <unordered_set>
 
 #include "schemas/lib/codec/codec.h"
 #include "services/store/kinds/pod_resources.h"
@@ -65,10 +65,16 @@ const Quantity* amount_of(const Amounts& amounts, const std::string& name) {
   return at == amounts.end() ? nullptr : &at->second;
 }
 
+// Messages in the order of their first occurrence, each once.
+struct BrokenLimits {
+  std::vector<std::string> messages;
+  std::unordered_set<std::string> known;
+};
+
 // The limits of one type against what one object needs.
 class LimitCheck {
  public:
-  LimitCheck(const json::object& limit, const Needs& needs, std::vector<std::string>* broken)
+  LimitCheck(const json::object& limit, const Needs& needs, BrokenLimits* broken)
       : limit_(limit), type_(text_in(limit, "type")), needs_(needs), broken_(broken) {}
 
   void run() {
@@ -83,8 +89,7 @@ class LimitCheck {
   }
   void add(const std::string& rule, const std::string& found) {
     std::string text = rule + found;
-    if (std::find(broken_->begin(), broken_->end(), text) == broken_->end())
-      broken_->push_back(std::move(text));
+    if (broken_->known.insert(text).second) broken_->messages.push_back(std::move(text));
   }
   void min(const std::string& name, const Quantity& bound) {
     std::string rule = "minimum " + name + " usage per " + type_ + " is " + bound.str();
@@ -122,7 +127,7 @@ class LimitCheck {
   const json::object& limit_;
   std::string type_;
   const Needs& needs_;
-  std::vector<std::string>* broken_;
+  BrokenLimits* broken_;
 };
 
 Status refuse_broken(const Context& ctx, const json::object& object,
@@ -159,7 +164,7 @@ void apply_limit_defaults(const Context& ctx, json::object& pod) {
 Status check_pod_limits(const Context& ctx, const json::object& pod) {
   const json::object& spec = object_in(pod, "spec");
   for (const json::value& range : limit_ranges(ctx)) {
-    std::vector<std::string> broken;
+    BrokenLimits broken;
     each_limit(range.get_object(), "Container", [&](const json::object& limit) {
       for (const char* list : {"containers", "initContainers"}) {
         for (const json::value& c : array_in(spec, list)) {
@@ -173,7 +178,7 @@ Status check_pod_limits(const Context& ctx, const json::object& pod) {
       Needs needs{pod_amounts(spec, "requests"), pod_amounts(spec, "limits")};
       LimitCheck(limit, needs, &broken).run();
     });
-    if (Status s = refuse_broken(ctx, pod, broken); !s) return s;
+    if (Status s = refuse_broken(ctx, pod, broken.messages); !s) return s;
   }
   return {};
 }
@@ -186,10 +191,10 @@ Status check_claim_limits(const Context& ctx, const json::object* before,
   Needs needs{requests(claim), {}};
   if (before != nullptr && requests(*before) == needs.requests) return {};
   for (const json::value& range : limit_ranges(ctx)) {
-    std::vector<std::string> broken;
+    BrokenLimits broken;
     each_limit(range.get_object(), "PersistentVolumeClaim",
                [&](const json::object& limit) { LimitCheck(limit, needs, &broken).run(); });
-    if (Status s = refuse_broken(ctx, claim, broken); !s) return s;
+    if (Status s = refuse_broken(ctx, claim, broken.messages); !s) return s;
   }
   return {};
 }

@@ -86,6 +86,20 @@ TEST_F(LimitRanges, BoundPodsAsAWhole) {
             "pods \"p\" is forbidden: maximum memory usage per Pod is 1Gi, but limit is 1200Mi");
 }
 
+TEST_F(LimitRanges, NameEachViolationOnceAndInOrder) {
+  limit(R"({"type":"Container","max":{"cpu":"1"}})");
+  auto container = [](const std::string& name, const std::string& cpu) {
+    json::object resources{{"limits", json::object{{"cpu", cpu}}}};
+    return json::serialize(json::object{{"name", name}, {"image", "i"}, {"resources", resources}});
+  };
+  std::string all = container("a", "3");
+  for (const std::string& next : {container("b", "2"), container("c", "3")})
+    all.append(",").append(next);
+  EXPECT_EQ(refusal(create_pod(all)),
+            "pods \"p\" is forbidden: [maximum cpu usage per Container is 1, but limit is 3, "
+            "maximum cpu usage per Container is 1, but limit is 2]");
+}
+
 TEST_F(LimitRanges, BoundClaims) {
   const KindInfo& claims = World::kind("", "PersistentVolumeClaim");
   auto small = w.create(claims, claim("1Gi"));
