@@ -206,6 +206,9 @@ void Controller::report_status(kit::Pass& pass) {
 
 void Controller::report_problems() {
   report_timer_.reset();
+  // All nodes find the same problems. The first one reports them; the next takes over if it's gone.
+  const Addresses& nodes = nodes_.addresses();
+  if (!nodes.serving.empty() && *nodes.serving.begin() != nodes.own) return;
   for (const Problem& p : problems_) {
     auto ingress = served_.find(p.ingress);
     if (!reported_.contains(p) && ingress != served_.end())

@@ -257,6 +257,17 @@ TEST_F(TwoNodesTest, BothAreListedUntilOneIsGone) {
   EXPECT_EQ(listed(), "12/12");
 }
 
+TEST_F(TwoNodesTest, OneNodeReportsAProblem) {
+  ingress("mine", R"(,"tls":[{"hosts":["a.b"],"secretName":"missing"}])");
+  start_both();
+  EXPECT_EQ(events(), 1u);
+  expect_rest();
+  controller.reset();
+  ingress("mine", R"(,"tls":[{"hosts":["a.b"],"secretName":"other"}])");
+  c.world.run_for(seconds(90));
+  EXPECT_EQ(events(), 2u) << "the second node takes over";
+}
+
 TEST_F(TwoNodesTest, AnUnavailableStoreRemovesNoAddress) {
   start_both();
   size_t before = status_writes();
