@@ -98,6 +98,11 @@ struct Feed::Impl {
     // The first call reports the state before this feed started.
     if (!std::exchange(knows_state, true)) return;
     if (state == bus::BusState::kDisconnected || mode == Mode::kExpired) return;
+    if (state == bus::BusState::kConnected) {
+      // The outage that caused the backoff is over.
+      attempts = 0;
+      if (retry) return fill();
+    }
     if (mode == Mode::kFilling) {
       request_again = true;
     } else {

@@ -50,6 +50,13 @@ struct Informer::Impl {
 
   // ---- callbacks ----
 
+  // A reconnect ends the outage that caused the backoff.
+  void on_state(bus::BusState state) {
+    if (state != bus::BusState::kConnected) return;
+    failures = 0;
+    if (retry) retry = ports.clock.after(backoff(), [this] { list(); });
+  }
+
   void on_list(Result<Page> page) {
     if (!page) {
       ports.log.warn("cannot list " + options.kind->resource + ": " + page.error().message);
@@ -109,6 +116,7 @@ struct Informer::Impl {
   }
 
   void list() {
+    retry.reset();
     std::weak_ptr<bool> weak = alive;
     client.list_all(*options.kind, options.ns, options.label_selector, options.field_selector,
                     [this, weak](Result<Page> page) {
@@ -251,6 +259,7 @@ struct Informer::Impl {
   bool synced = false;
   int failures = 0;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  std::unique_ptr<bus::Subscription> states;
 };
 
 Informer::Informer(bus::Ports ports, Client& client, InformerOptions options)
@@ -267,6 +276,7 @@ void Informer::on_progress(std::function<void()> handler) {
   impl_->progress_handlers.push_back(std::move(handler));
 }
 void Informer::start() {
+  impl_->states = impl_->ports.bus.watch_state([this](bus::BusState s) { impl_->on_state(s); });
   impl_->list();
 }
 bool Informer::synced() const {

@@ -63,6 +63,18 @@ TEST_F(InformerTest, ListsThenFollows) {
   EXPECT_FALSE(informer->find("e", "a"));
 }
 
+TEST_F(InformerTest, ListsSoonAfterALongOutage) {
+  for (int outage = 300; outage < 360; outage += 5) {
+    c.host("client").set_connected(false);
+    auto informer = make({.kind = &kind("configmaps")});
+    c.world.run_for(seconds(outage));
+    ASSERT_FALSE(informer->synced());
+    c.host("client").set_connected(true);
+    c.world.run_for(seconds(1));
+    EXPECT_TRUE(informer->synced()) << outage;
+  }
+}
+
 TEST_F(InformerTest, ListsAgainIfValuesWerePruned) {
   map("a");
   auto informer = make({.kind = &kind("configmaps")});

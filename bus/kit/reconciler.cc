@@ -11,6 +11,7 @@ namespace kubus::kit {
 namespace {
 
 constexpr size_t kRevisionsKept = 4;
+constexpr bus::Duration kRetryAfterTimeout = std::chrono::seconds(1);
 
 // Errors that are retried without a warning.
 bool transient(Code code) {
@@ -344,11 +345,14 @@ void Reconciler::Impl::on_finished(Run& run) {
   }
   if (run.error()) {
     ++stats.failures;
-    ++state.failures;
     const Error& error = *run.error();
     if (!transient(error.code)) ports.log.warn(options.name + " " + key + ": " + error.message);
+    // A request without an answer has waited until its deadline already. If it counted as a
+    // failure of the key, the backoff from an outage would delay the key after the outage's end.
     bus::Duration delay =
-        backoff(ports.random, options.backoff_first, options.backoff_most, state.failures);
+        error.code == Code::kTimeout
+            ? backoff(ports.random, kRetryAfterTimeout, kRetryAfterTimeout, 1)
+            : backoff(ports.random, options.backoff_first, options.backoff_most, ++state.failures);
     // A refusal may last, and must not hold back a status.
     if (run.deferred() && !transient(error.code)) delay = std::min(delay, *run.again());
     if (error.retry_after_seconds) {

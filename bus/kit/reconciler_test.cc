@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 
 #include "bus/kit/requests.h"
@@ -265,6 +266,29 @@ TEST_F(ReconcilerTest, ContinuesAfterAnUnavailableStore) {
   pod("a", "2");
   c.world.run_for(seconds(60));
   EXPECT_EQ(label("a"), "2");
+}
+
+TEST_F(ReconcilerTest, AnOutageLeavesNoBackoff) {
+  pod("a", "1");
+  start();
+  c.world.settle();
+  std::string wanted;
+  on_pass = [&](Pass& pass) {
+    Object map = maps.find("d", "a");
+    boost::json::value patch{{"metadata", {{"labels", {{"n", wanted}}}}}};
+    pass.merge_patch(map.key(), boost::json::serialize(patch), "", map.uid(), map.revision());
+  };
+  // The connection returns during a request, which then conflicts, or between two requests.
+  for (int outage = 300; outage < 312; ++outage) {
+    wanted = std::to_string(outage);
+    c.host("controller").set_connected(false);
+    reconciler->add("a");
+    c.put("configmaps", "d", R"({"metadata":{"name":"a","labels":{"n":"other"}}})");
+    c.world.run_for(seconds(outage));
+    c.host("controller").set_connected(true);
+    c.world.run_for(seconds(2));
+    ASSERT_EQ(label("a"), wanted);
+  }
 }
 
 TEST_F(ReconcilerTest, DoesNothingWithoutAFenceOrWhenDisabled) {
