@@ -1,5 +1,9 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <filesystem>
 
+#include "bus/host/host.h"
 #include "cli/backups/schedule.h"
 #include "cli/cluster/certificates.h"
 #include "cli/cluster/control_plane.h"
@@ -114,11 +118,24 @@ Check check_connection(const Layout& layout, const ClusterConfig& config, int64_
   auto session = open_as_node(layout, config);
   auto node = session ? (*session)->get(node_key(config.node)) : session.error();
   if (node) return {"connection", {}, "to " + config.server};
-  return {
-      "connection",
-      {{"the cluster at " + config.server + " doesn't return this node: " + node.error().message,
-        "check that it runs and that its port " + std::to_string(config.bus_port) +
-            " is open; join again if the node was removed"}}};
+  const Error& error = node.error();
+  if (session && error.code == Code::kNotFound) {
+    return {"connection",
+            {{fmt::format("the cluster at {} has no node {}", config.server, config.node),
+              "read " + layout.logs() + "/kubelet.log; join again if the node was removed"}}};
+  }
+  // Nodes connect to the bus, whose port isn't that of the API in `config.server`.
+  auto credentials = bus::read_credentials(layout.credentials("kubelet:" + config.node));
+  if (error.code == Code::kTimeout && credentials) {
+    return {"connection",
+            {{fmt::format("the control plane doesn't answer at {}",
+                          fmt::join(credentials->servers, ", ")),
+              "check this machine's network, that the control plane runs, and that no firewall "
+              "blocks that port; join again if the node was removed"}}};
+  }
+  return {"connection",
+          {{fmt::format("can't read the node {}: {}", config.node, error.message),
+            "read " + layout.logs() + "/kubelet.log; join again if the node was removed"}}};
 }
 
 }  // namespace
