@@ -1,5 +1,7 @@
 #include "cli/history/undo_content.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <set>
@@ -7,8 +9,10 @@
 #include "cli/history/events.h"
 #include "cli/object_reads.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
+#include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus::cli {
 namespace {
@@ -48,6 +52,26 @@ bool is_derived(const Object& object, const std::vector<Object>& all) {
          });
 }
 
+// Returns the resource that holds the rollout history of the workload that `step` creates, or "".
+std::string_view rollout_resource(const UndoStep& step) {
+  const schema::KindInfo& kind = *step.key.kind;
+  if (step.action != UndoStep::Action::kCreate || kind.group != "apps") return "";
+  if (kind.resource == "deployments") return "replicasets";
+  bool revisions = kind.resource == "statefulsets" || kind.resource == "daemonsets";
+  return revisions ? "controllerrevisions" : "";
+}
+
+// Returns the kind and name of the object's controller; both are empty if it has none.
+std::pair<std::string, std::string> controlling_workload(const Object& object) {
+  const auto* owners = object.meta().owner_references();
+  if (owners == nullptr) return {};
+  for (const auto* owner : *owners) {
+    if (owner->controller().value_or(false))
+      return {string_of(owner->kind()), string_of(owner->name())};
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns,
@@ -82,6 +106,49 @@ Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns
     out.push_back(std::move(step));
   }
   return out;
+}
+
+Result<std::vector<UndoStep>> plan_rollouts(Session& session, const ObjectKey& ns,
+                                            Revision deletion, bool whole,
+                                            const std::vector<UndoStep>& steps) {
+  std::set<std::string_view> resources;
+  std::set<std::pair<std::string, std::string>> workloads;
+  for (const UndoStep& step : steps) {
+    if (step.key.ns != ns.name || rollout_resource(step).empty()) continue;
+    resources.insert(rollout_resource(step));
+    workloads.emplace(step.key.kind->kind, step.key.name);
+  }
+  std::vector<UndoStep> out;
+  if (resources.empty()) return out;
+  Result<Revision> at = Revision(deletion.value() - 1);
+  if (whole) at = before_deletion(session, ns, deletion);
+  if (!at) return at.error();
+  for (std::string_view resource : resources) {
+    const schema::KindInfo* kind = &schema::builtin_kind("apps", resource);
+    auto objects = read_objects(session, {kind, ns.name, {}}, "", "", *at);
+    if (!objects && objects.error().code != Code::kExpired) return objects.error();
+    if (!objects) {
+      // plan_content() reports it for an entire Namespace.
+      if (!whole) out.push_back(without_rollouts({kind, ns.name, "*"}, objects.error().message));
+      continue;
+    }
+    for (const Object& object : *objects) {
+      if (object.terminating() || !workloads.contains(controlling_workload(object))) continue;
+      auto now = current_value(session, object.key());
+      if (!now) return now.error();
+      if (!now->is_null()) continue;
+      out.push_back(
+          plan_step({object.key(), codec::to_value(*kind, object.bytes()), nullptr, nullptr}));
+    }
+  }
+  return out;
+}
+
+UndoStep without_rollouts(ObjectKey key, const std::string& why) {
+  UndoStep step;
+  step.key = std::move(key);
+  step.note = fmt::format("the rollout history doesn't return: {}", why);
+  return step;
 }
 
 Status plan_volumes(Session& session, std::vector<UndoStep>* steps) {

@@ -131,6 +131,31 @@ Status add_content(Session& session, const std::map<std::string, Revision>& name
   return {};
 }
 
+// Inserts the rollout history before the workloads, whose controllers would start a new one.
+Status add_rollouts(Session& session, const std::map<std::string, Revision>& deleted,
+                    UndoPlan* plan) {
+  std::set<std::string> namespaces;
+  for (const UndoStep& step : plan->steps) namespaces.insert(step.key.ns);
+  auto writes = [](const std::vector<UndoStep>& steps) {
+    return static_cast<uint64_t>(std::count_if(steps.begin(), steps.end(), [](const UndoStep& s) {
+      return s.action != UndoStep::Action::kNothing;
+    }));
+  };
+  for (const std::string& name : namespaces) {
+    bool whole = deleted.contains(name);
+    auto steps = plan_rollouts(session, {&schema::builtin_kind("", "namespaces"), "", name},
+                               whole ? deleted.at(name) : plan->request.front().revision(), whole,
+                               plan->steps);
+    if (!steps) return steps.error();
+    if (writes(*steps) > 0 && writes(*steps) + writes(plan->steps) > kMaxOperations) {
+      ObjectKey all{steps->front().key.kind, name, "*"};
+      *steps = {without_rollouts(all, "it has too many objects for one request")};
+    }
+    plan->steps.insert(plan->steps.begin(), steps->begin(), steps->end());
+  }
+  return {};
+}
+
 Status add_operation(const UndoStep& step, wire::RequestT* request) {
   kit::WriteOptions options;
   options.uid = step.uid;
@@ -202,6 +227,7 @@ Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
   }
   if (Status s = add_content(session, namespaces, &out.steps); !s) return s.error();
   if (Status s = plan_volumes(session, &out.steps); !s) return s.error();
+  if (Status s = add_rollouts(session, namespaces, &out); !s) return s.error();
   out.steps = ordered(std::move(out.steps));
   return out;
 }

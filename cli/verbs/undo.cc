@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
 #include <cstdio>
@@ -13,6 +14,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::cli::verb_undo {
 namespace {
@@ -23,7 +25,7 @@ constexpr size_t kMaxShown = 12;
 
 void declare(Options* options) {
   options->flag("yes,y", "Undo the request; without it only show the plan");
-  options->flag("all", "Show all consequences that need no step");
+  options->flag("all", "Show all consequences that need no step, and each change of an Event");
 }
 
 void print_step(const UndoStep& step) {
@@ -69,9 +71,20 @@ void print_consequences(const std::vector<Consequence>& consequences, bool all) 
   }
 }
 
+// The request that ends a Namespace can delete hundreds of Events.
+void print_request(const Events& request, bool all) {
+  auto is_event = [](const kit::EventView& e) { return text_of(e->resource()) == "events"; };
+  auto events = static_cast<size_t>(std::count_if(request.begin(), request.end(), is_event));
+  bool folds = !all && events > 1;
+  for (const kit::EventView& e : request) {
+    if (!folds || !is_event(e)) std::printf("%s\n", event_line(e).c_str());
+  }
+  if (folds) std::printf("  … %zu changes of Events (--all)\n", events);
+}
+
 void print_plan(const UndoPlan& plan, bool consequences, bool all) {
   std::printf("changes of the request:\n");
-  for (const kit::EventView& e : plan.request) std::printf("%s\n", event_line(e).c_str());
+  print_request(plan.request, all);
   std::printf("to undo them:\n");
   for (const UndoStep& step : plan.steps) print_step(step);
   if (plan.consequences.empty() || !consequences) return;
@@ -180,7 +193,7 @@ extern const Verb kVerb{
     .details =
         "Reverts all changes of the request that made this revision, in one atomic request. "
         "Changes nothing if somebody changed the same fields since. A deleted Namespace returns "
-        "with its content. "
+        "with its content, and a deleted workload with its rollout history. "
         "If something can't return, such as the data of a deleted volume, restores the rest, names "
         "it and exits with 1.",
     .examples = {{"kubus undo 1200", "shows the plan"}, {"kubus undo 1200 --yes"}},

@@ -108,7 +108,14 @@ kubus apply -n box -f - >/dev/null <<'YAML'
 {apiVersion: v1, kind: Secret, metadata: {name: key}, stringData: {word: hunter2}}
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: bare}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: c, image: "kubus.local/web:1"}]}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: rolled}, spec: {replicas: 0, selector: {matchLabels: {a: b}},
+  template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: "kubus.local/web:1"}]}}}}
 YAML
+rollouts() { kubus rollout history deployment/rolled -n box | awk '/^[0-9]/ { printf "%s,", $1 }'; }
+eventually 20 1, rollouts
+kubus patch deployment/rolled -n box -p '{"spec":{"template":{"metadata":{"annotations":{"n":"2"}}}}}' >/dev/null
+eventually 20 1,2, rollouts
 kubus delete namespace box >/dev/null
 eventually_gone 20 kubus get namespace box
 gone=$(revision_of namespace/box "'metadata.deletionTimestamp' in e['changed']")
@@ -116,6 +123,11 @@ show 12 kubus undo "$gone" --yes
 expect 'a: "1"' kubus get configmap kept -n box -o yaml
 expect 'word: 7 bytes' kubus describe secret key -n box
 expect bare kubus get pods -n box
+eventually 20 1,2, rollouts
+kubus delete deployment rolled -n box >/dev/null
+for set in $(kubus get replicasets -n box -o name); do eventually_gone 20 kubus get "$set" -n box; done
+expect "undone" kubus undo "$(revision_of deployment/rolled True -n box)" --yes
+eventually 20 1,2, rollouts
 
 say "the same from an exported file, without a cluster"
 kubus export "$work/x.kubus" >/dev/null
