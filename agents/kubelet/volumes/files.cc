@@ -9,6 +9,8 @@
 #include <iterator>
 #include <set>
 
+#include "agents/kubelet/volumes/ownership.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -64,17 +66,24 @@ Status write_file(const fs::path& path, const VolumeFile& file, std::optional<in
   return done ? Status() : Status(file_error(path.string()));
 }
 
+// Changes nothing that is right: programs in containers watch these directories.
+void give_directory(const fs::path& path, gid_t group) {
+  struct stat info {};
+  if (::stat(path.c_str(), &info) == 0 && info.st_gid == group &&
+      (info.st_mode & kSetGid) == kSetGid)
+    return;
+  if (::chown(path.c_str(), static_cast<uid_t>(-1), group) == 0)
+    ::chmod(path.c_str(), kSetGid | 0755);
+}
+
 void give_directories(const fs::path& root, std::optional<int64_t> group) {
   if (!group) return;
   std::error_code code;
-  auto give = [&](const fs::path& p) {
-    if (::chown(p.c_str(), static_cast<uid_t>(-1), static_cast<gid_t>(*group)) == 0)
-      ::chmod(p.c_str(), kSetGid | 0755);
-  };
-  give(root);
+  give_directory(root, static_cast<gid_t>(*group));
   for (fs::recursive_directory_iterator at(root, code), end; !code && at != end;
        at.increment(code)) {
-    if (at->is_directory(code) && !at->is_symlink(code)) give(at->path());
+    if (at->is_directory(code) && !at->is_symlink(code))
+      give_directory(at->path(), static_cast<gid_t>(*group));
   }
 }
 
@@ -105,21 +114,26 @@ bool is_mount_point(const fs::path& path) {
          !path.filename().string().starts_with(kVersionPrefix);
 }
 
-// The links for containers: one for the first part of each path.
-Status link_files(const fs::path& dir, const VolumeFiles& files, const fs::path& version) {
+// The links for containers in `dir`: one for each entry of `data`, a path relative to `dir`. A
+// directory that leads to a mount point gets links of its own instead.
+Status link_files(const fs::path& dir, const fs::path& data) {
   std::error_code code;
-  std::set<std::string> first;
-  for (const auto& [path, file] : files) first.insert((*fs::path(path).begin()).string());
-  for (const std::string& name : first) {
-    if (fs::read_symlink(dir / name, code) == fs::path(kData) / name) continue;
-    if (is_mount_point(dir / name)) continue;
-    if (Status s = replace_link(dir / name, fs::path(kData) / name); !s) return s;
+  std::set<fs::path> names;
+  for (const auto& entry : fs::directory_iterator(dir / data, code))
+    names.insert(entry.path().filename());
+  for (const fs::path& name : names) {
+    if (fs::read_symlink(dir / name, code) == data / name || is_mount_point(dir / name)) continue;
+    if (Status s = replace_link(dir / name, data / name); !s) return s;
   }
+  fs::path version = fs::read_symlink(dir / kData, code);
   for (const auto& entry : fs::directory_iterator(dir, code)) {
-    std::string name = entry.path().filename().string();
-    if (name == kData || entry.path() == version || first.count(name)) continue;
-    if (is_mount_point(entry.path())) continue;
-    fs::remove_all(entry.path(), code);
+    fs::path name = entry.path().filename();
+    if (!is_mount_point(entry.path())) {
+      if (name != kData && name != version && !names.contains(name))
+        fs::remove_all(entry.path(), code);
+    } else if (entry.is_directory(code)) {
+      if (Status s = link_files(entry.path(), ".." / data / name); !s) return s;
+    }
   }
   return {};
 }
@@ -144,6 +158,7 @@ Status write_files(const std::string& at, const VolumeFiles& files, std::optiona
   std::error_code code;
   fs::create_directories(dir, code);
   if (code) return Error(Code::kInternal, "can't create " + at + ": " + code.message());
+  if (group) give_directory(dir, static_cast<gid_t>(*group));
   fs::path present = fs::read_symlink(dir / kData, code);
   if (!present.empty() && all_current(dir / present, files, group)) return {};
   fs::path version = next_version(dir);
@@ -154,7 +169,21 @@ Status write_files(const std::string& at, const VolumeFiles& files, std::optiona
   }
   give_directories(version, group);
   if (Status s = replace_link(dir / kData, version.filename()); !s) return s;
-  if (Status s = link_files(dir, files, version); !s) return s;
+  return link_files(dir, kData);
+}
+
+Status keep_directories(const std::string& volume, const std::string& inside) {
+  std::error_code code;
+  fs::path dir(volume), data(kData);
+  for (const fs::path& part : fs::path(inside)) {
+    dir /= part;
+    fs::path target = data / part;
+    data = ".." / target;
+    if (fs::read_symlink(dir, code) != target || !fs::is_directory(dir, code)) continue;
+    fs::remove(dir, code);
+    if (Status s = create_inside(dir.parent_path(), part, false); !s) return s;
+    if (Status s = link_files(dir, data); !s) return s;
+  }
   return {};
 }
 

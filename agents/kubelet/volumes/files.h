@@ -22,5 +22,8 @@ bool stays_inside(const std::string& path);
 // Makes `dir` hold exactly these files, with that group (nullopt: root's). Writes nothing if it
 // does already.
 Status write_files(const std::string& dir, const VolumeFiles& files, std::optional<int64_t> group);
+// Prepares a mount at the path `inside` of such a volume: the directories on the way become real
+// ones with links to their files, because a mount point in a version would go with that version.
+Status keep_directories(const std::string& volume, const std::string& inside);
 
 }  // namespace kubus::kubelet

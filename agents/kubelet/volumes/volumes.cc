@@ -274,6 +274,15 @@ Result<std::string> below(const std::string& volume, const std::string& sub, boo
   return full.string();
 }
 
+// Whether a subPath of a volume with generated content is taken from the current version. So is the
+// directory for a missing key, which may be added later, and one that has a mount point outside the
+// version: the links in that lead out of it.
+bool belongs_to_version(const fs::path& volume, const std::string& sub) {
+  std::error_code code;
+  if (!stays_inside(sub) || fs::equivalent(volume, volume / sub, code)) return false;
+  return !fs::exists(volume / sub, code) || fs::exists(volume / "..data" / sub, code);
+}
+
 Result<std::string> sub_path_of(const core::v1::VolumeMount& mount, const Environment& env) {
   std::string expression = string_of(mount.sub_path_expr());
   if (expression.empty()) return string_of(mount.sub_path());
@@ -372,10 +381,7 @@ Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Containe
       return Error(Code::kInvalid, "the Pod has no volume \"" + string_of(m->name()) + "\"");
     auto sub = sub_path_of(*m, environment);
     if (!sub) return sub.error();
-    // The directory for a missing key belongs to the version: the key may be added later.
-    std::error_code code;
-    if (shows_texts(*volume) && stays_inside(*sub) && !fs::exists(at->second + "/" + *sub, code))
-      sub->insert(0, "..data/");
+    if (shows_texts(*volume) && belongs_to_version(at->second, *sub)) sub->insert(0, "..data/");
     auto source = below(at->second, *sub);
     if (!source) return source.error();
     out.push_back({.container_path = string_of(m->mount_path()),
@@ -401,8 +407,9 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
     }
     if (!outer || !outer->read_only || !outer->host_path.starts_with(dir + "/")) continue;
     place.pop_back();
-    auto point = below(outer->host_path, place.substr(around.size()),
-                       !fs::is_directory(inner.host_path, code));
+    std::string inside = place.substr(around.size());
+    if (Status s = keep_directories(outer->host_path, inside); !s) return s;
+    auto point = below(outer->host_path, inside, !fs::is_directory(inner.host_path, code));
     if (!point)
       return Error(point.error().code, "can't mount " + inner.container_path + " inside " +
                                            outer->container_path + ": " + point.error().message);

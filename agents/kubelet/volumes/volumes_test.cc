@@ -264,6 +264,40 @@ TEST_F(Volumes, MountPointsInAConfigMapSurviveUpdates) {
   EXPECT_TRUE(fs::is_directory(*path + "/tls/ca") && fs::is_empty(*path + "/tls/ca"));
 }
 
+TEST_F(Volumes, MountPointsInASubdirectorySurviveUpdates) {
+  const std::string source = R"("configMap":{"name":"c","optional":true,"items":[
+      {"key":"one","path":"a/b/one"},{"key":"two","path":"a/two"},{"key":"new","path":"a/new"}]})";
+  auto path = prepare(source);
+  ASSERT_TRUE(path);
+  Status created = create_mount_points(
+      {{"/m", *path, true}, {"/m/a/b/data", dir_}, {"/m/a/file", *path + "/a/two"}}, dir_ + "/v");
+  ASSERT_TRUE(created) << created.error().message;
+  EXPECT_EQ(read(*path + "/a/b/one"), "1");
+  ASSERT_TRUE(prepare(source));
+  EXPECT_EQ(fs::read_symlink(*path + "/..data"), "..v1") << "a mount point is no change";
+  sources_[{"configmaps", "c"}] =
+      object_of("configmaps", R"({"metadata":{"name":"c"},"data":{"one":"3","new":"4"}})");
+  ASSERT_TRUE(prepare(source));
+  EXPECT_TRUE(fs::is_directory(*path + "/a/b/data"));
+  EXPECT_TRUE(fs::is_regular_file(*path + "/a/file"));
+  EXPECT_EQ(read(*path + "/a/b/one") + read(*path + "/a/new"), "34");
+  EXPECT_FALSE(fs::is_symlink(*path + "/a/two"));
+  Object pod = pod_with(source, R"([{"name":"v","mountPath":"/m","subPath":"a"}])");
+  auto part =
+      mounts_of(pod, *pod.as<core::v1::Pod>()->spec()->containers()->Get(0), {{"v", *path}}, {});
+  ASSERT_TRUE(part);
+  EXPECT_THAT(part->at(0).host_path, testing::EndsWith("/..v2/a"));
+}
+
+TEST_F(Volumes, TheRootOfGeneratedFilesBelongsToTheGroup) {
+  gid_t group = ::geteuid() == 0 ? 1001 : ::getegid();
+  ASSERT_TRUE(write_files(dir_ + "/g", {{"key", {"x", 0644, ::geteuid()}}}, group));
+  struct stat info {};
+  ASSERT_EQ(::stat((dir_ + "/g").c_str(), &info), 0);
+  EXPECT_EQ(info.st_gid, group);
+  EXPECT_EQ(info.st_mode & 07777, 02755u);
+}
+
 TEST_F(Volumes, ASubPathOfAMissingKeyDoesNotHideTheKeyLater) {
   const std::string source = R"("configMap":{"name":"later","optional":true})";
   auto path = prepare(source);
