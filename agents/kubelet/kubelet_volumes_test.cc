@@ -2,6 +2,7 @@
 #include <fstream>
 
 #include "agents/kubelet/kubelet_fixture.h"
+#include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -64,6 +65,50 @@ TEST_F(KubeletVolumes, AClaimIsADirectoryThatOutlivesThePod) {
   mark_deleted("a", 1);
   ASSERT_TRUE(goes("a"));
   EXPECT_TRUE(std::filesystem::exists(directory + "/file"));
+}
+
+TEST_F(KubeletVolumes, ALostDirectoryIsNotReplacedByAnEmptyOne) {
+  volume("pv");
+  claim("data", "pv");
+  world_.run_for(seconds(5));
+  Object recorded = store_.find({&kind("persistentvolumes"), "", "pv"});
+  EXPECT_TRUE(recorded.annotation(storage::kDirectoryCreated));
+  EXPECT_EQ(event("VolumeEmpty"), "");
+  std::string directory = dir_ + "/volumes/pv";
+  kubelet_.reset();
+  ASSERT_TRUE(std::filesystem::remove(directory));
+  start();
+  pod_using("a", "data");
+  world_.run_for(seconds(20));
+  EXPECT_NE(event("FailedMount").find(directory + " is gone"), std::string::npos);
+  EXPECT_EQ(runtime_.running(), 0u);
+  EXPECT_FALSE(std::filesystem::exists(directory));
+  std::filesystem::create_directory(directory);
+  world_.run_for(seconds(300));
+  EXPECT_TRUE(becomes("a", "Running"));
+  EXPECT_EQ(store_.find(recorded.key()).revision(), recorded.revision()) << "written once";
+}
+
+TEST_F(KubeletVolumes, AContainerDoesNotRestartWithoutItsDirectory) {
+  volume("pv");
+  claim("data", "pv");
+  pod_using("a", "data");
+  ASSERT_TRUE(becomes("a", "Running"));
+  world_.run_for(seconds(5));
+  ASSERT_TRUE(std::filesystem::remove(dir_ + "/volumes/pv"));
+  runtime_.end("c", 1);
+  world_.run_for(seconds(60));
+  EXPECT_NE(event("FailedMount").find("is gone"), std::string::npos);
+  EXPECT_EQ(runtime_.running(), 0u);
+}
+
+TEST_F(KubeletVolumes, AnEmptyVolumeOfAnEarlierReleaseIsNamed) {
+  kubelet_.reset();
+  volume("pv");
+  world_.run_for(seconds(700));
+  start();
+  world_.run_for(seconds(5));
+  EXPECT_NE(event("VolumeEmpty").find("/volumes/pv has no files"), std::string::npos);
 }
 
 TEST_F(KubeletVolumes, APodWaitsForItsClaimAndSaysSo) {

@@ -4,11 +4,16 @@
 #include <time.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "cli/doctor/checks.h"
+#include "cli/joining/membership.h"
 #include "cli/members/health.h"
 #include "cli/stats.h"
 #include "cli/supervisor/supervisor.h"
+#include "schemas/lib/schema/registry.h"
+#include "services/common/storage/directories.h"
+#include "services/common/storage/storage.h"
 
 namespace kubus::cli {
 namespace {
@@ -68,12 +73,49 @@ std::optional<Check> check_writes(Session& session) {
   return out;
 }
 
+// Compares this machine's directories of volumes with the PersistentVolumes.
+void report_volumes(Session& session, const ClusterConfig& config, DoctorReport* report) {
+  if (config.node.empty()) return;
+  // A node may list only its own.
+  std::string labels = config.joined() ? fmt::format("{}={}", storage::kHostname, config.node) : "";
+  auto volumes = session.list_all(schema::builtin_kind("", "persistentvolumes"), "", labels, "");
+  if (!volumes) return;  // reported by other checks
+  std::string dir = session.layout().kubelet() + "/volumes/";
+  std::set<std::string> names;
+  std::error_code code, ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(dir, code)) {
+    if (entry.is_directory(ignored) && entry.path().filename() != "lost+found")
+      names.insert(entry.path().filename());
+  }
+  if (code && code != std::errc::no_such_file_or_directory) return;
+  storage::DirectorySurvey found = storage::survey_directories(names, volumes->items, config.node);
+  Check out{"volumes", {}, fmt::format("{} on this machine", names.size())};
+  for (const std::string& name : found.lost) {
+    out.problems.push_back(
+        {fmt::format("{} has lost its directory", name),
+         fmt::format("move a copy to {0}{1}; to start empty, `mkdir -m 777 {0}{1}`", dir, name)});
+  }
+  for (const std::string& name : found.unowned) {
+    out.problems.push_back(
+        {fmt::format("{}{} belongs to no PersistentVolume", dir, name),
+         "it was retained, or is newer than a restored backup; create a PersistentVolume with "
+         "this spec.local.path, or move or delete the directory"});
+  }
+  add_to_report(out, report);
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   DoctorReport out;
-  for (const Check& check : check_directory(layout, config, ::time(nullptr)))
+  bool connected = false;
+  for (const Check& check : check_directory(layout, config, ::time(nullptr))) {
     add_to_report(check, &out);
+    if (check.subject == "connection") connected = check.problems.empty();
+  }
+  if (connected) {
+    if (auto session = open_as_node(layout, config)) report_volumes(**session, config, &out);
+  }
   if (config.joined() || lock_owner(layout.lock()) == 0) return out;
   auto session = Session::open(layout);
   if (!session) {
@@ -83,7 +125,9 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
     return out;
   }
   if (is_replicated(layout)) add_to_report(check_members(**session), &out);
-  for (const Check& check : check_objects(**session)) add_to_report(check, &out);
+  std::vector<Check> checks = check_objects(**session);
+  for (const Check& check : checks) add_to_report(check, &out);
+  if (checks.back().subject != "store") report_volumes(**session, config, &out);
   if (auto writes = check_writes(**session)) add_to_report(*writes, &out);
   return out;
 }

@@ -1,5 +1,6 @@
 #include "agents/kubelet/volumes/persistent.h"
 
+#include <fmt/format.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/image/run_program.h"
+#include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -20,9 +22,19 @@ namespace {
 namespace fs = std::filesystem;
 using Kind = PersistentSource::Kind;
 
+Error lost_directory(const std::string& path) {
+  return {Code::kInvalid,
+          fmt::format("its directory {0} is gone from this node: it was deleted, or the disk was "
+                      "replaced; backups of the cluster don't contain it. Move a copy of it to "
+                      "that path. To start empty instead, run `mkdir -m 777 {0}` on the node, or "
+                      "delete the claim and the Pod",
+                      path)};
+}
+
 Status create_own(const PersistentSource& source) {
   std::error_code code;
   if (!fs::exists(source.path, code)) {
+    if (source.created) return lost_directory(source.path);
     if (Status s = create_directory(source.path, 0777); !s) return s;
   }
   limit_size(source.path, source.bytes);
@@ -80,6 +92,7 @@ Result<PersistentSource> source_of(const Object& volume, const std::string& stat
   if (!out.path.empty()) {
     out.kind = Kind::kOwn;
     out.bytes = storage::capacity_of(volume).units();
+    out.created = volume.annotation(storage::kDirectoryCreated).has_value();
     return out;
   }
   const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();

@@ -24,6 +24,7 @@ struct PersistentSource {
   std::string options;     // kNfs: mount options, "a,b"
   int64_t bytes = 0;       // kOwn: the capacity
   bool read_only = false;  // kNfs
+  bool created = false;    // kOwn: the directory has existed, and is never created again
 };
 
 // Whether kubus.io/local has provisioned the volume.
@@ -45,7 +46,7 @@ struct VolumeGroup {
 };
 
 // Creates or mounts what is missing, and gives the files to the group; those of a hostPath and on
-// NFS keep theirs. Does nothing twice. May block for long.
+// NFS keep theirs. Does nothing twice. May block for long. kInvalid: the directory is lost.
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group);
 
 // Unmounts what is mounted in `dir`, and removes the mount points.

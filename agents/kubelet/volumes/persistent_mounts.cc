@@ -1,5 +1,7 @@
 #include "agents/kubelet/volumes/persistent_mounts.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "agents/kubelet/volumes/volumes.h"
@@ -36,8 +38,11 @@ Result<std::string> usable_volume(const Object& pod, const storage::PodClaim& us
 }
 
 void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>)> done) {
-  const std::optional<Paths>& known = pods_[std::string(pod.uid())];
-  if (known) return done(*known);
+  std::optional<Mounted>& known = pods_[std::string(pod.uid())];
+  // For a container that restarts, the runtime would create a missing directory, empty.
+  auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+  if (known && std::ranges::all_of(known->directories, exists)) return done(known->paths);
+  known.reset();
   auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, std::move(done)});
   if (Status s = look_up_claims(request.get()); !s) return request->done(s.error());
   std::set<RefKey> keys;
@@ -103,7 +108,13 @@ void PersistentMounts::finish(Request& request) {
   std::string uid(request.pod.uid());
   auto at = pods_.find(uid);
   if (at != pods_.end()) {
-    at->second = request.ready;
+    Mounted mounted{request.ready, {}};
+    for (const auto& [name, source] : request.sources) {
+      using Kind = PersistentSource::Kind;
+      if (source.kind == Kind::kOwn || source.kind == Kind::kLocal)
+        mounted.directories.push_back(source.path);
+    }
+    at->second = std::move(mounted);
   } else {
     unmount(uid);  // the Pod was removed meanwhile
   }

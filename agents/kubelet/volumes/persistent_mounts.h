@@ -44,6 +44,10 @@ class PersistentMounts {
     Paths ready;
     std::function<void(Result<Paths>)> done;
   };
+  struct Mounted {
+    Paths paths;
+    std::vector<std::string> directories;  // those that are on this node's disks
+  };
   Status look_up_claims(Request* request) const;
   Status look_up_volumes(Request* request) const;
   void prepare(const std::shared_ptr<Request>& request);
@@ -54,7 +58,7 @@ class PersistentMounts {
   bus::Ports ports_;
   ReferenceCache& references_;
   std::string state_dir_;
-  std::map<std::string, std::optional<Paths>> pods_;  // by uid; nullopt: not all is mounted yet
+  std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/testing.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
+#include "services/common/storage/directories.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -112,6 +113,23 @@ TEST_F(PersistentData, UnmountingDeletesNoFiles) {
   unmount_persistent(dir + "/mounts");
   EXPECT_TRUE(fs::exists(dir + "/mounts/v/file"));
   EXPECT_FALSE(fs::exists(dir + "/mounts/empty"));
+}
+
+TEST(VolumeDirectories, UnownedAndLostOnesAreFound) {
+  auto created = [](const std::string& name, const std::string& node) {
+    return object_of("persistentvolumes",
+                     R"({"metadata":{"name":")" + name +
+                         R"(","annotations":{"kubus.io/directory-created":"yes"},)"
+                         R"("labels":{"kubernetes.io/hostname":")" +
+                         node + R"("}},"spec":{}})");
+  };
+  auto found = storage::survey_directories(
+      {"here", "newer", "retained"},
+      {created("here", "n1"), created("gone", "n1"), created("elsewhere", "n2"),
+       volume(R"("local":{"path":"/moved/volumes/retained/"})")},
+      "n1");
+  EXPECT_THAT(found.unowned, testing::ElementsAre("newer"));
+  EXPECT_THAT(found.lost, testing::ElementsAre("gone"));
 }
 
 TEST(UsableVolumes, SaysWhyNot) {

@@ -1,17 +1,20 @@
 #include "agents/kubelet/volumes/volume_keeper.h"
 
 #include <boost/json/serialize.hpp>
+#include <filesystem>
 
-#include "agents/kubelet/volumes/persistent.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {
 
-constexpr bus::Duration kRetryDeletion = std::chrono::seconds(30);
+constexpr bus::Duration kRetryDirectory = std::chrono::seconds(30);
+// An older volume without a record is from an earlier release, and may have had files.
+constexpr int64_t kNewVolumeSeconds = 600;
 constexpr std::string_view kWorkers = "volumes";
 
 bool keeps_data(const Object& volume) {
@@ -38,6 +41,7 @@ VolumeKeeper::VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder&
 void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
   if (!c.now) {
     if (c.before) deletions_.erase(std::string(c.before.uid()));
+    if (c.before) creations_.erase(std::string(c.before.uid()));
     return;
   }
   reconciler_.add(std::string(c.now.name()), c.event ? c.event->revision() : Revision());
@@ -55,7 +59,8 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
 // The directory goes last: first no claim is bound to the volume any more.
 void VolumeKeeper::reconcile(kit::Pass& pass) {
   Object volume = volumes_.find("", pass.key());
-  if (!volume || !volume.terminating() || !is_own(volume)) return;
+  if (!volume || !is_own(volume)) return;
+  if (!volume.terminating()) return record_directory(pass, volume);
   if (storage::has_finalizer(volume, storage::kVolumeProtection) ||
       !storage::has_finalizer(volume, storage::kDirectoryFinalizer))
     return;
@@ -69,6 +74,47 @@ void VolumeKeeper::reconcile(kit::Pass& pass) {
                    volume.revision());
 }
 
+void VolumeKeeper::record_directory(kit::Pass& pass, const Object& volume) {
+  if (state_dir_.empty() || volume.annotation(storage::kDirectoryCreated)) return;
+  auto source = source_of(volume, state_dir_, "");
+  if (!source || source->kind != PersistentSource::Kind::kOwn) return;
+  auto [at, fresh] = creations_.try_emplace(std::string(volume.uid()), false);
+  if (fresh) return create(volume, *source);
+  if (!at->second) return;
+  boost::json::object patch;
+  patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kDirectoryCreated] =
+      "yes";
+  pass.merge_patch(volume.key(), boost::json::serialize(patch), "", volume.uid());
+}
+
+void VolumeKeeper::create(const Object& volume, const PersistentSource& source) {
+  auto empty = std::make_shared<Result<bool>>(false);
+  ports_.workers.run(
+      kWorkers,
+      [empty, source] {
+        std::error_code code;
+        Status made = make_available(source, {});
+        *empty = made ? Result<bool>(std::filesystem::is_empty(source.path, code))
+                      : Result<bool>(made.error());
+      },
+      [this, volume, empty, path = source.path, alive = std::weak_ptr(alive_)] {
+        if (alive.expired()) return;
+        auto at = creations_.find(std::string(volume.uid()));
+        if (at == creations_.end()) return;
+        // A Pod that needs the volume reports the error.
+        if (!*empty) {
+          creations_.erase(at);
+          return reconciler_.add(std::string(volume.name()), {}, kRetryDirectory);
+        }
+        at->second = true;
+        int64_t now = ports_.clock.wall_seconds();
+        if (**empty && now - volume.meta().creation_timestamp().value_or(now) > kNewVolumeSeconds)
+          recorder_.warning(volume, "VolumeEmpty",
+                            path + " has no files. If the volume had some, they are lost");
+        reconciler_.add(std::string(volume.name()));
+      });
+}
+
 void VolumeKeeper::remove(const Object& volume) {
   deletions_[std::string(volume.uid())] = Deletion::kRunning;
   auto result = std::make_shared<Status>();
@@ -79,7 +125,7 @@ void VolumeKeeper::remove(const Object& volume) {
         deletions_[std::string(volume.uid())] = *result ? Deletion::kDone : Deletion::kFailed;
         if (!*result) recorder_.warning(volume, "VolumeFailedDelete", result->error().message);
         reconciler_.add(std::string(volume.name()), {},
-                        *result ? bus::Duration(0) : kRetryDeletion);
+                        *result ? bus::Duration(0) : kRetryDirectory);
       });
 }
 

@@ -1,11 +1,13 @@
-// Maintains the directories of this node's kubus.io/local volumes: adapts their size to the
-// capacity, and deletes them with the PersistentVolume. Loop thread only.
+// Maintains the directories of this node's kubus.io/local volumes: creates them and records that on
+// the PersistentVolume, adapts their size to the capacity, and deletes them with it. Loop thread
+// only.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <string>
 
+#include "agents/kubelet/volumes/persistent.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
@@ -26,6 +28,8 @@ class VolumeKeeper {
 
   void on_volume(const kit::Informer::Change& change);
   void reconcile(kit::Pass& pass);
+  void record_directory(kit::Pass& pass, const Object& volume);
+  void create(const Object& volume, const PersistentSource& source);
   void remove(const Object& volume);
 
   bus::Ports ports_;
@@ -34,6 +38,7 @@ class VolumeKeeper {
   kit::Informer volumes_;
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid
+  std::map<std::string, bool> creations_;      // by uid: whether it is done
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
