@@ -28,6 +28,21 @@ using kinds::text_in;
 
 constexpr size_t kMaxManager = 128;
 
+// An apply can differ from the object only until it is normalized, as `stringData` does. New times
+// would make that a change.
+void keep_times(Draft* draft) {
+  auto before = patch::managers_of(draft->old);
+  if (!before) return;
+  for (patch::Manager& now : draft->managers) {
+    for (const patch::Manager& was : *before) {
+      if (now.apply && was.apply && now.name == was.name && now.subresource == was.subresource)
+        now.time = was.time;
+    }
+  }
+  auto order = [](const patch::Manager& m) { return std::tuple(!m.apply, m.time, m.name); };
+  std::ranges::stable_sort(draft->managers, {}, order);
+}
+
 // Returns the managers in the request, or else the stored ones. A list with one empty entry removes
 // all.
 std::vector<patch::Manager> managers_before(const Draft& draft) {
@@ -330,6 +345,8 @@ void own_fields(Scope& s, Draft* draft) {
     auto note = draft->rollback ? patch::note_rollback : patch::note_update;
     note(*draft->kind, std::move(made), who, &draft->managers);
     draft->manager = who.name;
+  } else if (draft->before && made.changed.empty() && made.removed.empty()) {
+    keep_times(draft);
   }
   patch::set_managers(draft->now, draft->managers, patch::FieldsForm::kOpaque);
 }

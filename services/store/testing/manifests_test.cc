@@ -69,6 +69,18 @@ TEST(Manifests, NullMeansAbsent) {
 }
 
 // A rollback restores what an apply removed. The next apply removes it again.
+TEST(Manifests, TheSameTextOfASecretIsNoChange) {
+  StoreWorld w;
+  json::object secret{{"apiVersion", "v1"}, {"kind", "Secret"}};
+  secret["stringData"] = json::object{{"k", "1"}};
+  Got created = send(w, wire::Verb::Apply, "secrets", secret);
+  ASSERT_TRUE(created) << created.message();
+  w.world.run_for(std::chrono::seconds(2));
+  EXPECT_EQ(send(w, wire::Verb::Apply, "secrets", secret).revision(), created.revision());
+  secret["stringData"] = json::object{{"k", "2"}};
+  EXPECT_GT(send(w, wire::Verb::Apply, "secrets", secret).revision(), created.revision());
+}
+
 TEST(Manifests, AppliesAfterARollback) {
   StoreWorld w;
   auto with = [](std::string_view image, json::array env) {
