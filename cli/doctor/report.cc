@@ -1,6 +1,7 @@
 #include "cli/doctor/report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <time.h>
 
 #include <algorithm>
@@ -95,11 +96,10 @@ void report_volumes(Session& session, const ClusterConfig& config, DoctorReport*
         {fmt::format("{} has lost its directory", name),
          fmt::format("move a copy to {0}{1}; to start empty, `mkdir -m 777 {0}{1}`", dir, name)});
   }
-  for (const std::string& name : found.unowned) {
-    out.problems.push_back(
-        {fmt::format("{}{} belongs to no PersistentVolume", dir, name),
-         "it was retained, or is newer than a restored backup; create a PersistentVolume with "
-         "this spec.local.path, or move or delete the directory"});
+  // No problem: the policy Retain leaves them on purpose.
+  if (!found.unowned.empty()) {
+    out.summary += fmt::format("; retained, or newer than a restored backup, in {}: {}", dir,
+                               fmt::join(found.unowned, ", "));
   }
   add_to_report(out, report);
 }

@@ -89,7 +89,7 @@ std::string forbidden_on_pod(const NodeWrite& w) {
   return "";
 }
 
-// A kubelet only removes its finalizer. With these fields it could bind a volume on its disk to any
+// A kubelet only writes metadata. With these fields it could bind a volume on its disk to any
 // claim, whose Pods would follow.
 std::string forbidden_on_volume(const NodeWrite& w) {
   if (w.before == nullptr) return "create volumes";
