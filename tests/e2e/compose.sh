@@ -99,7 +99,7 @@ cat >builders/podman <<SH
 SH
 chmod +x builders/*
 PATH=$PWD/builders:$PATH
-echo 'services: {own: {build: ., command: [/busybox, cat, /version]}}' >compose.yaml
+echo 'services: {own: {build: ., command: [/busybox, cat, /version], volumes: [/empty]}}' >compose.yaml
 echo first >version
 expect "building kubus.local/shop-own:latest with podman" up --remove-orphans
 echo second >version

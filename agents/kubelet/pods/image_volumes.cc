@@ -25,6 +25,12 @@ const core::v1::Volume* missing_image_volume(const Object& pod, const std::strin
 
 }  // namespace
 
+std::vector<std::string> names_of(const Image& image) {
+  std::vector<std::string> out = image.tags;
+  out.insert(out.begin(), image.id);
+  return out;
+}
+
 void PodSupply::unpack_images(const Object& pod, Supplies supplies,
                               std::function<void(Supplies)> done) {
   std::string dir = identity_.volumes_dir(std::string(pod.uid()));
@@ -40,17 +46,17 @@ void PodSupply::unpack_images(const Object& pod, Supplies supplies,
   };
   find_image(pod, string_of(volume->image()->reference()),
              string_of(volume->image()->pull_policy()),
-             [this, path = dir + "/" + name, fail, unpacked](const Result<std::string>& id) {
-               id ? unpack(*id, path, unpacked) : fail(id.error(), "ErrImagePull");
+             [this, path = dir + "/" + name, fail, unpacked](const Result<Image>& image) {
+               image ? unpack(*image, path, unpacked) : fail(image.error(), "ErrImagePull");
              });
 }
 
 void PodSupply::find_image(const Object& pod, const std::string& image, const std::string& policy,
-                           std::function<void(Result<std::string>)> done) {
+                           std::function<void(Result<Image>)> done) {
   using Found = Result<std::optional<Image>>;
   auto answer = [image, done](const Found& found) {
     if (!found) return done(found.error());
-    if (*found) return done((*found)->id);
+    if (*found) return done(**found);
     done(Error(Code::kNotFound,
                "image \"" + image + "\" is not present; import it with `kubus image import`"));
   };
@@ -68,13 +74,13 @@ void PodSupply::find_image(const Object& pod, const std::string& image, const st
                         }));
 }
 
-void PodSupply::unpack(const std::string& image_id, const std::string& dir,
+void PodSupply::unpack(const Image& image, const std::string& dir,
                        std::function<void(Status)> done) {
   auto result = std::make_shared<Status>();
   ports_.workers.run(
       "image-volumes",
-      [result, socket = identity_.runtime_socket, image_id, dir] {
-        *result = agents::extract_image(socket, image_id, dir);
+      [result, socket = identity_.runtime_socket, names = names_of(image), dir] {
+        *result = agents::extract_image(socket, names, dir);
       },
       held([result, done = std::move(done)] { done(*result); }));
 }

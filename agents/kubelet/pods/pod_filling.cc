@@ -8,8 +8,8 @@
 namespace kubus::kubelet {
 namespace {
 
-Status fill_from_image(const std::string& socket, const std::string& image, const std::string& view,
-                       std::vector<Mount> mounts) {
+Status fill_from_image(const std::string& socket, const agents::ImageNames& image,
+                       const std::string& view, std::vector<Mount> mounts) {
   std::erase_if(mounts, [](const Mount& m) { return !needs_filling(m.host_path); });
   if (mounts.empty()) return {};
   return agents::with_image_at(socket, image, view, [&]() -> Status {
@@ -31,7 +31,8 @@ void PodWorkers::fill_volumes(const std::string& uid, const std::string& contain
   if (mounts.empty()) return get_devices(uid, container);
   auto result = std::make_shared<Status>();
   auto fill = [result, mounts, socket = identity_.runtime_socket,
-               image = worker.images[container].id, view = identity_.state_dir + "/mounts/.image"] {
+               image = names_of(worker.images[container]),
+               view = identity_.state_dir + "/mounts/.image"] {
     *result = fill_from_image(socket, image, view, mounts);
   };
   auto finish = [this, result, uid, container] {

@@ -24,6 +24,9 @@ struct Supplies {
   Environment links;                           // of Services
 };
 
+// Its id, then its tags.
+std::vector<std::string> names_of(const Image& image);
+
 class PodSupply {
  public:
   using FactsOf = std::function<PodFacts(const std::string& uid)>;
@@ -86,9 +89,8 @@ class PodSupply {
   void unpack_images(const Object& pod, Supplies supplies, std::function<void(Supplies)> done);
   // Calls back with the id of the image, after a pull if the policy requires one.
   void find_image(const Object& pod, const std::string& image, const std::string& policy,
-                  std::function<void(Result<std::string>)> done);
-  void unpack(const std::string& image_id, const std::string& dir,
-              std::function<void(Status)> done);
+                  std::function<void(Result<Image>)> done);
+  void unpack(const Image& image, const std::string& dir, std::function<void(Status)> done);
 
   void fetch(const Object& pod, const std::string& container, std::function<void(Status)> done);
   Result<std::map<std::string, std::string>> prepare(const Object& pod) const;

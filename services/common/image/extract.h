@@ -3,19 +3,24 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "schemas/lib/base/result.h"
 
 namespace kubus::agents {
 
-// Mounts the image that has this name or id read-only at `view` while `use` runs, and returns its
+// The id of an image, then its names. containerd doesn't know an image by its id if an import has
+// moved an existing tag to it.
+using ImageNames = std::vector<std::string>;
+
+// Mounts the image read-only at `view` while `use` runs, and returns its
 // result. Blocks; needs root.
-Status with_image_at(const std::string& socket, const std::string& image, const std::string& view,
+Status with_image_at(const std::string& socket, const ImageNames& image, const std::string& view,
                      const std::function<Status()>& use);
 
-// Creates `dir` with the files of the image that has this name or id, entirely or not at all; does
+// Creates `dir` with the files of the image, entirely or not at all; does
 // nothing if `dir` exists. Uses `dir`.image and `dir`.part meanwhile. Blocks; needs root.
 // kUnavailable: no containerd listens at `socket`.
-Status extract_image(const std::string& socket, const std::string& image, const std::string& dir);
+Status extract_image(const std::string& socket, const ImageNames& image, const std::string& dir);
 
 }  // namespace kubus::agents

@@ -51,7 +51,7 @@ Status remove_image(const std::string& socket, const std::string& name) {
   return output ? Status() : Status(output.error());
 }
 
-Status with_image_at(const std::string& socket, const std::string& image, const std::string& view,
+Status with_image_at(const std::string& socket, const ImageNames& image, const std::string& view,
                      const std::function<Status()>& use) {
   namespace fs = std::filesystem;
   std::error_code code;
@@ -61,13 +61,17 @@ Status with_image_at(const std::string& socket, const std::string& image, const 
   };
   if (fs::exists(view, code)) unmount();  // of an interrupted attempt
   fs::create_directories(view, code);
-  auto mounted = ctr_images(socket, {"mount", image, view});
+  Result<std::string> mounted = Error(Code::kNotFound, "the image has no name");
+  for (const std::string& name : image) {
+    mounted = ctr_images(socket, {"mount", name, view});
+    if (mounted || mounted.error().message.find("not found") == std::string::npos) break;
+  }
   Status used = mounted ? use() : Status(mounted.error());
   unmount();
   return used;
 }
 
-Status extract_image(const std::string& socket, const std::string& image, const std::string& dir) {
+Status extract_image(const std::string& socket, const ImageNames& image, const std::string& dir) {
   namespace fs = std::filesystem;
   std::error_code code;
   if (fs::exists(dir, code)) return {};
