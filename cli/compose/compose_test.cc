@@ -1,6 +1,9 @@
 // Tests Compose files from their text to manifests.
+#include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -76,6 +79,28 @@ class ComposeTest : public testing::Test {
     json::error_code code;
     const json::value* found = workload.at("spec").at("template").find_pointer(pointer, code);
     return found == nullptr ? "missing" : json::serialize(*found);
+  }
+
+  // Returns why these services don't get their ports on nodes with these addresses; "": they do.
+  std::string port_conflict(const std::string& services, const std::vector<std::string>& nodes,
+                            json::array pods = {}) {
+    PortSurroundings around{{}, std::move(pods), "p", "p"};
+    for (const std::string& address : nodes)
+      around.nodes.push_back(
+          json::parse(R"({"status":{"addresses":[{"address":")" + address + R"("}]}})"));
+    Status s = check_ports(translate_text("name: p\nservices:\n" + services), around);
+    EXPECT_EQ(errors(), std::vector<std::string>());
+    return s ? "" : s.error().message;
+  }
+  // Returns a running Pod of the service a that publishes the port.
+  static json::array pod_with_port(const std::string& project, int port) {
+    json::value pod = json::parse(R"({"spec":{"nodeName":"n","containers":[{"ports":[
+        {"protocol":"TCP","hostPort":)" +
+                                  std::to_string(port) + "}]}]}}");
+    pod.as_object()["metadata"] = {{"name", "a-1"},
+                                   {"namespace", project},
+                                   {"labels", {{kProjectLabel, project}, {kServiceLabel, "a"}}}};
+    return json::array(1, pod);
   }
 
   std::filesystem::path directory_;
@@ -189,6 +214,53 @@ TEST_F(ComposeTest, Ports) {
             R"({"containerPort":93,"protocol":"UDP","hostPort":91,"hostIP":"127.0.0.1"},)"
             R"({"containerPort":5,"protocol":"TCP","hostPort":6}])");
   EXPECT_EQ(w.at("spec").at("strategy").at("type"), "Recreate");
+}
+
+TEST_F(ComposeTest, APortNeedsANodeForEachPod) {
+  std::string a = "  a: {image: i, ports: ['8090:80']}\n";
+  std::string both = a + "  b: {image: i, ports: ['127.0.0.1:8089-8090:80-81']}\n";
+  EXPECT_THAT(port_conflict(both, {"far"}),
+              testing::ContainsRegex("service a .*yaml:3.* service b .*yaml:4.* port 8090/tcp"));
+  EXPECT_EQ(port_conflict(both, {"far", "away"}), "");
+  EXPECT_THAT(port_conflict("  a: {image: i, scale: 2, ports: ['1:1']}\n", {"far"}),
+              HasSubstr("2 replicas of the service a"));
+  EXPECT_THAT(port_conflict(a, {"far"}, pod_with_port("other", 8090)),
+              HasSubstr("pod/a-1 in the namespace other"));
+  EXPECT_EQ(port_conflict(a, {"far"}, pod_with_port("p", 8090)), "");
+  for (const char* b :
+       {"ports: ['8090:80/udp']", "ports: ['8090:80'], scale: 0",
+        "ports: ['8090:80'], depends_on: {a: {condition: service_completed_successfully}}"})
+    EXPECT_EQ(port_conflict(a + "  b: {image: i, " + b + "}\n", {"far"}), "") << b;
+}
+
+TEST_F(ComposeTest, APortOfAProgramIsNotTakenOver) {
+  for (bool tcp : {true, false}) {
+    int fd = ::socket(AF_INET, tcp ? SOCK_STREAM : SOCK_DGRAM, 0);
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    ASSERT_EQ(::bind(fd, reinterpret_cast<sockaddr*>(&address), size), 0);
+    ASSERT_EQ(::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
+    ASSERT_TRUE(!tcp || ::listen(fd, 1) == 0);
+    int port = ntohs(address.sin_port);
+    std::string number = std::to_string(port), protocol = tcp ? "/tcp" : "/udp";
+    std::string a = "  a: {image: i, ports: ['" + number + ":80" + protocol + "']}\n";
+    EXPECT_THAT(port_conflict(a, {"127.0.0.1"}),
+                HasSubstr("yaml:3: the service a can't publish the port " + number + protocol));
+    EXPECT_EQ(port_conflict(a, {"far"}), "");
+    EXPECT_EQ(port_conflict(a, {"127.0.0.1"}, pod_with_port("p", port)).empty(), tcp);
+    ::close(fd);
+    EXPECT_EQ(port_conflict(a, {"127.0.0.1"}), "");
+  }
+}
+
+TEST_F(ComposeTest, ALabelThatIsNoAnnotationIsLeftOut) {
+  EXPECT_EQ(part_of("    restart: always\n    labels: ['d[0].main=x', ok=1, " +
+                        std::string(64, 'l') + "=1]\n",
+                    "/metadata/annotations"),
+            R"({"ok":"1"})");
+  EXPECT_THAT(report_.notes(), Contains(HasSubstr("yaml:6: the label d[0].main is left out")));
 }
 
 TEST_F(ComposeTest, TheOldContainerStopsFirst) {
@@ -306,7 +378,8 @@ TEST_F(ComposeTest, RefusesWhatWouldBeLostOrFailLater) {
       {"    networks: [nowhere]\n", "5: the network nowhere isn't listed"},
       {"    sysctls: {net.ipv4.ip_forward: 1}\n", "5: nodes don't let Pods set"},
       {"    entrypoint: []\n", "5: an empty entrypoint needs `command`"},
-      {"    labels: [" + std::string(64, 'l') + "=1]\n", "5: the label lll"},
+      {"    volumes_from: [b]\n", "5: volumes_from isn't supported; mount"},
+      {"    network_mode: service:b\n", "5: network_mode service:b isn't supported: each"},
       {"    ports: [\"80:1\", \"80:2\"]\n", "5: the port of the node is published twice"},
       {"    mem_limit: 1m\n    mem_reservation: 2m\n", "3: the reservation of memory exceeds"},
       {"volumes: {v: {driver_opts: {type: cifs, device: //nas/x}}}\n", "5: driver_opts can name"},

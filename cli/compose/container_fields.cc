@@ -127,9 +127,20 @@ void set_environment(Service& s, const Node& v) {
 
 void set_annotations(Service& s, const Node& v) {
   for (const auto& [name, value] : as_map(v).members) {
-    if (s.check(value, "the label " + name, validation::check_qualified_name(to_lower(name))))
+    std::string broken_rule = validation::check_qualified_name(to_lower(name));
+    if (broken_rule.empty()) {
       s.annotations[name] = value.text;
+    } else {
+      s.report.note(value,
+                    "the label " + name +
+                        " is left out, because no annotation can have its name: " + broken_rule);
+    }
   }
+}
+
+void refuse_volumes_from(Service& s, const Node& v) {
+  if (v.is_null() || (v.is_list() && v.items.empty())) return;
+  s.report.error(v, "volumes_from isn't supported; mount the same named volume in both services");
 }
 
 // ---- permissions ----
@@ -335,6 +346,7 @@ const std::vector<Field>& container_fields() {
       {"environment", set_environment},
       {"labels", set_annotations},
       {"annotations", set_annotations},
+      {"volumes_from", refuse_volumes_from},
       {"user", set_user},
       {"group_add", set_group_add},
       {"cap_add", set_cap_add},

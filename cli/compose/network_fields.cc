@@ -1,10 +1,19 @@
 // Ports, names and addresses.
-#include <algorithm>
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
+
+#include "cli/cluster/preflight.h"
 #include "cli/compose/merge.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
+#include "cli/session.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/node/pod_options.h"
 
@@ -101,7 +110,9 @@ void add_port(Service& s, const Node& v) {
     if (port->published) {
       one["hostPort"] = port->published->first + i;
       if (!port->address.empty()) one["hostIP"] = port->address;
-      s.publishes = true;
+      s.published.push_back({v.place(), "the service " + s.name,
+                             port->address == "0.0.0.0" ? "" : port->address, protocol,
+                             port->published->first + i});
     }
     auto same = std::find_if(s.ports.begin(), s.ports.end(), [&](const json::value& other) {
       json::object moved = other.as_object();
@@ -207,6 +218,10 @@ void set_network_mode(Service& s, const Node& v) {
   if (v.text == "host") {
     s.pod["hostNetwork"] = true;
     s.pod["dnsPolicy"] = "ClusterFirstWithHostNet";
+  } else if (v.text.starts_with("service:") || v.text.starts_with("container:")) {
+    s.report.error(v, "network_mode " + v.text +
+                          " isn't supported: each service has its own address; remove it, and use "
+                          "the other's name instead of localhost");
   } else if (v.text != "bridge" && v.text != "default" && v.text != "none") {
     s.report.error(v, "network_mode " + v.text + " isn't supported");
   }
@@ -253,7 +268,193 @@ void set_ipc(Service& s, const Node& v) {
   if (v.text != "host") s.report.note(v, "ipc: " + v.text + " has no effect");
 }
 
+// ---- whether the published ports are free ----
+
+// These return nothing if there is no such value at the JSON pointer.
+std::string text_under(const json::value& in, std::string_view pointer) {
+  json::error_code code;
+  const json::value* found = in.find_pointer(pointer, code);
+  return found != nullptr && found->is_string() ? found->get_string().c_str() : "";
+}
+json::array list_under(const json::value& in, std::string_view pointer) {
+  json::error_code code;
+  const json::value* found = in.find_pointer(pointer, code);
+  return found != nullptr && found->is_array() ? found->get_array() : json::array();
+}
+
+std::string label_text(const json::value& object, std::string_view name) {
+  json::error_code code;
+  const json::value* labels = object.find_pointer("/metadata/labels", code);
+  const json::value* found = labels == nullptr ? nullptr : labels->as_object().if_contains(name);
+  return found == nullptr ? "" : found->as_string().c_str();
+}
+
+std::vector<PublishedPort> ports_of_pod(const json::value& pod) {
+  std::string owner = fmt::format("pod/{} in the namespace {}", text_under(pod, "/metadata/name"),
+                                  text_under(pod, "/metadata/namespace"));
+  std::vector<PublishedPort> out;
+  for (const json::value& container : list_under(pod, "/spec/containers")) {
+    for (const json::value& port : list_under(container, "/ports")) {
+      const json::value* number = port.as_object().if_contains("hostPort");
+      if (number == nullptr) continue;
+      std::string address = text_under(port, "/hostIP");
+      out.push_back({"", owner, address == "0.0.0.0" ? "" : address, text_under(port, "/protocol"),
+                     number->to_number<int64_t>()});
+    }
+  }
+  return out;
+}
+
+struct PortsInUse {
+  std::vector<PublishedPort> own, others;  // own: of Pods that `up` keeps up to date or deletes
+  std::set<std::string> on_host;           // own services that run in the node's network
+};
+
+PortsInUse ports_in_use(const Translation& translation, const PortSurroundings& around) {
+  PortsInUse out;
+  for (const json::value& pod : around.pods) {
+    std::string phase = text_under(pod, "/status/phase"), service = label_text(pod, kServiceLabel);
+    if (phase == "Succeeded" || phase == "Failed" || text_under(pod, "/spec/nodeName").empty())
+      continue;
+    bool wanted = std::any_of(translation.workloads.begin(), translation.workloads.end(),
+                              [&](const Workload& w) { return w.service == service; });
+    bool own = text_under(pod, "/metadata/namespace") == around.ns &&
+               label_text(pod, kProjectLabel) == around.project &&
+               (wanted || (around.remove_orphans && translation.inactive.count(service) == 0));
+    if (!own && !text_under(pod, "/metadata/deletionTimestamp").empty()) continue;
+    const json::value* on_host = pod.at("spec").as_object().if_contains("hostNetwork");
+    if (own && on_host != nullptr && *on_host == true) out.on_host.insert(service);
+    for (PublishedPort& port : ports_of_pod(pod))
+      (own ? out.own : out.others).push_back(std::move(port));
+  }
+  return out;
+}
+
+// Whether whoever has `wide` has `port` too.
+bool covers_port(const PublishedPort& wide, const PublishedPort& port) {
+  return wide.number == port.number && wide.protocol == port.protocol &&
+         (wide.address.empty() || wide.address == port.address);
+}
+
+// Refuses if the Pods that exclude each other at `port` outnumber the nodes.
+Status check_enough_nodes(const PublishedPort& port, const std::vector<PublishedPort>& all,
+                          size_t nodes) {
+  std::set<std::string> owners;
+  std::string names;
+  int64_t pods = 0;
+  const PublishedPort* last = nullptr;  // in the files
+  for (const PublishedPort& one : all) {
+    if (one.pods == 0 || !covers_port(one, port) || !owners.insert(one.owner).second) continue;
+    pods += one.pods;
+    names += fmt::format("{}{}{}", names.empty() ? "" : " and ",
+                         one.pods > 1 ? fmt::format("{} replicas of ", one.pods) : "", one.owner);
+    if (one.place.empty()) continue;
+    names += fmt::format(" ({})", one.place);
+    last = &one;
+  }
+  if (last == nullptr || pods <= static_cast<int64_t>(nodes)) return {};
+  return Error(
+      Code::kConflict,
+      fmt::format("{}: {} publish the port {}/{}; that needs {} nodes, and the cluster has "
+                  "{}. Publish another port; nothing was changed",
+                  last->place, names, port.number, to_lower(port.protocol), pods, nodes));
+}
+
+// Whether the workload's Pods may run on the machine of this program.
+bool may_run_here(const Workload& workload, const json::array& nodes) {
+  json::error_code code;
+  const json::value* selector =
+      workload.object.at("spec").find_pointer("/template/spec/nodeSelector", code);
+  for (const json::value& node : nodes) {
+    if (selector != nullptr &&
+        !std::all_of(selector->as_object().begin(), selector->as_object().end(),
+                     [&](const json::key_value_pair& label) {
+                       return label_text(node, label.key()) == label.value().as_string().c_str();
+                     }))
+      continue;
+    for (const json::value& entry : list_under(node, "/status/addresses")) {
+      std::string address = text_under(entry, "/address");
+      in_addr parsed{};
+      if (inet_pton(AF_INET, address.c_str(), &parsed) == 1 && free_port(address, 0) != 0)
+        return true;
+    }
+  }
+  return false;
+}
+
+// Whether a program of this machine has the port. The node publishes ports by rewriting addresses,
+// so it wouldn't notice.
+bool is_bound_here(const PublishedPort& port) {
+  if (port.protocol == "SCTP") return false;
+  bool tcp = port.protocol == "TCP", six = port.address.find(':') != std::string::npos;
+  auto number = static_cast<uint16_t>(port.number);
+  sockaddr_in a4{};
+  a4.sin_family = AF_INET;
+  a4.sin_port = htons(number);
+  inet_pton(AF_INET, port.address.c_str(), &a4.sin_addr);
+  sockaddr_in6 a6{};
+  a6.sin6_family = AF_INET6;
+  a6.sin6_port = htons(number);
+  inet_pton(AF_INET6, port.address.c_str(), &a6.sin6_addr);
+  int fd = ::socket(six ? AF_INET6 : AF_INET, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
+  if (fd < 0) return false;
+  int on = 1;
+  // Connections that have just ended don't count.
+  if (tcp) ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  int result = six ? ::bind(fd, reinterpret_cast<sockaddr*>(&a6), sizeof a6)
+                   : ::bind(fd, reinterpret_cast<sockaddr*>(&a4), sizeof a4);
+  int problem = result == 0 ? 0 : errno;
+  ::close(fd);
+  // Only root may bind the low ports.
+  if (problem == EACCES && tcp && !six)
+    return listens(port.address.empty() ? "127.0.0.1" : port.address, number);
+  return problem == EADDRINUSE;
+}
+
 }  // namespace
+
+Status check_ports(const Translation& translation, const PortSurroundings& around) {
+  if (around.nodes.empty()) return {};
+  PortsInUse used = ports_in_use(translation, around);
+  std::vector<PublishedPort> all;
+  for (const Workload& w : translation.workloads)
+    all.insert(all.end(), w.ports.begin(), w.ports.end());
+  all.insert(all.end(), used.others.begin(), used.others.end());
+  for (const PublishedPort& port : all) {
+    if (Status s = check_enough_nodes(port, all, around.nodes.size()); !s) return s;
+  }
+  for (const Workload& w : translation.workloads) {
+    // The program that listens may be the container that is replaced.
+    if (w.ports.empty() || used.on_host.count(w.service) != 0 || !may_run_here(w, around.nodes))
+      continue;
+    for (const PublishedPort& port : w.ports) {
+      bool has_it = std::any_of(used.own.begin(), used.own.end(),
+                                [&](const PublishedPort& own) { return covers_port(own, port); });
+      if (has_it || !is_bound_here(port)) continue;
+      return Error(Code::kConflict,
+                   fmt::format("{}: {} can't publish the port {}/{}: a program of this machine "
+                               "listens on it. Stop that program, or publish another port; nothing "
+                               "was changed",
+                               port.place, port.owner, port.number, to_lower(port.protocol)));
+    }
+  }
+  return {};
+}
+
+Status check_ports(Session& session, const Translation& translation, PortSurroundings around) {
+  if (std::all_of(translation.workloads.begin(), translation.workloads.end(),
+                  [](const Workload& w) { return w.ports.empty(); }))
+    return {};
+  for (auto [resource, out] :
+       {std::pair("nodes", &around.nodes), std::pair("pods", &around.pods)}) {
+    const schema::KindInfo& kind = schema::builtin_kind("", resource);
+    auto page = session.list_all(kind, "", "", "");
+    if (!page && kind.namespaced) page = session.list_all(kind, around.ns, "", "");
+    if (!page) return page.error().code == Code::kForbidden ? Status() : Status(page.error());
+    for (const Object& object : page->items) out->push_back(codec::to_value(kind, object.bytes()));
+  }
+  return check_ports(translation, around);
+}
 
 const std::vector<Field>& network_fields() {
   static const std::vector<Field> kFields{

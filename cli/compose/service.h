@@ -26,8 +26,8 @@ struct Service {
   boost::json::object annotations = {};
   std::map<std::string, std::string> environment = {};
   std::vector<std::string> aliases = {};  // further DNS names
-  bool publishes = false;                 // it has ports of the node
-  bool writes = false;                    // to files that outlive its Pods
+  std::vector<PublishedPort> published = {};
+  bool writes = false;  // to files that outlive its Pods
   std::optional<Build> build = {};
 
   void add_alias(const Node& at, const std::string& alias);

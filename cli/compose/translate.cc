@@ -218,7 +218,7 @@ json::object job_spec(Service& s, const Restart& restart) {
 // Docker stops a container before it starts the next one. Several replicas are replaced one by one
 // instead, unless old and new Pods would compete for ports or files.
 bool stops_first(const Service& s, int64_t replicas) {
-  if (s.publishes || s.pod.contains("hostNetwork")) return true;
+  if (!s.published.empty() || s.pod.contains("hostNetwork")) return true;
   const Node* order = member(member(s.node.find("deploy"), "update_config"), "order");
   if (order != nullptr) return order->text != "start-first";
   return s.writes || replicas <= 1;
@@ -230,7 +230,7 @@ json::object server_spec(Service& s, bool global) {
   int64_t count = replicas == nullptr ? 1 : integer_of(*replicas, &s.report).value_or(1);
   if (replicas != nullptr && !global) spec["replicas"] = count;
   if (!global && stops_first(s, count)) spec["strategy"] = {{"type", "Recreate"}};
-  if (s.publishes && count > 1)
+  if (!s.published.empty() && count > 1)
     s.report.note(*replicas,
                   "each replica needs a node of its own, because of the published ports");
   spec["template"] = pod_template(s);
@@ -251,11 +251,17 @@ json::object workload_of(Service& s, bool must_complete) {
   bool ends = must_complete || restart.policy == "no" || restart.policy == "on-failure";
   if (!ends && restart.policy.empty()) s.annotations[agents::kKeepCompleted] = "true";
   bool global = deploy != nullptr && deploy->text_of("mode") == "global";
+  json::object spec = ends ? job_spec(s, restart) : server_spec(s, global);
+  Report ignored;  // the errors were reported with the spec
+  const Node* replicas = global ? nullptr : replicas_of(s);
+  int64_t count = replicas == nullptr ? 1 : integer_of(*replicas, &ignored).value_or(1);
+  for (PublishedPort& port : s.published) port.pods = must_complete ? 0 : count;
+  if (count == 0) s.published.clear();
   const char* kind = ends ? "Job" : global ? "DaemonSet" : "Deployment";
   return {{"apiVersion", ends ? "batch/v1" : "apps/v1"},
           {"kind", kind},
           {"metadata", {{"name", s.name}, {"labels", labels_of(s.project, s.name)}}},
-          {"spec", ends ? job_spec(s, restart) : server_spec(s, global)}};
+          {"spec", std::move(spec)}};
 }
 
 // ---- the API's rules ----
@@ -392,7 +398,8 @@ Translation translate(const Project& project, Report* report) {
     translate_fields(s);
     json::object workload = workload_of(s, completing.count(s.name) != 0);
     if (report->errors().size() == errors) check_workload(s, workload);
-    workloads.push_back({s.name, std::move(workload), dependencies_of(project, node, report)});
+    workloads.push_back(
+        {s.name, std::move(workload), dependencies_of(project, node, report), s.published});
     add_names(s, &owners, &out.shared);
     if (auto policy = network_policy(s)) out.shared.emplace_back(*std::move(policy));
     if (s.build) out.builds.push_back(*s.build);

@@ -11,6 +11,10 @@
 #include "cli/compose/project.h"
 #include "cli/compose/report.h"
 
+namespace kubus::cli {
+class Session;
+}
+
 namespace kubus::cli::compose {
 
 // Labels of all objects of a project, and of those of one service.
@@ -23,10 +27,21 @@ struct Dependency {
   Condition condition = Condition::kStarted;
 };
 
+// A port of the node that Pods use.
+struct PublishedPort {
+  std::string place;    // "compose.yaml:3"; "": it isn't from the files
+  std::string owner;    // "the service web", "pod/web-1 in the namespace shop"
+  std::string address;  // "": all
+  std::string protocol;
+  int64_t number = 0;
+  int64_t pods = 1;  // how many keep it, at least
+};
+
 struct Workload {
   std::string service;         // the name of its objects
   boost::json::object object;  // a Deployment, DaemonSet or Job
   std::vector<Dependency> after;
+  std::vector<PublishedPort> ports = {};
 };
 
 struct Build {
@@ -48,6 +63,19 @@ struct Translation {
 
 // Reports all that has no equivalent. If there are errors, the result is incomplete.
 Translation translate(const Project& project, Report* report);
+
+// What decides whether a project gets its ports.
+struct PortSurroundings {
+  boost::json::array nodes, pods;  // all of the cluster
+  std::string ns, project;
+  bool remove_orphans = false;
+};
+
+// kConflict, with port, service and line: more Pods need a port than there are nodes, or this
+// machine is a node and one of its programs listens on a port that the project doesn't have yet.
+Status check_ports(const Translation& translation, const PortSurroundings& around);
+// The same with the cluster's nodes and Pods, as far as the user may list them.
+Status check_ports(Session& session, const Translation& translation, PortSurroundings around);
 
 using ObjectName = std::pair<std::string, std::string>;  // kind and name
 // Returns the volumes, configs and secrets that are `external`. Works on files with errors too.

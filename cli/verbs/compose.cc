@@ -90,6 +90,12 @@ Status up(const Invocation& call, const compose::Project& project) {
   if (!timeout) return timeout.error();
   auto session = Session::open(call);
   if (!session) return session.error();
+  compose::PortSurroundings around{{},
+                                   {},
+                                   place_of(project, call.options).ns,
+                                   project.name,
+                                   call.options.flag("remove-orphans")};
+  if (Status s = compose::check_ports(**session, *translation, around); !s) return s;
   if (Status s = build_images(call, **session, *translation, call.options.flag("build")); !s)
     return s;
   Deadline deadline(**session, *timeout);
