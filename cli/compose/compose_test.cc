@@ -249,6 +249,11 @@ TEST_F(ComposeTest, APortOfAProgramIsNotTakenOver) {
     EXPECT_THAT(port_conflict(a, {"127.0.0.1"}),
                 HasSubstr("yaml:3: the service a can't publish the port " + number + protocol));
     EXPECT_EQ(port_conflict(a, {"far"}), "");
+    for (std::string ip : {"127.0.0.1", "127.0.0.2"}) {
+      std::string bound = a;
+      bound.insert(bound.find(number), ip + ":");
+      EXPECT_EQ(port_conflict(bound, {"127.0.0.1"}).empty(), ip == "127.0.0.2");
+    }
     EXPECT_EQ(port_conflict(a, {"127.0.0.1"}, pod_with_port("p", port)).empty(), tcp);
     ::close(fd);
     EXPECT_EQ(port_conflict(a, {"127.0.0.1"}), "");

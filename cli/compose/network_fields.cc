@@ -1,11 +1,10 @@
 // Ports, names and addresses.
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
+#include <fstream>
+#include <sstream>
 
 #include "cli/cluster/preflight.h"
 #include "cli/compose/merge.h"
@@ -385,30 +384,26 @@ bool may_run_here(const Workload& workload, const json::array& nodes) {
 // Whether a program of this machine has the port. The node publishes ports by rewriting addresses,
 // so it wouldn't notice.
 bool is_bound_here(const PublishedPort& port) {
-  if (port.protocol == "SCTP") return false;
-  bool tcp = port.protocol == "TCP", six = port.address.find(':') != std::string::npos;
-  auto number = static_cast<uint16_t>(port.number);
-  sockaddr_in a4{};
-  a4.sin_family = AF_INET;
-  a4.sin_port = htons(number);
-  inet_pton(AF_INET, port.address.c_str(), &a4.sin_addr);
-  sockaddr_in6 a6{};
-  a6.sin6_family = AF_INET6;
-  a6.sin6_port = htons(number);
-  inet_pton(AF_INET6, port.address.c_str(), &a6.sin6_addr);
-  int fd = ::socket(six ? AF_INET6 : AF_INET, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
-  if (fd < 0) return false;
-  int on = 1;
-  // Connections that have just ended don't count.
-  if (tcp) ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  int result = six ? ::bind(fd, reinterpret_cast<sockaddr*>(&a6), sizeof a6)
-                   : ::bind(fd, reinterpret_cast<sockaddr*>(&a4), sizeof a4);
-  int problem = result == 0 ? 0 : errno;
-  ::close(fd);
-  // Only root may bind the low ports.
-  if (problem == EACCES && tcp && !six)
-    return listens(port.address.empty() ? "127.0.0.1" : port.address, number);
-  return problem == EADDRINUSE;
+  bool six = port.address.find(':') != std::string::npos;
+  uint32_t words[4] = {};
+  inet_pton(six ? AF_INET6 : AF_INET, port.address.c_str(), words);
+  // The kernel's tables show addresses as words in the machine's byte order.
+  std::string wanted = fmt::format("{:08X}", fmt::join(words, words + (six ? 4 : 1), ""));
+  std::string number = fmt::format(":{:04X}", port.number);
+  const char* waiting = port.protocol == "TCP" ? "0A" : "07";  // listening; not connected
+  for (const char* family : {"", "6"}) {
+    std::ifstream table(fmt::format("/proc/net/{}{}", to_lower(port.protocol), family));
+    for (std::string line; std::getline(table, line);) {
+      std::string slot, local, remote, state;
+      std::istringstream(line) >> slot >> local >> remote >> state;
+      if (state != waiting || !local.ends_with(number)) continue;
+      local.resize(local.size() - number.size());
+      if (port.address.empty() || local == wanted ||
+          local.find_first_not_of('0') == std::string::npos)
+        return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
