@@ -1,5 +1,7 @@
 #include "cli/compose/running.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json/value.hpp>
 #include <cstdio>
@@ -11,6 +13,7 @@
 #include "cli/compose/service.h"
 #include "cli/resources.h"
 #include "cli/rollouts.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/node/pod_options.h"
@@ -84,18 +87,65 @@ bool has_completed(const Object& pod) {
   return value_at(status, "/containerStatuses/0/state/terminated/exitCode") == 0;
 }
 
-// Returns why the first Pod that isn't ready waits.
-std::string reason_of(Session& session, const Place& place, const std::string& service) {
-  auto pods = pods_of(session, place, {service});
-  if (!pods) return "";
-  for (const Object& pod : *pods) {
-    json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
-    json::value message = value_at(status, "/containerStatuses/0/state/waiting/message");
-    if (value_at(status, "/conditions/0/reason") == "Unschedulable")
-      message = value_at(status, "/conditions/0/message");
-    if (message.is_string()) return ": " + std::string(message.get_string());
+// Returns the string at a JSON pointer as one printable line; "": there is none.
+std::string line_at(const json::value& in, std::string_view pointer) {
+  json::value found = value_at(in, pointer);
+  std::string text = found.is_string() ? std::string(found.get_string()) : "";
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  return printable(text.erase(text.find_last_not_of(' ') + 1));
+}
+
+// Returns the message of the Pod's latest warning; "": there is none.
+std::string last_warning(Session& session, const Object& pod) {
+  auto events =
+      session.list_all(schema::builtin_kind("", "events"), std::string(pod.ns()), "",
+                       fmt::format("involvedObject.kind=Pod,involvedObject.name={}", pod.name()));
+  if (!events) return "";
+  std::sort(events->items.begin(), events->items.end(),
+            [](const Object& a, const Object& b) { return b.revision() < a.revision(); });
+  for (const Object& object : events->items) {
+    json::value event = codec::to_value(object.kind(), object.bytes());
+    if (value_at(event, "/type") == "Warning") return line_at(event, "/message");
   }
-  return "; `kubus compose logs " + service + "` may say why";
+  return "";
+}
+
+// Returns why the Pod isn't ready; "": it is, or nothing says why. `see_logs` follows an exit code.
+std::string trouble_of(Session& session, const Object& pod, const std::string& see_logs) {
+  json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
+  if (value_at(status, "/conditions/0/reason") == "Unschedulable")
+    return line_at(status, "/conditions/0/message");
+  json::value container = value_at(status, "/containerStatuses/0");
+  if (value_at(container, "/ready") == true) return "";
+  // A back-off is only the result of the container's last end.
+  bool backs_off = value_at(container, "/state/waiting/reason") == "CrashLoopBackOff";
+  json::value end = value_at(container, backs_off ? "/lastState/terminated" : "/state/terminated");
+  if (end.is_object()) {
+    if (std::string message = line_at(end, "/message"); !message.empty()) return message;
+    if (value_at(end, "/reason") == "OOMKilled") return "it ran out of memory";
+    return fmt::format("its command ended with code {}{}",
+                       number_at(json::object{{"end", end}}, "end", "exitCode"), see_logs);
+  }
+  std::string waiting = line_at(container, "/state/waiting/message");
+  if (!waiting.empty()) return waiting;
+  constexpr std::string_view kProbe = "Readiness probe failed:";
+  std::string warning = last_warning(session, pod);
+  if (warning.starts_with(kProbe)) warning.replace(0, kProbe.size(), "its healthcheck failed:");
+  return warning;
+}
+
+// Returns the end of the sentence "the service isn't ready". `failure`: what its workload says.
+std::string reason_of(Session& session, const Place& place, const std::string& service,
+                      const std::string& failure) {
+  std::string see_logs = fmt::format("; `kubus compose logs {}` may say why", service);
+  if (auto pods = pods_of(session, place, {service})) {
+    for (const Object& pod : *pods) {
+      if (pod.terminating()) continue;
+      std::string trouble = trouble_of(session, pod, see_logs);
+      if (!trouble.empty()) return fmt::format(": {}", trouble);
+    }
+  }
+  return failure.empty() ? see_logs : fmt::format(": {}{}", failure, see_logs);
 }
 
 // Returns the claims, ConfigMaps and Secrets that a workload mounts.
@@ -121,6 +171,10 @@ const Workload* find_workload(const Translation& translation, std::string_view s
     if (workload.service == service) return &workload;
   }
   return nullptr;
+}
+
+bool is_among(const std::vector<std::string>& services, std::string_view service) {
+  return std::find(services.begin(), services.end(), service) != services.end();
 }
 
 // ---- deleting ----
@@ -159,10 +213,14 @@ Status remove(Session& session, const Object& object) {
   return {};
 }
 
-Status remove_all(Session& session, const schema::KindInfo& kind, const Place& place) {
+// No services named: the objects of all, and those that belong to none.
+Status remove_all(Session& session, const schema::KindInfo& kind, const Place& place,
+                  const std::vector<std::string>& services = {}) {
   auto objects = objects_of(session, kind, place);
   if (!objects) return objects.error();
   for (const Object& object : *objects) {
+    if (!services.empty() && !is_among(services, object.label(kServiceLabel).value_or("")))
+      continue;
     if (Status s = remove(session, object); !s) return s;
   }
   return {};
@@ -188,6 +246,21 @@ Status await_pods_end(Session& session, const Place& place,
   for (const Object& pod : *pods) {
     if (!has_owner(pod)) continue;
     if (Status s = await_end(session, pod, deadline); !s) return s;
+  }
+  return {};
+}
+
+// Deletes workloads, then names and policies. No services named: those of all.
+Status remove_services(Session& session, const Place& place,
+                       const std::vector<std::string>& services, const Deadline& deadline) {
+  for (const auto& [group, resource] : kWorkloads) {
+    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
+      return s;
+  }
+  if (Status s = await_pods_end(session, place, services, deadline); !s) return s;
+  for (const auto& [group, resource] : kNamesAndPolicies) {
+    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
+      return s;
   }
   return {};
 }
@@ -323,14 +396,13 @@ class Starter {
         }))
       return Error(Code::kTimeout, "interrupted");
     if (state.reached || completed) return {};
-    std::string why = state.failure.empty() ? reason_of(session_, place_, workload.service)
-                                            : ": " + state.failure;
+    std::string why = reason_of(session_, place_, workload.service, state.failure);
     return Error(Code::kTimeout, "the service " + workload.service + " isn't ready" + why);
   }
 
   // Deletes the names and policies that the files no longer have, except those of services that
   // keep running. Reports such claims.
-  Status prune(const Translation& translation, bool remove_orphans) {
+  Status prune(const Translation& translation, const StartOptions& options) {
     std::set<ObjectKey> wanted;
     for (const json::value& object : translation.shared) wanted.insert(key_of(object.as_object()));
     for (const auto& [group, resource] : kNamesAndPolicies) {
@@ -339,10 +411,11 @@ class Starter {
       for (const Object& object : *objects) {
         std::string service(object.label(kServiceLabel).value_or(""));
         if (wanted.count(object.key()) != 0 || translation.inactive.count(service) != 0) continue;
-        if (!remove_orphans && find_workload(translation, service) == nullptr) continue;
+        if (!options.remove_orphans && find_workload(translation, service) == nullptr) continue;
         if (Status s = remove(session_, object); !s) return s;
       }
     }
+    if (options.partial) return {};
     auto claims = objects_of(session_, schema::builtin_kind("", "persistentvolumeclaims"), place_);
     if (!claims) return claims.error();
     for (const Object& claim : *claims) {
@@ -440,6 +513,45 @@ Status check_unclaimed(Session& session, const Place& place, const Translation& 
 
 }  // namespace
 
+Translation only(Translation all, const std::vector<std::string>& services, bool dependencies) {
+  if (services.empty()) return all;
+  std::set<std::string> wanted(services.begin(), services.end()), images;
+  std::set<ObjectName> mounted;
+  // Backwards, a service comes before those that it depends on.
+  for (auto w = all.workloads.rbegin(); w != all.workloads.rend(); ++w) {
+    if (wanted.count(w->service) == 0) {
+      all.inactive.insert(w->service);
+      continue;
+    }
+    if (!dependencies) w->after.clear();
+    for (const Dependency& d : w->after) wanted.insert(d.service);
+    mounted.merge(sources_of(w->object));
+    images.insert(line_at(w->object.at("spec"), "/template/spec/containers/0/image"));
+  }
+  std::erase_if(all.workloads, [&](const Workload& w) { return wanted.count(w.service) == 0; });
+  std::erase_if(all.builds, [&](const Build& build) { return images.count(build.image) == 0; });
+  json::array shared;
+  for (const json::value& object : all.shared) {
+    const json::value* service =
+        object.at("metadata").at("labels").as_object().if_contains(kServiceLabel);
+    if (mounted.count({line_at(object, "/kind"), line_at(object, "/metadata/name")}) != 0 ||
+        (service != nullptr && wanted.count(service->as_string().c_str()) != 0))
+      shared.push_back(object);
+  }
+  all.shared = std::move(shared);
+  return all;
+}
+
+std::set<ObjectName> own_claims(const Translation& all, const std::vector<std::string>& services) {
+  std::set<ObjectName> own, others;
+  for (const Workload& w : all.workloads)
+    (is_among(services, w.service) ? own : others).merge(sources_of(w.object));
+  std::erase_if(own, [&](const ObjectName& source) {
+    return source.first != "PersistentVolumeClaim" || others.count(source) != 0;
+  });
+  return own;
+}
+
 Status start(Session& session, const Place& place, const Translation& translation,
              const StartOptions& options, const Deadline& deadline, const schema::Registry& kinds) {
   if (Status s = check_unclaimed(session, place, translation); !s) return s;
@@ -452,7 +564,7 @@ Status start(Session& session, const Place& place, const Translation& translatio
     if (Status s = starter.check(workload.object); !s) return s;
   }
   if (Status s = starter.retire_old(translation, options.remove_orphans); !s) return s;
-  if (Status s = starter.prune(translation, options.remove_orphans); !s) return s;
+  if (Status s = starter.prune(translation, options); !s) return s;
   for (const json::value& object : translation.shared) {
     if (Status s = starter.apply(object.as_object()); !s) return s;
   }
@@ -472,13 +584,7 @@ Status start(Session& session, const Place& place, const Translation& translatio
 
 Status stop(Session& session, const Place& place, bool volumes, const Deadline& deadline,
             const schema::Registry& kinds) {
-  for (const auto& [group, resource] : kWorkloads) {
-    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place); !s) return s;
-  }
-  if (Status s = await_pods_end(session, place, {}, deadline); !s) return s;
-  for (const auto& [group, resource] : kNamesAndPolicies) {
-    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place); !s) return s;
-  }
+  if (Status s = remove_services(session, place, {}, deadline); !s) return s;
   for (const char* resource : kFiles) {
     if (Status s = remove_all(session, schema::builtin_kind("", resource), place); !s) return s;
   }
@@ -497,13 +603,34 @@ Status stop(Session& session, const Place& place, bool volumes, const Deadline& 
   return {};
 }
 
+Status stop_services(Session& session, const Place& place, const std::vector<std::string>& services,
+                     std::set<ObjectName> claims, const Deadline& deadline) {
+  if (Status s = remove_services(session, place, services, deadline); !s) return s;
+  // What runs may differ from the files.
+  for (const auto& [group, resource] : kWorkloads) {
+    auto workloads = objects_of(session, schema::builtin_kind(group, resource), place);
+    if (!workloads) return workloads.error();
+    for (const Object& workload : *workloads) {
+      if (is_among(services, workload.name())) continue;
+      json::value whole = codec::to_value(workload.kind(), workload.bytes());
+      for (const ObjectName& source : sources_of(whole.as_object())) claims.erase(source);
+    }
+  }
+  auto all = objects_of(session, schema::builtin_kind("", "persistentvolumeclaims"), place);
+  if (!all) return all.error();
+  for (const Object& claim : *all) {
+    if (claims.count({claim.kind().kind, std::string(claim.name())}) == 0) continue;
+    if (Status s = remove(session, claim); !s) return s;
+  }
+  return {};
+}
+
 Result<std::vector<Object>> pods_of(Session& session, const Place& place,
                                     const std::vector<std::string>& services) {
   auto page = session.list_all(schema::builtin_kind("", "pods"), place.ns, selector_of(place), "");
   if (!page) return page.error();
   std::erase_if(page->items, [&](const Object& pod) {
-    return !services.empty() && std::find(services.begin(), services.end(),
-                                          pod.label(kServiceLabel).value_or("")) == services.end();
+    return !services.empty() && !is_among(services, pod.label(kServiceLabel).value_or(""));
   });
   return std::move(page->items);
 }

@@ -1,4 +1,9 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <iostream>
 
 #include "cli/compose/building.h"
@@ -19,19 +24,32 @@ void declare(Options* options) {
   options->list("profile", "NAME", "Also start services with this profile");
   options->text("env-file", "FILE", "File with variables (default: .env beside the Compose file)");
   options->on_by_default("wait", "up: wait until all services are healthy");
+  options->flag("detach,d", "up: has no effect, because services always run in the background");
   options->flag("build", "up: also build images that were imported already");
   options->text("builder", "NAME",
                 "up, build: docker, podman or buildah (default: the first that works)");
   options->flag("remove-orphans", "up: delete services that the file no longer has");
   options->flag("volumes,v", "down: delete the data too");
-  options->flag("follow", "logs: print new lines until Ctrl-C");
+  options->flag("follow", "logs: print new lines until Ctrl-C; also -f SERVICE");
   options->number("tail", "N", "logs: only the last N lines of each container; -1: all", -1)
       .range(-1, INT64_MAX);
   add_timeout_option(options, "5m");
 }
 
+// Whether a value of -f is a service to follow, as in Docker's `logs -f web`. A folder often has
+// the name of its service.
+bool is_followed(const OptionValues& o, const std::string& value) {
+  if (o.words().empty() || o.words()[0] != "logs") return false;
+  if (value.find('/') != std::string::npos || value.ends_with(".yaml") || value.ends_with(".yml"))
+    return false;
+  std::error_code code;
+  return !std::filesystem::exists(value, code) || std::filesystem::is_directory(value, code);
+}
+
 Result<compose::Project> project_of(const OptionValues& o) {
-  return compose::read_project({.files = o.list("filename"),
+  std::vector<std::string> files = o.list("filename");
+  std::erase_if(files, [&](const std::string& value) { return is_followed(o, value); });
+  return compose::read_project({.files = std::move(files),
                                 .profiles = o.list("profile"),
                                 .name = o.text("project-name"),
                                 .env_file = o.text("env-file")});
@@ -40,6 +58,57 @@ Result<compose::Project> project_of(const OptionValues& o) {
 compose::Place place_of(const compose::Project& project, const OptionValues& o) {
   return {project.name, o.has("namespace") ? o.text("namespace") : project.name,
           compose::external_objects(project)};
+}
+
+// The services that are named after the subcommand.
+std::vector<std::string> services_of(const Invocation& call) {
+  std::vector<std::string> out;
+  for (size_t i = 1; i < call.words.size(); ++i)
+    out.push_back(compose::service_name(call.words[i]));
+  return out;
+}
+
+// Refuses names that the files don't have. With a session, also accepts services that have Pods.
+Status check_services(const Invocation& call, const compose::Project& project,
+                      Session* session = nullptr) {
+  std::set<std::string> given, known;
+  for (const compose::Node* services : {&project.services(), &project.inactive}) {
+    for (const auto& service : services->members) {
+      given.insert(service.first);
+      known.insert(compose::service_name(service.first));
+    }
+  }
+  for (size_t i = 1; i < call.words.size(); ++i) {
+    std::string name = compose::service_name(call.words[i]);
+    if (known.count(name) != 0) continue;
+    if (session != nullptr) {
+      auto pods = compose::pods_of(*session, place_of(project, call.options), {name});
+      if (!pods) return pods.error();
+      if (!pods->empty()) continue;
+    }
+    return Error(Code::kBadRequest, fmt::format("there is no service \"{}\"; the project has {}",
+                                                call.words[i], fmt::join(given, ", ")));
+  }
+  return {};
+}
+
+// Returns the project with the profiles of these services active too, or with all profiles.
+compose::Project with_profiles(compose::Project project, const std::vector<std::string>& services,
+                               bool all = false) {
+  std::set<std::string> profiles;
+  for (const auto& [name, service] : project.inactive.members) {
+    if (!all && std::count(services.begin(), services.end(), compose::service_name(name)) == 0)
+      continue;
+    for (const compose::Node& item : service.find("profiles")->items) profiles.insert(item.text);
+  }
+  for (auto& service : std::exchange(project.inactive.members, {})) {
+    const auto& items = service.second.find("profiles")->items;
+    bool active = std::any_of(items.begin(), items.end(),
+                              [&](const auto& item) { return profiles.count(item.text) != 0; });
+    (active ? *project.root.find("services") : project.inactive)
+        .members.push_back(std::move(service));
+  }
+  return project;
 }
 
 // Prints what has no effect, and returns all errors.
@@ -55,8 +124,17 @@ Result<compose::Translation> translation_of(const compose::Project& project) {
   return Error(Code::kBadRequest, summary, std::move(all));
 }
 
-Status config(const Invocation&, const compose::Project& project) {
-  auto translation = translation_of(project);
+// Returns the translation of the named services; none named: of all.
+Result<compose::Translation> named_part(const Invocation& call, const compose::Project& project,
+                                        bool dependencies) {
+  if (Status s = check_services(call, project); !s) return s.error();
+  auto all = translation_of(with_profiles(project, services_of(call)));
+  if (!all) return all;
+  return compose::only(*std::move(all), services_of(call), dependencies);
+}
+
+Status config(const Invocation& call, const compose::Project& project) {
+  auto translation = named_part(call, project, true);
   if (!translation) return translation.error();
   const char* separator = "";
   auto print = [&](const boost::json::value& object) {
@@ -76,7 +154,7 @@ Status build_images(const Invocation& call, Session& session,
 }
 
 Status build(const Invocation& call, const compose::Project& project) {
-  auto translation = translation_of(project);
+  auto translation = named_part(call, project, false);
   if (!translation) return translation.error();
   auto session = Session::open(call);
   if (!session) return session.error();
@@ -84,7 +162,7 @@ Status build(const Invocation& call, const compose::Project& project) {
 }
 
 Status up(const Invocation& call, const compose::Project& project) {
-  auto translation = translation_of(project);
+  auto translation = named_part(call, project, true);
   if (!translation) return translation.error();
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
@@ -100,7 +178,8 @@ Status up(const Invocation& call, const compose::Project& project) {
     return s;
   Deadline deadline(**session, *timeout);
   compose::StartOptions options{.wait = call.options.flag("wait"),
-                                .remove_orphans = call.options.flag("remove-orphans")};
+                                .remove_orphans = call.options.flag("remove-orphans"),
+                                .partial = call.words.size() > 1};
   return compose::start(**session, place_of(project, call.options), *translation, options, deadline,
                         call.kinds);
 }
@@ -111,36 +190,48 @@ Status down(const Invocation& call, const compose::Project& project) {
   auto session = Session::open(call);
   if (!session) return session.error();
   Deadline deadline(**session, *timeout);
-  return compose::stop(**session, place_of(project, call.options), call.options.flag("volumes"),
-                       deadline, call.kinds);
+  if (Status s = check_services(call, project, &**session); !s) return s;
+  compose::Place place = place_of(project, call.options);
+  std::vector<std::string> services = services_of(call);
+  bool volumes = call.options.flag("volumes");
+  if (services.empty()) return compose::stop(**session, place, volumes, deadline, call.kinds);
+  std::set<compose::ObjectName> claims;
+  if (volumes) {
+    auto all = translation_of(with_profiles(project, {}, true));
+    if (!all) return all.error();
+    claims = compose::own_claims(*all, services);
+  }
+  return compose::stop_services(**session, place, services, std::move(claims), deadline);
 }
 
-// The services that are named after the subcommand.
-std::vector<std::string> services_of(const Invocation& call) {
-  std::vector<std::string> out;
-  for (size_t i = 1; i < call.words.size(); ++i)
-    out.push_back(compose::service_name(call.words[i]));
-  return out;
+Result<std::vector<Object>> named_pods(const Invocation& call, const compose::Project& project,
+                                       Session& session) {
+  if (Status s = check_services(call, project, &session); !s) return s.error();
+  return compose::pods_of(session, place_of(project, call.options), services_of(call));
 }
 
 Status ps(const Invocation& call, const compose::Project& project) {
   auto session = Session::open(call);
   if (!session) return session.error();
-  auto pods = compose::pods_of(**session, place_of(project, call.options), services_of(call));
+  auto pods = named_pods(call, project, **session);
   if (!pods) return pods.error();
   print_objects(schema::builtin_kind("", "pods"), *pods, Output::kTable, false,
                 (*session)->host().ports().clock.wall_seconds());
   return {};
 }
 
-Status logs(const Invocation& call, const compose::Project& project) {
+Status logs(const Invocation& given, const compose::Project& project) {
+  Invocation call = given;
+  for (const std::string& value : call.options.list("filename")) {
+    if (is_followed(call.options, value)) call.words.push_back(value);
+  }
+  bool follow = call.options.flag("follow") || call.words.size() > given.words.size();
   auto session = Session::open(call);
   if (!session) return session.error();
-  auto pods = compose::pods_of(**session, place_of(project, call.options), services_of(call));
+  auto pods = named_pods(call, project, **session);
   if (!pods) return pods.error();
-  return compose::print_logs(
-      **session, *pods,
-      {.follow = call.options.flag("follow"), .tail = call.options.number("tail")});
+  return compose::print_logs(**session, *pods,
+                             {.follow = follow, .tail = call.options.number("tail")});
 }
 
 struct Subcommand {
@@ -150,12 +241,51 @@ struct Subcommand {
 constexpr Subcommand kSubcommands[] = {{"up", up},     {"down", down},     {"ps", ps},
                                        {"logs", logs}, {"config", config}, {"build", build}};
 
+// Subcommands of Docker Compose that Kubus lacks. {0} is the namespace, {1} the service.
+constexpr std::pair<std::string_view, std::string_view> kInstead[] = {
+    {"exec", "`kubus exec -it -n {0} deployment/{1} -- COMMAND`"},
+    {"run", "`kubus compose up {1}`, then `kubus exec -it -n {0} deployment/{1} -- COMMAND`"},
+    {"restart", "`kubus rollout restart -n {0} deployment/{1}`"},
+    {"stop", "`kubus compose down {1}`, which keeps named volumes"},
+    {"kill", "`kubus compose down {1}`, which keeps named volumes"},
+    {"pause", "`kubus compose down {1}`, which keeps named volumes"},
+    {"rm", "`kubus compose down {1}`"},
+    {"start", "`kubus compose up {1}`"},
+    {"unpause", "`kubus compose up {1}`"},
+    {"create", "`kubus compose up {1}`"},
+    {"pull", "`kubus compose up {1}`, which pulls missing images"},
+    {"watch", "`kubus compose up --build {1}` after a change"},
+    {"scale", "`kubus scale -n {0} deployment/{1} --replicas N`"},
+    {"attach", "`kubus compose logs -f {1}`"},
+    {"cp", "`kubus exec -i -n {0} deployment/{1} -- tar …`"},
+    {"port", "`kubus port-forward -n {0} deployment/{1} PORT`"},
+    {"top", "`kubus top pods -n {0}`"},
+    {"stats", "`kubus top pods -n {0}`"},
+    {"events", "`kubus events -f -n {0}`"},
+    {"wait", "`kubus wait -n {0} job/{1} --for condition=Complete`"},
+    {"images", "`kubus image list`"},
+    {"volumes", "`kubus get pvc -n {0}`"},
+    {"ls", "`kubus get namespaces -l kubus.io/compose-project`"},
+    {"convert", "`kubus compose config`"},
+    {"version", "`kubus --version`"}};
+
+Error missing(const Invocation& call, std::string_view instead) {
+  auto project = project_of(call.options);
+  std::string ns = project ? place_of(*project, call.options).ns : "PROJECT";
+  std::string service = call.words.size() > 1 ? services_of(call)[0] : "SERVICE";
+  return {Code::kBadRequest, fmt::format("there is no `compose {}`; use {}", call.words[0],
+                                         fmt::format(fmt::runtime(instead), ns, service))};
+}
+
 Status run(const Invocation& call) {
   std::string word = call.words.empty() ? "" : call.words[0];
   for (const Subcommand& sub : kSubcommands) {
     if (sub.name != word) continue;
     auto project = project_of(call.options);
     return project ? sub.run(call, *project) : Status(project.error());
+  }
+  for (const auto& [name, instead] : kInstead) {
+    if (name == word) return missing(call, instead);
   }
   return Error(Code::kBadRequest, "usage: kubus compose up, down, ps, logs, config or build");
 }
@@ -166,15 +296,15 @@ extern const Verb kVerb{
     .name = "compose",
     .group = VerbGroup::kObjects,
     .summary = "Run applications from Docker Compose files",
-    .usage = {"compose up|down|config|build [-f FILE] [options]",
-              "compose ps|logs [SERVICE…] [options]"},
+    .usage = {"compose [-f FILE] up|down|ps|logs|config|build [SERVICE…] [options]"},
     .details =
         "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each "
         "volume a claim. `compose config` prints them. What can't be translated is reported "
         "with its line.",
     .examples = {{"kubus compose up"},
                  {"kubus compose up -f compose.yaml -f production.yaml --profile debug"},
-                 {"kubus compose logs web --follow"},
+                 {"kubus compose up web", "only web and what it depends on"},
+                 {"kubus compose logs -f web"},
                  {"kubus compose config > manifests.yaml", "to continue with Kubernetes manifests"},
                  {"kubus compose down --volumes"}},
     .declare = declare,

@@ -90,6 +90,48 @@ expect closed reaches my_db hidden
 expect closed reaches hidden my_db
 expect '"restartCount": 0' kubus get pod -n shop "$(pod_of once)" -o json
 
+say "service names limit a subcommand"
+mkdir "$work/some" "$work/some/a"
+cd "$work/some"
+cat >compose.yaml <<'YAML'
+x-idle: &idle {image: kubus.local/web:1, command: [-c, echo hello; sleep 1000], stop_grace_period: 0s}
+services:
+  a: {<<: *idle, depends_on: [base], volumes: [mine:/a, both:/b]}
+  b: {<<: *idle, volumes: [both:/b]}
+  base: *idle
+  typo: {<<: *idle, profiles: [bad], entrypoint: [htpd], restart: "no"}
+  loops: {<<: *idle, profiles: [bad], entrypoint: [htpd]}
+  sick: {<<: *idle, profiles: [bad], healthcheck: {test: echo no answer; false, interval: 1s}}
+volumes: {mine: , both: }
+YAML
+expect "deployment.apps/base created" up -d a
+refuse "not found" kubus get deployment b -n some
+expect "deployment.apps/b created" up b --remove-orphans
+for subcommand in up down ps logs config build; do refuse 'there is no service "wbe"' kubus compose "$subcommand" b wbe; done
+
+say "habits from Docker"
+# follows ARGUMENT…: 124 means that the command was still running after two seconds.
+follows() { timeout 2 "$bin/kubus" compose "$@" || echo "ended with $?"; }
+expect "ended with 124" follows logs -f a
+expect "ended with 124" follows -f compose.yaml logs -f a
+eventually 20 "a | hello" kubus compose logs -f compose.yaml a
+refuse "kubus exec -it -n some deployment/a" kubus compose exec a sh
+refuse "kubus rollout restart -n some deployment/a" kubus compose restart a
+
+say "down with a name leaves the rest"
+expect "persistentvolumeclaim/mine deleted" kubus compose down a --volumes
+refuse "not found" kubus get deployment a -n some
+for object in deployment/b deployment/base service/b pvc/both; do expect "${object#*/}" kubus get "$object" -n some; done
+
+say "up names the cause"
+refuse "executable file not found" up typo
+# failure SERVICE
+failure() { ! kubus compose up --timeout 2 "$1"; }
+eventually 30 "executable file not found" failure loops
+eventually 30 "its healthcheck failed: no answer" failure sick
+expect "namespace/some deleted" kubus compose down --volumes
+cd "$work/shop"
+
 say "build uses the first builder that works"
 mkdir builders
 printf '#!/bin/sh\nexit 1\n' >builders/docker
