@@ -99,6 +99,8 @@ services:
   a: {<<: *idle, depends_on: [base], volumes: [mine:/a, both:/b]}
   b: {<<: *idle, volumes: [both:/b]}
   base: *idle
+  one: {<<: *idle, ports: ["8099:80"]}
+  same_port: {<<: *idle, ports: ["8099:80"]}
   typo: {<<: *idle, profiles: [bad], entrypoint: [htpd], restart: "no"}
   loops: {<<: *idle, profiles: [bad], entrypoint: [htpd]}
   sick: {<<: *idle, profiles: [bad], healthcheck: {test: echo no answer; false, interval: 1s}}
@@ -107,6 +109,8 @@ YAML
 expect "deployment.apps/base created" up -d a
 refuse "not found" kubus get deployment b -n some
 expect "deployment.apps/b created" up b --remove-orphans
+expect "deployment.apps/one created" up one
+refuse 8099 up same_port
 for subcommand in up down ps logs config build; do refuse 'there is no service "wbe"' kubus compose "$subcommand" b wbe; done
 
 say "habits from Docker"
