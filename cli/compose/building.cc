@@ -4,12 +4,12 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/cluster/files.h"
-#include "cli/importing.h"
+#include "cli/objects/importing.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/image/name.h"
 #include "services/common/image/run_program.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "cli/command/session.h"
 #include "cli/compose/translate.h"
-#include "cli/session.h"
 
 namespace kubus::cli::compose {
 

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/cluster/files.h"
 #include "cli/compose/merge.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
@@ -10,6 +9,7 @@
 #include "schemas/lib/validation/validation.h"
 #include "services/common/image/name.h"
 #include "services/common/node/pod_options.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "cli/pod_streams.h"
-#include "cli/standard_stream.h"
+#include "cli/streams/pod_streams.h"
+#include "cli/streams/standard_stream.h"
 #include "services/common/bytestream/client.h"
 
 namespace kubus::cli::compose {

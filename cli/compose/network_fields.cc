@@ -6,15 +6,15 @@
 #include <fstream>
 #include <sstream>
 
-#include "cli/cluster/preflight.h"
+#include "cli/command/session.h"
 #include "cli/compose/merge.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
-#include "cli/session.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/node/pod_options.h"
+#include "services/common/os/addresses.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -5,11 +5,11 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/cluster/files.h"
 #include "cli/compose/extends.h"
 #include "cli/compose/merge.h"
-#include "cli/resources.h"
+#include "cli/objects/resources.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

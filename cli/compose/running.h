@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "agents/machine/session/waiting.h"
+#include "cli/command/session.h"
 #include "cli/compose/translate.h"
-#include "cli/session.h"
-#include "cli/waiting.h"
 
 namespace kubus::cli::compose {
 

@@ -5,12 +5,12 @@
 #include <boost/json/value.hpp>
 #include <filesystem>
 
-#include "cli/cluster/files.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
-#include "cli/resources.h"
+#include "cli/objects/resources.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/node/pod_options.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

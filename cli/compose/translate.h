@@ -8,12 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "cli/command/session.h"
 #include "cli/compose/project.h"
 #include "cli/compose/report.h"
 
-namespace kubus::cli {
-class Session;
-}
+namespace kubus::cli {}
 
 namespace kubus::cli::compose {
 

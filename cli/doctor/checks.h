@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster/preflight.h"
-#include "cli/session.h"
+#include "agents/machine/setup/preflight.h"
+#include "cli/command/session.h"
 
 namespace kubus::cli {
 

@@ -3,16 +3,16 @@
 
 #include <filesystem>
 
+#include "agents/machine/backups/schedule.h"
+#include "agents/machine/join/membership.h"
+#include "agents/machine/setup/certificates.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/upgrade/order.h"
 #include "bus/host/host.h"
-#include "cli/backups/schedule.h"
-#include "cli/cluster/certificates.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/files.h"
 #include "cli/doctor/checks.h"
-#include "cli/joining/membership.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/upgrade/order.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/os/files.h"
 #include "services/common/pki/pki.h"
 
 namespace kubus::cli {

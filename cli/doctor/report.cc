@@ -7,11 +7,11 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agents/machine/join/membership.h"
+#include "agents/machine/members/health.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
-#include "cli/joining/membership.h"
-#include "cli/members/health.h"
-#include "cli/stats.h"
-#include "cli/supervisor/supervisor.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"

@@ -3,7 +3,8 @@
 
 #include <string>
 
-#include "cli/cluster/config.h"
+#include "agents/machine/state/config.h"
+#include "cli/command/machine.h"
 
 namespace kubus::cli {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "bus/kit/feed.h"
-#include "cli/resources.h"
-#include "cli/session.h"
+#include "cli/command/session.h"
+#include "cli/objects/resources.h"
 
 namespace kubus::cli {
 

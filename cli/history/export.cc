@@ -5,7 +5,6 @@
 
 #include <cinttypes>
 #include <cstdio>
-#include <optional>
 
 namespace kubus::cli {
 
@@ -13,23 +12,6 @@ void print_progress(Revision at, Revision last) {
   std::string text =
       "revision " + std::to_string(at.value()) + " of " + std::to_string(last.value());
   write_unescaped(stderr, ::isatty(STDERR_FILENO) != 0 ? "\r" + text + " " : text + "\n");
-}
-
-Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& options) {
-  archive::FetchOptions fetch;
-  fetch.from = options.from;
-  fetch.to = options.to;
-  fetch.with_secrets = options.with_secrets;
-  fetch.paths = options.masked;
-  fetch.progress = options.progress;
-  fetch.source = session.source();
-  fetch.create = [path = options.path](const archive::FileHeader& header) {
-    return archive::FileWriter::create(path, header);
-  };
-  std::optional<archive::Fetch> running;
-  return session.await<archive::Fetched>([&](auto done) {
-    running.emplace(session.host().ports(), session.client(), std::move(fetch), std::move(done));
-  });
 }
 
 Status export_archive(Session& session, const ExportOptions& options) {

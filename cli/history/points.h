@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/session.h"
+#include "cli/command/session.h"
 #include "schemas/lib/options/options.h"
 
 namespace kubus::cli {

@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "cli/terminal.h"
+#include "cli/output/terminal.h"
 #include "services/common/replay/control.h"
 
 namespace kubus::cli {

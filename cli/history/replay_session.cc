@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "cli/command/private_replay.h"
 #include "cli/history/replay_keys.h"
 #include "services/common/replay/control.h"
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/history/private_replay.h"
-#include "cli/session.h"
+#include "cli/command/private_replay.h"
+#include "cli/command/session.h"
 
 namespace kubus::cli {
 

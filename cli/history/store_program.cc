@@ -6,9 +6,9 @@
 #include <cstdio>
 #include <cstring>
 
-#include "cli/cluster/files.h"
-#include "cli/cluster/preflight.h"
-#include "cli/supervisor/supervisor.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::cli {
 

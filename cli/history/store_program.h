@@ -4,7 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/cluster/layout.h"
+#include "agents/machine/state/layout.h"
+#include "cli/command/machine.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::cli {

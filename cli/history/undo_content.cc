@@ -7,7 +7,7 @@
 #include <set>
 
 #include "cli/history/events.h"
-#include "cli/object_reads.h"
+#include "cli/objects/object_reads.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"

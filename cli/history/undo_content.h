@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/command/session.h"
 #include "cli/history/undo_step.h"
-#include "cli/session.h"
 
 namespace kubus::cli {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/command/session.h"
 #include "cli/history/events.h"
 #include "cli/history/undo_step.h"
-#include "cli/session.h"
 
 namespace kubus::cli {
 

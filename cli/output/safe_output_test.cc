@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "cli/output/printer.h"
+#include "cli/objects/printer.h"
 
 namespace kubus::cli {
 namespace {

@@ -1,7 +1,7 @@
 #include <cstdio>
 
-#include "cli/applying.h"
-#include "cli/resources.h"
+#include "cli/objects/applying.h"
+#include "cli/objects/resources.h"
 
 namespace kubus::cli::verb_apply {
 namespace {
@@ -17,7 +17,7 @@ void declare(Options* options) {
 Status run(const Invocation& call) {
   auto manifests = manifests_of(call, "apply", Names::kRequired);
   if (!manifests) return manifests.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   ApplyOptions options{.field_manager = call.options.text("field-manager"),
                        .force = call.options.flag("force-conflicts"),

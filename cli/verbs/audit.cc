@@ -6,8 +6,8 @@
 #include "bus/kit/requests.h"
 #include "cli/history/fields.h"
 #include "cli/history/points.h"
+#include "cli/objects/resources.h"
 #include "cli/output/event_text.h"
-#include "cli/resources.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/printable.h"
@@ -266,7 +266,7 @@ class AuditLog {
 Status run(const Invocation& call) {
   auto filter = filter_of(call);
   if (!filter) return filter.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto since = parse_point("--since", call.options.text("since"),
                            (*session)->host().ports().clock.wall_ns());

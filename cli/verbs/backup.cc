@@ -3,10 +3,10 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/backups/schedule.h"
-#include "cli/backups/upload.h"
+#include "agents/machine/backups/schedule.h"
+#include "agents/machine/backups/upload.h"
+#include "agents/machine/supervisor/supervisor.h"
 #include "cli/history/export.h"
-#include "cli/supervisor/supervisor.h"
 #include "schemas/lib/base/duration.h"
 
 namespace kubus::cli::verb_backup {
@@ -67,7 +67,7 @@ Status run(const Invocation& call) {
   if (call.words.size() != (to ? 0 : 1))
     return Error(Code::kBadRequest,
                  "name one file, as in `kubus backup monday.kubus`, or give --to");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   Status saved = to ? save_at_destination(**session, options)
                     : export_archive(**session, {.path = call.words[0],

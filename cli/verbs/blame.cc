@@ -6,9 +6,9 @@
 
 #include "cli/history/events.h"
 #include "cli/history/points.h"
+#include "cli/objects/printer.h"
+#include "cli/objects/resources.h"
 #include "cli/output/event_text.h"
-#include "cli/output/printer.h"
-#include "cli/resources.h"
 #include "schemas/bus/event_generated.h"
 
 namespace kubus::cli::verb_blame {
@@ -64,7 +64,7 @@ Status run(const Invocation& call) {
   auto key = one_object(call, "blame");
   if (!key) return key.error();
   if (Status s = require_content(*key->kind); !s) return s;
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();

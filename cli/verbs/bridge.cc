@@ -3,9 +3,9 @@
 #include <cerrno>
 #include <cstring>
 
-#include "cli/cluster/config.h"
-#include "cli/cluster/preflight.h"
-#include "cli/verb.h"
+#include "agents/machine/state/config.h"
+#include "cli/command/verb.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::cli::verb_bridge {
 namespace {

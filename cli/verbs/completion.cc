@@ -1,8 +1,8 @@
-#include "cli/completion.h"
+#include "cli/command/completion.h"
 
 #include <iostream>
 
-#include "cli/verb.h"
+#include "cli/command/verb.h"
 
 namespace kubus::cli::verb_completion {
 

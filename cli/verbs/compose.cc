@@ -9,7 +9,7 @@
 #include "cli/compose/building.h"
 #include "cli/compose/logs.h"
 #include "cli/compose/running.h"
-#include "cli/output/printer.h"
+#include "cli/objects/printer.h"
 #include "schemas/lib/codec/yaml.h"
 
 namespace kubus::cli::verb_compose {
@@ -156,7 +156,7 @@ Status build_images(const Invocation& call, Session& session,
 Status build(const Invocation& call, const compose::Project& project) {
   auto translation = named_part(call, project, false);
   if (!translation) return translation.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   return build_images(call, **session, *translation, true);
 }
@@ -166,7 +166,7 @@ Status up(const Invocation& call, const compose::Project& project) {
   if (!translation) return translation.error();
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   compose::PortSurroundings around{{},
                                    {},
@@ -187,7 +187,7 @@ Status up(const Invocation& call, const compose::Project& project) {
 Status down(const Invocation& call, const compose::Project& project) {
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   Deadline deadline(**session, *timeout);
   if (Status s = check_services(call, project, &**session); !s) return s;
@@ -211,7 +211,7 @@ Result<std::vector<Object>> named_pods(const Invocation& call, const compose::Pr
 }
 
 Status ps(const Invocation& call, const compose::Project& project) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto pods = named_pods(call, project, **session);
   if (!pods) return pods.error();
@@ -226,7 +226,7 @@ Status logs(const Invocation& given, const compose::Project& project) {
     if (is_followed(call.options, value)) call.words.push_back(value);
   }
   bool follow = call.options.flag("follow") || call.words.size() > given.words.size();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto pods = named_pods(call, project, **session);
   if (!pods) return pods.error();

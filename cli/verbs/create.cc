@@ -1,8 +1,8 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/manifests.h"
-#include "cli/object_reads.h"
+#include "cli/objects/manifests.h"
+#include "cli/objects/object_reads.h"
 
 namespace kubus::cli::verb_create {
 namespace {
@@ -28,7 +28,7 @@ Result<std::string> create(Session& session, const Manifest& m, bool dry_run) {
 Status run(const Invocation& call) {
   auto manifests = manifests_of(call, "create", Names::kMayBeGenerated);
   if (!manifests) return manifests.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   bool dry_run = call.options.flag("dry-run");
   for (const Manifest& m : *manifests) {

@@ -5,10 +5,10 @@
 #include <cstdio>
 #include <cstring>
 
-#include "cli/decode/payload.h"
+#include "cli/command/session.h"
+#include "cli/objects/resources.h"
+#include "cli/output/payload.h"
 #include "cli/output/pretty_json.h"
-#include "cli/resources.h"
-#include "cli/session.h"
 
 namespace kubus::cli::verb_decode {
 namespace {
@@ -74,7 +74,7 @@ Status decode_input(const Invocation& call, PayloadReader* reader, std::optional
 }
 
 Status decode_live(const Invocation& call, PayloadReader* reader, std::optional<Form> form) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   std::string subject = call.options.text("subscribe");
   const std::string& prefix = (*session)->client().subjects().prefix();

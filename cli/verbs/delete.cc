@@ -1,8 +1,8 @@
 #include <cstdio>
 
-#include "cli/changes.h"
-#include "cli/manifests.h"
-#include "cli/waiting.h"
+#include "agents/machine/session/waiting.h"
+#include "cli/objects/changes.h"
+#include "cli/objects/manifests.h"
 #include "schemas/bus/envelope_generated.h"
 
 namespace kubus::cli::verb_delete {
@@ -66,7 +66,7 @@ Result<bool> remove(Session& session, const ObjectKey& key, const OptionValues& 
 Status run(const Invocation& call) {
   auto how = propagation(call.options.text("cascade"));
   if (!how) return how.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto keys = targets(call, **session);
   if (!keys) return keys.error();

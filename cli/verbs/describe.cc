@@ -4,8 +4,8 @@
 #include <cstdio>
 
 #include "cli/history/points.h"
-#include "cli/object_reads.h"
-#include "cli/output/printer.h"
+#include "cli/objects/object_reads.h"
+#include "cli/objects/printer.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -131,7 +131,7 @@ Status describe_events(Session& session, const Object& object, const ReadPoint& 
 Status run(const Invocation& call) {
   auto selections = selections_of(call);
   if (!selections) return selections.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();

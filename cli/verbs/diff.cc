@@ -6,9 +6,9 @@
 
 #include "cli/history/fields.h"
 #include "cli/history/points.h"
-#include "cli/object_reads.h"
+#include "cli/objects/object_reads.h"
 #include "cli/output/safe_output.h"
-#include "cli/terminal.h"
+#include "cli/output/terminal.h"
 
 namespace kubus::cli::verb_diff {
 namespace {
@@ -167,7 +167,7 @@ void print_changes(const Objects& before, const Objects& after, Printer* printer
 Status run(const Invocation& call) {
   auto kinds = selections(call);
   if (!kinds) return kinds.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto comparison = comparison_of(**session, call);
   if (!comparison) return comparison.error();

@@ -1,7 +1,7 @@
 #include <cstdio>
 
+#include "cli/command/verb.h"
 #include "cli/doctor/report.h"
-#include "cli/verb.h"
 
 namespace kubus::cli::verb_doctor {
 namespace {

@@ -1,9 +1,9 @@
 #include <cstdio>
 
-#include "cli/cluster/config.h"
-#include "cli/cluster/leftovers.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/verb.h"
+#include "agents/machine/setup/leftovers.h"
+#include "agents/machine/state/config.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/command/verb.h"
 
 namespace kubus::cli::verb_down {
 namespace {

@@ -1,5 +1,5 @@
-#include "cli/draining.h"
-#include "cli/verb.h"
+#include "cli/command/verb.h"
+#include "cli/objects/draining.h"
 
 namespace kubus::cli::verb_drain {
 namespace {
@@ -8,7 +8,7 @@ Status run(const Invocation& call) {
   if (call.words.empty()) return Error(Code::kBadRequest, "name a node, as in `kubus drain n1`");
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   Deadline deadline(**session, *timeout);
   for (const std::string& node : call.words) {

@@ -2,11 +2,11 @@
 #include <cstdio>
 
 #include "bus/kit/event_filter.h"
+#include "cli/command/session.h"
+#include "cli/history/event_printer.h"
+#include "cli/history/event_reader.h"
 #include "cli/history/points.h"
-#include "cli/resources.h"
-#include "cli/session.h"
-#include "cli/watch/event_printer.h"
-#include "cli/watch/event_reader.h"
+#include "cli/objects/resources.h"
 
 namespace kubus::cli::verb_events {
 namespace {
@@ -108,7 +108,7 @@ Status run(const Invocation& call) {
   bool follow = call.options.flag("follow");
   if (follow && !call.options.text("until").empty())
     return Error(Code::kBadRequest, "-f can't be combined with --until");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   bus::LaneId lane = filters->size() == 1 ? filters->front().lane() : bus::LaneId{};
   auto span = span_of(**session, call, lane);

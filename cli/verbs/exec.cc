@@ -1,8 +1,8 @@
 #include <cstdio>
 
-#include "cli/pod_streams.h"
-#include "cli/standard_stream.h"
-#include "cli/terminal.h"
+#include "cli/output/terminal.h"
+#include "cli/streams/pod_streams.h"
+#include "cli/streams/standard_stream.h"
 #include "services/common/bytestream/client.h"
 
 namespace kubus::cli::verb_exec {
@@ -93,7 +93,7 @@ Status run(const Invocation& call) {
   }
   connect.err = !connect.tty;
   bool in = connect.in, tty = connect.tty;
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();

@@ -1,7 +1,7 @@
 #include "cli/history/export.h"
+#include "cli/command/session.h"
 #include "cli/history/redaction.h"
 #include "cli/history/text_replay.h"
-#include "cli/session.h"
 #include "schemas/lib/schema/registry.h"
 
 namespace kubus::cli::verb_export {
@@ -49,7 +49,7 @@ Status run(const Invocation& call) {
   bool secrets = call.options.flag("with-secrets");
   if (secrets && (call.options.flag("redact") || call.options.has("mask")))
     return Error(Code::kBadRequest, "--with-secrets can't be combined with --redact or --mask");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto range = range_of(**session, call.options.text("from"), call.options.text("to"));
   if (!range) return range.error();

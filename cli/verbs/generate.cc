@@ -1,8 +1,8 @@
 #include <cstdio>
 
-#include "cli/cluster/files.h"
-#include "cli/reference.h"
-#include "cli/verb.h"
+#include "cli/command/reference.h"
+#include "cli/command/verb.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_generate {
 namespace {

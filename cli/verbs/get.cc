@@ -1,8 +1,8 @@
 #include <cstdio>
 
 #include "cli/history/points.h"
-#include "cli/object_reads.h"
-#include "cli/output/printer.h"
+#include "cli/objects/object_reads.h"
+#include "cli/objects/printer.h"
 
 namespace kubus::cli::verb_get {
 namespace {
@@ -21,7 +21,7 @@ Status run(const Invocation& call) {
   if (!output) return output.error();
   auto selections = selections_of(call);
   if (!selections) return selections.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();

@@ -3,11 +3,11 @@
 #include <cstdio>
 #include <vector>
 
+#include "cli/command/session.h"
 #include "cli/history/events.h"
 #include "cli/history/fields.h"
 #include "cli/history/points.h"
 #include "cli/output/event_text.h"
-#include "cli/session.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 
@@ -70,7 +70,7 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "-o must be diff, line or json");
   auto key = one_object(call, "history");
   if (!key) return key.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   VersionRange range;
   range.limit = static_cast<uint32_t>(call.options.number("limit"));

@@ -3,18 +3,19 @@
 #include <cstdio>
 #include <set>
 
+#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/session/waiting.h"
 #include "bus/kit/requests.h"
-#include "cli/changes.h"
-#include "cli/cluster/files.h"
-#include "cli/importing.h"
-#include "cli/output/printer.h"
-#include "cli/waiting.h"
+#include "cli/command/session.h"
+#include "cli/objects/changes.h"
+#include "cli/objects/importing.h"
+#include "cli/objects/printer.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/containerd/containerd.h"
 #include "services/common/image/image.h"
 #include "services/common/image/name.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_image {
 namespace {
@@ -57,7 +58,7 @@ Status import(const Invocation& call) {
   if (!config) return config.error();
   if (Status s = check_can_import(layout); !s) return s;
   if (config->joined()) return import_here(call, layout);
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     const std::string& file = call.words[i];
@@ -84,7 +85,7 @@ std::string joined(const std::vector<std::string>& words) {
 
 Status list(const Invocation& call) {
   constexpr size_t kShownDigest = 19;  // "sha256:" and 12 digits, which are enough to compare
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto page = (*session)->list_all(images(), "", "", "");
   if (!page) return page.error();
@@ -183,7 +184,7 @@ Status remove_one(Session& session, const Invocation& call, const std::string& g
 
 Status remove(const Invocation& call) {
   if (call.words.size() < 2) return Error(Code::kBadRequest, kUsage);
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     if (Status s = remove_one(**session, call, call.words[i]); !s) return s;

@@ -1,17 +1,17 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/files.h"
-#include "cli/cluster/leftovers.h"
-#include "cli/cluster/preflight.h"
-#include "cli/cluster/prepare.h"
-#include "cli/joining/joining.h"
-#include "cli/joining/plane_token.h"
-#include "cli/node_options.h"
-#include "cli/starting.h"
-#include "cli/supervisor/supervisor.h"
+#include "agents/machine/join/joining.h"
+#include "agents/machine/join/plane_token.h"
+#include "agents/machine/setup/leftovers.h"
+#include "agents/machine/setup/prepare.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/node_options.h"
+#include "cli/cluster/starting.h"
 #include "schemas/lib/token/join.h"
+#include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_join {
 namespace {

@@ -1,5 +1,5 @@
-#include "cli/pod_streams.h"
-#include "cli/standard_stream.h"
+#include "cli/streams/pod_streams.h"
+#include "cli/streams/standard_stream.h"
 #include "schemas/lib/base/duration.h"
 #include "services/common/bytestream/client.h"
 
@@ -39,7 +39,7 @@ Result<wire::ConnectT> connect_of(const Invocation& call, int64_t now_ns) {
 Status run(const Invocation& call) {
   if (call.words.size() != 1)
     return Error(Code::kBadRequest, "name a Pod or its owner, as in `kubus logs deployment/web`");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   bus::Host& host = (*session)->host();
   auto connect = connect_of(call, host.ports().clock.wall_ns());

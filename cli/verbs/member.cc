@@ -1,8 +1,8 @@
 #include <cstdio>
 
-#include "cli/joining/plane_token.h"
-#include "cli/members/changes.h"
-#include "cli/members/health.h"
+#include "agents/machine/join/plane_token.h"
+#include "agents/machine/members/changes.h"
+#include "agents/machine/members/health.h"
 
 namespace kubus::cli::verb_member {
 namespace {
@@ -55,7 +55,7 @@ Status run(const Invocation& call) {
   bool valid = what == "remove" ? call.words.size() == 2
                                 : call.words.size() <= 1 && (what == "list" || what == "recover");
   if (!valid) return Error(Code::kBadRequest, "usage: kubus member list, remove NAME or recover");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   if (!is_replicated((*session)->layout())) {
     return Error(Code::kNotFound,

@@ -1,10 +1,10 @@
 #include <cstdio>
 
+#include "agents/machine/members/changes.h"
+#include "agents/machine/state/control_plane.h"
 #include "bus/kit/requests.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/draining.h"
-#include "cli/members/changes.h"
-#include "cli/verb.h"
+#include "cli/command/verb.h"
+#include "cli/objects/draining.h"
 
 namespace kubus::cli::verb_node {
 namespace {
@@ -51,7 +51,7 @@ void declare(Options* options) {
 Status run(const Invocation& call) {
   if (call.words.size() < 2 || call.words[0] != "remove")
     return Error(Code::kBadRequest, "usage: kubus node remove NAME…");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     if (Status s = remove(**session, call.words[i], call); !s) return s;

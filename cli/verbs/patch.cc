@@ -1,8 +1,8 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/changes.h"
-#include "cli/cluster/files.h"
+#include "cli/objects/changes.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_patch {
 namespace {
@@ -36,7 +36,7 @@ Status run(const Invocation& call) {
   if (!text) return text.error();
   auto type = type_of(call);
   if (!type) return type.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto keys = selected_keys(**session, call);
   if (!keys) return keys.error();

@@ -2,8 +2,8 @@
 #include <cstdio>
 #include <list>
 
-#include "cli/forward/local_ports.h"
-#include "cli/pod_streams.h"
+#include "cli/streams/local_ports.h"
+#include "cli/streams/pod_streams.h"
 #include "services/common/bytestream/bridge.h"
 #include "services/common/bytestream/client.h"
 #include "services/common/bytestream/tickets.h"
@@ -105,7 +105,7 @@ Status run(const Invocation& call) {
       return Error(Code::kBadRequest, "\"" + call.words[i] + "\" must be LOCAL:REMOTE or a port");
     pairs.push_back(*pair);
   }
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();

@@ -1,8 +1,8 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/resources.h"
-#include "cli/session.h"
+#include "cli/command/session.h"
+#include "cli/objects/resources.h"
 #include "schemas/bus/envelope_generated.h"
 
 namespace kubus::cli::verb_purge {
@@ -50,7 +50,7 @@ Status run(const Invocation& call) {
   const Selection& s = selections->front();
   ObjectKey key = s.key(s.names[0]);
   std::string shown = display_name(*key.kind, key.name);
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   bool confirmed = call.options.flag("yes");
   auto done = purge(**session, key, call, paths, !confirmed);

@@ -2,14 +2,14 @@
 
 #include <cstdio>
 
-#include "cli/cluster/files.h"
+#include "cli/command/private_replay.h"
+#include "cli/command/session.h"
 #include "cli/history/export.h"
-#include "cli/history/private_replay.h"
 #include "cli/history/replay_session.h"
 #include "cli/history/text_replay.h"
-#include "cli/resources.h"
-#include "cli/session.h"
+#include "cli/objects/resources.h"
 #include "services/common/history/file/file.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_replay {
 namespace {
@@ -48,7 +48,7 @@ Status control(const Invocation& call) {
   std::string command;
   for (size_t i = 2; i < call.words.size(); ++i)
     command += (command.empty() ? "" : " ") + call.words[i];
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto answer = send_command(**session, call.words[1], command);
   if (!answer) return answer.error();
@@ -74,7 +74,7 @@ Status print(const Invocation& call, const replay::Speed& speed) {
                          .name = name_of(call, "r" + std::to_string(::getpid()))};
   if (play.output != "line" && play.output != "json" && play.output != "none")
     return Error(Code::kBadRequest, "-o must be line, json or none");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto range = range_of(**session, call.options.text("from"), call.options.text("to"));
   if (!range) return range.error();
@@ -127,7 +127,7 @@ Result<PrivateReplayOptions> private_options(const Invocation& call, Session* li
 Status serve(const Invocation& call) {
   std::unique_ptr<Session> live;
   if (call.options.text("file").empty()) {
-    auto session = Session::open(call);
+    auto session = open_session(call);
     if (!session) return session.error();
     live = *std::move(session);
   }

@@ -1,11 +1,11 @@
 #include <cstdio>
 
-#include "cli/cluster/config.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/files.h"
+#include "agents/machine/state/config.h"
+#include "agents/machine/state/control_plane.h"
 #include "cli/history/points.h"
 #include "cli/history/store_program.h"
 #include "services/common/history/file/file.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_restore {
 namespace {

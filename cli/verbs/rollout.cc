@@ -3,12 +3,12 @@
 #include <cstdio>
 #include <iostream>
 
+#include "agents/machine/session/waiting.h"
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
-#include "cli/changes.h"
-#include "cli/rollouts.h"
-#include "cli/session.h"
-#include "cli/waiting.h"
+#include "cli/command/session.h"
+#include "cli/objects/changes.h"
+#include "cli/objects/rollouts.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
@@ -213,7 +213,7 @@ Status run(const Invocation& call) {
     if (sub.name != word) continue;
     auto selections = selections_of(rest);
     if (!selections) return selections.error();
-    auto session = Session::open(rest);
+    auto session = open_session(rest);
     if (!session) return session.error();
     for (const Selection& s : *selections) {
       if (!has_rollouts(*s.kind) || s.names.empty())

@@ -1,7 +1,7 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/changes.h"
+#include "cli/objects/changes.h"
 
 namespace kubus::cli::verb_scale {
 namespace {
@@ -40,7 +40,7 @@ Status scale(Session& session, const ObjectKey& key, const OptionValues& options
 Status run(const Invocation& call) {
   auto selections = selections_of(call);
   if (!selections) return selections.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (const Selection& s : *selections) {
     if (s.names.empty())

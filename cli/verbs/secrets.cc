@@ -1,10 +1,10 @@
 #include <cstdio>
 
+#include "agents/machine/join/plane_token.h"
+#include "agents/machine/members/keys.h"
 #include "bus/kit/requests.h"
-#include "cli/joining/plane_token.h"
-#include "cli/members/keys.h"
-#include "cli/resources.h"
-#include "cli/session.h"
+#include "cli/command/session.h"
+#include "cli/objects/resources.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/secrets/keyring.h"
@@ -99,7 +99,7 @@ Status run(const Invocation& call) {
   std::string word = call.words.empty() ? "keys" : call.words[0];
   if (call.words.size() > 1 || (word != "keys" && word != "rotate" && word != "drop-old"))
     return Error(Code::kBadRequest, "usage: kubus secrets keys, rotate or drop-old");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   if (word == "keys") return keys_of(**session);
   if (word == "drop-old") return drop_old(**session);

@@ -3,14 +3,14 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/cluster/certificates.h"
-#include "cli/cluster/config.h"
-#include "cli/cluster/files.h"
-#include "cli/joining/membership.h"
-#include "cli/members/health.h"
-#include "cli/stats.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/verb.h"
+#include "agents/machine/join/membership.h"
+#include "agents/machine/members/health.h"
+#include "agents/machine/setup/certificates.h"
+#include "agents/machine/state/config.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/stats.h"
+#include "cli/command/verb.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_status {
 namespace {

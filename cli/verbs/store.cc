@@ -1,5 +1,5 @@
+#include "cli/command/verb.h"
 #include "cli/history/store_program.h"
-#include "cli/verb.h"
 
 namespace kubus::cli::verb_store {
 namespace {

@@ -4,12 +4,12 @@
 #include <limits>
 #include <optional>
 
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
 #include "bus/kit/requests.h"
 #include "bus/nats/jetstream.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/files.h"
-#include "cli/session.h"
-#include "cli/supervisor/supervisor.h"
+#include "cli/command/session.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_stream {
 namespace {
@@ -105,7 +105,7 @@ Status remove(Session& session, StreamAccount& account) {
 
 // kubus-stream notices the deletion and creates the stream again from the history.
 Status rebuild(const Invocation& call) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto account = open_account(**session);
   if (!account) return account.error();
@@ -127,7 +127,7 @@ Status enable(const Invocation& call, const Layout& layout, ClusterConfig config
     std::printf("the next `kubus up` creates the stream\n");
     return {};
   }
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   // The supervisor creates the credentials.
   auto& clock = (*session)->host().ports().clock;
@@ -141,7 +141,7 @@ Status enable(const Invocation& call, const Layout& layout, ClusterConfig config
 Status disable(const Invocation& call, const Layout& layout, ClusterConfig config) {
   if (!config.stream) return Error(Code::kBadRequest, "this cluster has no stream");
   if (call.options.flag("delete")) {
-    auto session = Session::open(call);
+    auto session = open_session(call);
     if (!session) return session.error();
     auto account = open_account(**session);
     if (!account) return account.error();
@@ -172,7 +172,7 @@ Status run(const Invocation& call) {
     return Error(Code::kUnavailable,
                  "this cluster has no stream; `kubus stream enable` creates it");
   if (what == "rebuild") return rebuild(call);
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   return print_state(**session, kTimeout);
 }

@@ -4,15 +4,15 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/cluster/files.h"
 #include "cli/doctor/redacted_text.h"
 #include "cli/doctor/report.h"
-#include "cli/history/child_process.h"
 #include "cli/history/export.h"
 #include "cli/history/points.h"
 #include "cli/history/redaction.h"
 #include "schemas/lib/options/program.h"
 #include "services/common/image/run_program.h"
+#include "services/common/os/child_process.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_support_bundle {
 namespace {
@@ -65,7 +65,7 @@ Status add_texts(const Layout& layout, const ClusterConfig& config, const fs::pa
 }
 
 Status add_history(const Invocation& call, const fs::path& to) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto range = history_range(**session, {});
   if (!range) return range.error();

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/changes.h"
+#include "cli/objects/changes.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::cli::verb_taint {
@@ -102,7 +102,7 @@ Status run(const Invocation& call) {
   }
   if (changes.empty())
     return Error(Code::kBadRequest, "name a taint: KEY=VALUE:EFFECT sets, KEY- removes");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto keys = selected_keys(**session, for_nodes(call, nodes));
   if (!keys) return keys.error();

@@ -3,19 +3,19 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "agents/machine/join/api.h"
+#include "agents/machine/join/plane_token.h"
+#include "agents/machine/members/changes.h"
+#include "agents/machine/setup/places.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
 #include "bus/kit/requests.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/files.h"
-#include "cli/cluster/places.h"
-#include "cli/cluster/preflight.h"
-#include "cli/joining/api.h"
-#include "cli/joining/plane_token.h"
-#include "cli/members/changes.h"
-#include "cli/session.h"
-#include "cli/supervisor/supervisor.h"
+#include "cli/command/session.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
+#include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_token {
 namespace {
@@ -93,7 +93,7 @@ Status create(const Invocation& call) {
   const std::string& api_address = call.options.text("api-address");
   if (!for_plane && !api_address.empty())
     return Error(Code::kBadRequest, "--api-address needs --control-plane");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
@@ -123,7 +123,7 @@ Status create(const Invocation& call) {
 }
 
 Status list(const Invocation& call) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto page =
       (*session)->list_all(secrets(), "kube-system", "", "type=bootstrap.kubernetes.io/token");
@@ -142,7 +142,7 @@ Status list(const Invocation& call) {
 
 Status remove(const Invocation& call) {
   if (call.words.size() < 2) return Error(Code::kBadRequest, "usage: kubus token delete ID…");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     std::string id = call.words[i].substr(0, call.words[i].find('.'));

@@ -2,10 +2,10 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/output/printer.h"
-#include "cli/resources.h"
-#include "cli/session.h"
-#include "cli/stats.h"
+#include "cli/cluster/stats.h"
+#include "cli/command/session.h"
+#include "cli/objects/printer.h"
+#include "cli/objects/resources.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
@@ -134,7 +134,7 @@ Status run(const Invocation& call) {
   bool of_pods = s.kind->resource == "pods";
   if (selections->size() > 1 || !s.kind->group.empty() || (!of_pods && s.kind->resource != "nodes"))
     return Error(Code::kBadRequest, "`kubus top` shows nodes or pods");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   std::string labels = of_pods ? "" : call.options.text("selector");
   auto page = (*session)->list_all(schema::builtin_kind("", "nodes"), "", labels, "");

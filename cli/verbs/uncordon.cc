@@ -1,4 +1,4 @@
-#include "cli/changes.h"
+#include "cli/objects/changes.h"
 
 namespace kubus::cli::verb_uncordon {
 

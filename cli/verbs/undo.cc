@@ -7,10 +7,10 @@
 #include <map>
 
 #include "cli/history/undo_plan.h"
+#include "cli/objects/resources.h"
 #include "cli/output/event_text.h"
 #include "cli/output/safe_output.h"
-#include "cli/resources.h"
-#include "cli/terminal.h"
+#include "cli/output/terminal.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
@@ -166,7 +166,7 @@ Status run(const Invocation& call) {
   auto [end, code] = std::from_chars(word.data(), word.data() + word.size(), revision);
   if (code != std::errc() || end != word.data() + word.size() || revision == 0)
     return Error(Code::kBadRequest, "name one revision, as in `kubus undo 1200`");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto plan = plan_undo(**session, revision);
   if (!plan) return plan.error();

@@ -8,23 +8,23 @@
 #include <filesystem>
 #include <utility>
 
-#include "cli/cluster/cloud_settings.h"
-#include "cli/cluster/control_plane.h"
-#include "cli/cluster/history_limits.h"
-#include "cli/cluster/places.h"
-#include "cli/cluster/preflight.h"
-#include "cli/cluster/prepare.h"
-#include "cli/cluster/queue_server.h"
-#include "cli/fixed_settings.h"
-#include "cli/joining/membership.h"
-#include "cli/node_options.h"
-#include "cli/readiness.h"
-#include "cli/starting.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/verb.h"
+#include "agents/machine/join/membership.h"
+#include "agents/machine/setup/places.h"
+#include "agents/machine/setup/prepare.h"
+#include "agents/machine/setup/queue_server.h"
+#include "agents/machine/state/cloud_settings.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/history_limits.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/fixed_settings.h"
+#include "cli/cluster/node_options.h"
+#include "cli/cluster/readiness.h"
+#include "cli/cluster/starting.h"
+#include "cli/command/verb.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/history/retention.h"
+#include "services/common/os/addresses.h"
 
 namespace kubus::cli::verb_up {
 namespace {

@@ -1,15 +1,16 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "agents/machine/join/membership.h"
+#include "agents/machine/members/health.h"
+#include "agents/machine/session/waiting.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/upgrade/order.h"
+#include "agents/machine/upgrade/programs.h"
+#include "agents/machine/upgrade/restart.h"
 #include "bus/kit/informer.h"
-#include "cli/conditions.h"
-#include "cli/joining/membership.h"
-#include "cli/members/health.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/upgrade/order.h"
-#include "cli/upgrade/programs.h"
-#include "cli/upgrade/restart.h"
-#include "cli/waiting.h"
+#include "cli/command/session.h"
+#include "cli/objects/conditions.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/http/http.h"
@@ -220,7 +221,7 @@ Status upgrade_others(Session& session, const Invocation& call, const std::strin
 
 Status run(const Invocation& call) {
   if (auto timeout = timeout_of(call); !timeout) return timeout.error();
-  auto opened = Session::open(call);
+  auto opened = open_session(call);
   if (!opened) return opened.error();
   Session& session = **opened;
   auto config = read_config(session.layout());

@@ -1,94 +1,17 @@
-#include <unistd.h>
-
-#include <cstdio>
-
-#include "cli/cluster/control_plane.h"
-#include "cli/joining/api.h"
-#include "cli/joining/https.h"
-#include "cli/joining/membership.h"
-#include "cli/supervisor/supervisor.h"
-#include "cli/upgrade/order.h"
-#include "cli/upgrade/programs.h"
-#include "cli/upgrade/restart.h"
+#include "agents/machine/daemons/daemons.h"
+#include "cli/command/verb.h"
 
 namespace kubus::cli::verb_upgrade_machine {
-namespace {
-
-// Any machine of the control plane may have sent the order.
-Result<std::vector<std::string>> sources(const Layout& layout, const ClusterConfig& config) {
-  auto list = read_machine_list(layout);
-  if (!list) return list.error();
-  std::vector<std::string> out;
-  for (const PlaneMachine& machine : list->machines) out.push_back(machine.address);
-  if (out.empty()) out.push_back(config.server.substr(0, config.server.find(':')));
-  return out;
-}
-
-Status fetch(const Layout& layout, const ClusterConfig& config, const UpgradeOrder& order,
-             StagedPrograms* staged) {
-  constexpr int kOk = 200;
-  auto hosts = sources(layout, config);
-  if (!hosts) return hosts.error();
-  std::string failures;
-  for (const std::string& host : *hosts) {
-    std::string server = ClusterAddress{host, order.port}.str();
-    auto answer = request_https({.ca_file = layout.pki("ca.crt"),
-                                 .certificate_file = layout.pki("node.crt"),
-                                 .key_file = layout.pki("node.key")},
-                                server, kProgramsPath + order.digest);
-    if (answer && answer->status == kOk) return staged->unpack(answer->body, order.digest);
-    failures += (failures.empty() ? "" : "; ") + server + ": " +
-                (answer ? "status " + std::to_string(answer->status) : answer.error().message);
-  }
-  return Error(Code::kUnavailable, "cannot fetch the programs from " + failures);
-}
-
-Status upgrade(Session& session, const ClusterConfig& config, std::string_view order_text) {
-  auto order = parse_upgrade_order(order_text);
-  if (!order) return order.error();
-  std::string installation = own_installation();
-  bool service = runs_as_service(session.layout());
-  StagedPrograms staged(installation);
-  if (Status s = fetch(session.layout(), config, *order, &staged); !s) return s;
-  if (Status s = staged.exchange(); !s) return s;
-  Status started = restart_components(session, installation, service);
-  if (started) return {};
-  Status reverted = staged.exchange();
-  if (reverted) reverted = restart_components(session, installation, service);
-  return Error(Code::kUnavailable,
-               started.error().message +
-                   (reverted ? "\nIt runs its previous programs again"
-                             : "\nIts previous programs failed too: " + reverted.error().message));
-}
-
-// Continues in the background, to outlive the supervisor that it restarts.
-Status run(const Invocation& call) {
-  Layout layout = layout_of(call.options.text("state"));
-  auto config = read_config(layout);
-  if (!config) return config.error();
-  if (::daemon(0, 0) != 0) return Error(Code::kInternal, "cannot start a process for the upgrade");
-  print_to(layout.logs() + "/upgrade.log");
-  if (!take_lock(upgrade_lock(layout))) return {};
-  auto session = open_as_node(layout, *config);
-  if (!session) return session.error();
-  auto node = (*session)->get(node_key(config->node));
-  if (!node) return node.error();
-  auto order = node->annotation(kUpgradeOrder);
-  if (!order) return {};
-  Status done = upgrade(**session, *config, *order);
-  std::string error = done ? "" : done.error().message;
-  std::printf("%s: %s\n", std::string(*order).c_str(), done ? "upgraded" : error.c_str());
-  return annotate_upgrade(**session, config->node, "", error);
-}
-
-}  // namespace
 
 extern const Verb kVerb{
     .name = "upgrade-machine",
     .group = VerbGroup::kHidden,
     .summary = "Replace this machine's programs as `kubus upgrade` has requested",
     .usage = {"upgrade-machine --state DIR"},
-    .run = run,
+    .run =
+        [](const Invocation& call) {
+          return upgrade_machine(layout_of(call.options.text("state")));
+        },
 };
 
 }  // namespace kubus::cli::verb_upgrade_machine

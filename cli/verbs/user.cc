@@ -4,13 +4,13 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "agents/machine/bus_users/credentials.h"
+#include "agents/machine/state/passwords.h"
 #include "bus/kit/requests.h"
-#include "cli/cluster/files.h"
-#include "cli/cluster/passwords.h"
-#include "cli/output/printer.h"
-#include "cli/resources.h"
-#include "cli/session.h"
-#include "cli/users/credentials.h"
+#include "cli/command/session.h"
+#include "cli/objects/printer.h"
+#include "cli/objects/resources.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_user {
 namespace {
@@ -86,7 +86,7 @@ Status create(const Invocation& call) {
   auto may = rights_of(call);
   if (!may) return may.error();
   if (!out.empty() && exists(out)) return Error(Code::kBadRequest, out + " exists already");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
@@ -117,7 +117,7 @@ Status create(const Invocation& call) {
 }
 
 Status list(const Invocation& call) {
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto page = (*session)->list_all(users(), "", "", "");
   if (!page) return page.error();
@@ -132,7 +132,7 @@ Status list(const Invocation& call) {
 
 Status remove(const Invocation& call) {
   if (call.words.size() < 2) return Error(Code::kBadRequest, "usage: kubus user delete NAME…");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     auto answer =

@@ -1,8 +1,9 @@
 #include <cstdio>
 
-#include "cli/changes.h"
-#include "cli/conditions.h"
-#include "cli/waiting.h"
+#include "agents/machine/session/waiting.h"
+#include "cli/command/session.h"
+#include "cli/objects/changes.h"
+#include "cli/objects/conditions.h"
 
 namespace kubus::cli::verb_wait {
 namespace {
@@ -47,7 +48,7 @@ Status run(const Invocation& call) {
   if (!test) return test.error();
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto keys = selected_keys(**session, call);
   if (!keys) return keys.error();

@@ -6,13 +6,13 @@
 
 #include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
+#include "cli/command/session.h"
 #include "cli/history/points.h"
 #include "cli/history/replay_keys.h"
+#include "cli/history/screen.h"
+#include "cli/objects/resources.h"
 #include "cli/output/event_text.h"
 #include "cli/output/safe_output.h"
-#include "cli/resources.h"
-#include "cli/session.h"
-#include "cli/watch/screen.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
@@ -177,7 +177,7 @@ Status show_live(Session& session, View& view) {
 
 Status run(const Invocation& call) {
   if (!call.words.empty()) return Error(Code::kBadRequest, "watch takes no arguments");
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto range = (*session)->call(kit::events_after_request({}, Revision(UINT64_MAX)));
   if (!range) return range.error();

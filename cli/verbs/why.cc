@@ -7,9 +7,9 @@
 #include "cli/history/events.h"
 #include "cli/history/explanations.h"
 #include "cli/history/points.h"
+#include "cli/objects/resources.h"
 #include "cli/output/event_text.h"
 #include "cli/output/pretty_json.h"
-#include "cli/resources.h"
 #include "schemas/bus/event_generated.h"
 
 namespace kubus::cli::verb_why {
@@ -116,7 +116,7 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "-o must be text, json or dot");
   auto key = one_object(call, "why");
   if (!key) return key.error();
-  auto session = Session::open(call);
+  auto session = open_session(call);
   if (!session) return session.error();
   auto versions = last_versions(**session, call, *key);
   if (!versions) return versions.error();

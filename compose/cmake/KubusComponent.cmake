@@ -53,6 +53,19 @@ function(component NAME)
   set_property(GLOBAL APPEND PROPERTY KUBUS_TESTS_NAMED ${named})
 endfunction()
 
+# Compiles the sources of each folder in batches of their own, so that a new file leaves the other folders' objects as they are.
+function(batch_by_folder TARGET)
+  set_target_properties(${TARGET} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${TARGET} SOURCES)
+  foreach(source ${sources})
+    get_filename_component(folder ${source} DIRECTORY)
+    string(MAKE_C_IDENTIFIER "in_${folder}" folder)
+    math(EXPR batch "(0${${folder}}) / 12")
+    math(EXPR ${folder} "0${${folder}} + 1")
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder}_${batch})
+  endforeach()
+endfunction()
+
 # Makes a program part of kubus-components. Its main() gets a name of its own.
 function(contain_program PROGRAM MAIN LIBRARY)
   string(MAKE_C_IDENTIFIER "main_of_${PROGRAM}" function)

@@ -5,9 +5,9 @@
 
 #include <string_view>
 
-#include "cli/command_line.h"
-#include "cli/supervisor/contained.h"
-#include "cli/supervisor/title.h"
+#include "agents/machine/supervisor/contained.h"
+#include "agents/machine/supervisor/title.h"
+#include "cli/command/command_line.h"
 #include "schemas/lib/schema/registry.h"
 
 #define KUBUS_CONTAINED(name, function) int function(int, char**);
@@ -23,7 +23,7 @@ int run_cli(int argc, char** argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  using namespace kubus::cli;
+  using namespace kubus::machine;
   note_title(argc, argv);
 #define KUBUS_CONTAINED(name, function) {name, function},
   contained_programs() = {

@@ -21,7 +21,7 @@ from typing import Any, TypeVar
 NAMES = ("a", "b", "c")
 STORE, BUS = "store", "bus"
 BOTH = (STORE, BUS)
-NICE = ("nice", "-n", "-5") if os.geteuid() == 0 else ()  # as in cli/cluster/components.cc
+NICE = ("nice", "-n", "-5") if os.geteuid() == 0 else ()  # as in agents/machine/setup/components.cc
 BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}  # the same, with 12 GiB or more
 BATCHED = ("chrt", "--batch", "0")  # the same
 PATIENCE_S = 60

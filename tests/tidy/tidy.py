@@ -21,20 +21,20 @@ LAYERS = {
     "services/common": {"schemas", "bus"},
     "services": {"schemas", "bus", "services/common"},
     "agents": {"schemas", "bus", "services/common"},
-    "cli": {"schemas", "bus", "services/common"},
+    "cli": {"schemas", "bus", "services/common", "agents/machine"},
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
-MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "cli", "schemas", "services/controllers"}
+MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
-     ["bus/host", "bus/nats", "cli/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/program/replicated.cc"]),
+     ["bus/host", "bus/nats", "agents/machine/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/program/replicated.cc"]),
     ("a thread", r"std::(j?thread|async|mutex|condition_variable)\b|\bpthread_create",
      ["bus/host", "bus/nats", "services/common/bytestream", "agents/kubelet/cri", "services/store/engine", "services/store/journal", "tests"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["tests", "bus/nats/test_server.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
-     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "cli/cluster/claims.cc", "cli/cluster/preflight.cc", "cli/forward", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "tests"]),
+     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "tests"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),

@@ -1,0 +1,25 @@
+// Saves the history of a running cluster in an archive file.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "agents/machine/session/session.h"
+#include "services/common/history/fetch/fetch.h"
+
+namespace kubus::machine {
+
+struct ExportOptions {
+  std::string path;
+  Revision from, to;  // 0: the entire history
+  bool with_secrets = false;
+  std::vector<std::string> masked = {};  // RESOURCE[.GROUP][/NAME]:PATH
+  std::function<void(Revision at, Revision last)> progress = {};
+};
+
+// Writes the objects that existed at `from` and all later changes up to `to`, and verifies their
+// hash chain. The file appears once it is complete.
+Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& options);
+
+}  // namespace kubus::machine

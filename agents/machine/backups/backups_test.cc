@@ -1,0 +1,50 @@
+#include <gtest/gtest.h>
+
+#include "agents/machine/backups/names.h"
+#include "agents/machine/backups/schedule.h"
+
+namespace kubus::machine {
+namespace {
+
+using namespace std::chrono_literals;
+using Files = std::vector<std::string>;
+
+TEST(Backups, DestinationsAreAbsoluteOrNamedRemotes) {
+  for (const char* good : {"/mnt/a:b", "s3:bucket/a,b", "other:"})
+    EXPECT_TRUE(check_destination(good)) << good;
+  for (const char* bad :
+       {"", "dir", "a/b:c", "--config=x:", ":sftp,pass=x:", "a,pass=x:b", "s3://b"})
+    EXPECT_FALSE(check_destination(bad)) << bad;
+  EXPECT_EQ(path_at("other:", "f"), "other:f");
+  EXPECT_EQ(path_at("other:dir", "f"), "other:dir/f");
+  EXPECT_EQ(path_at("/mnt/", "f"), "/mnt/f");
+}
+
+TEST(Backups, OnlyEarlierOnesOfTheSameClusterAreOutdated) {
+  auto at = [](int64_t time) { return backup_name("c-1", time); };
+  ASSERT_EQ(at(61), "c-1-19700101T000101Z.kubus");
+  Files files = {at(2),
+                 at(1),
+                 at(3) + kIncomplete,
+                 at(4),
+                 at(5),
+                 at(9),
+                 at(1) + ".copy",
+                 "c-1-0.kubus",
+                 backup_name("c-0", 1),
+                 backup_name("c-1-1", 1)};
+  EXPECT_EQ(outdated_backups(files, at(5), 2), (Files{at(3) + kIncomplete, at(2), at(1)}));
+  EXPECT_EQ(outdated_backups(files, at(5), 0), Files{at(3) + kIncomplete});
+  EXPECT_EQ(outdated_backups(files, at(1), 1), Files{});
+}
+
+TEST(Backups, AreDueAfterTheIntervalAndSoonAfterAFailure) {
+  BackupSchedule hourly{"/mnt", 1h, 0};
+  EXPECT_EQ(time_to_backup(hourly, {9000, 9000}, 9600), 50min);
+  EXPECT_EQ(time_to_backup(hourly, {0, 9000, "away"}, 9060), 4min);
+  EXPECT_EQ(time_to_backup(hourly, {}, 9000), 0s);
+  EXPECT_EQ(time_to_backup(hourly, {9000, 9000}, 10), 0s);
+}
+
+}  // namespace
+}  // namespace kubus::machine

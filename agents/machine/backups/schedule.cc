@@ -1,0 +1,62 @@
+#include "agents/machine/backups/schedule.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+
+Result<BackupSchedule> read_backup_schedule(const Layout& layout) {
+  std::string path = layout.backup_schedule();
+  if (!exists(path)) return Error(Code::kNotFound, "no backups are scheduled");
+  auto text = read_file(path);
+  if (!text) return text.error();
+  Error malformed(Code::kBadRequest, path + " needs a destination, everySeconds above 0, and keep");
+  try {
+    boost::json::value v = boost::json::parse(*text);
+    BackupSchedule out{std::string(v.at("destination").as_string()),
+                       std::chrono::seconds(v.at("everySeconds").as_int64()),
+                       v.at("keep").as_int64()};
+    if (out.every.count() <= 0 || out.keep < 0) return malformed;
+    return out;
+  } catch (const std::exception&) {
+    return malformed;
+  }
+}
+
+Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedule) {
+  boost::json::object o{{"destination", schedule.destination},
+                        {"everySeconds", schedule.every.count()},
+                        {"keep", schedule.keep}};
+  return write_file(layout.backup_schedule(), boost::json::serialize(o) + "\n");
+}
+
+LastBackup read_last_backup(const Layout& layout) {
+  auto text = read_file(layout.last_backup());
+  if (!text) return {};
+  try {
+    boost::json::value v = boost::json::parse(*text);
+    return {v.at("savedAt").as_int64(), v.at("triedAt").as_int64(),
+            std::string(v.at("error").as_string())};
+  } catch (const std::exception&) {
+    return {};
+  }
+}
+
+Status write_last_backup(const Layout& layout, const LastBackup& last) {
+  boost::json::object o{
+      {"savedAt", last.saved_at}, {"triedAt", last.tried_at}, {"error", last.error}};
+  return write_file(layout.last_backup(), boost::json::serialize(o) + "\n");
+}
+
+std::chrono::seconds time_to_backup(const BackupSchedule& schedule, const LastBackup& last,
+                                    int64_t now) {
+  using std::chrono::seconds;
+  constexpr seconds kRetry = std::chrono::minutes(5);
+  if (now < last.tried_at) return {};  // the clock was set back
+  seconds pause = last.error.empty() ? schedule.every : std::min(schedule.every, kRetry);
+  return std::max(seconds(0), pause - seconds(now - last.tried_at));
+}
+
+}  // namespace kubus::machine

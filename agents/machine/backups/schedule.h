@@ -1,0 +1,37 @@
+// When and where a cluster saves backups by itself, and how the last attempt ended.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "agents/machine/state/layout.h"
+#include "schemas/lib/base/result.h"
+
+namespace kubus::machine {
+
+struct BackupSchedule {
+  std::string destination;
+  std::chrono::seconds every{};
+  int64_t keep = 0;  // backups at the destination; 0: all
+};
+
+// kNotFound: the cluster has none; kBadRequest: the file is malformed.
+Result<BackupSchedule> read_backup_schedule(const Layout& layout);
+Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedule);
+
+// Times are Unix seconds.
+struct LastBackup {
+  int64_t saved_at = 0, tried_at = 0;
+  std::string error = {};  // of the last attempt
+};
+
+// Returns one that is long overdue if there is no valid record.
+LastBackup read_last_backup(const Layout& layout);
+Status write_last_backup(const Layout& layout, const LastBackup& last);
+
+// Returns the time until the next attempt, which follows a failure after five minutes at most.
+std::chrono::seconds time_to_backup(const BackupSchedule& schedule, const LastBackup& last,
+                                    int64_t now);
+
+}  // namespace kubus::machine

@@ -1,0 +1,110 @@
+#include "agents/machine/bus_users/keeper.h"
+
+#include "agents/machine/state/known_nodes.h"
+#include "agents/machine/state/needs.h"
+#include "schemas/access/v1/access_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/provisioning.h"
+
+namespace kubus::machine {
+namespace {
+
+// Collects changes to reload the bus server once; also delays deletions, so it is short.
+constexpr auto kCollectFor = std::chrono::milliseconds(10);
+constexpr auto kRetryAfter = std::chrono::seconds(1);
+
+KnownUser known(const Object& object) {
+  KnownUser out{.name = std::string(object.name()), .password_hash = "", .may = {}};
+  const auto* spec = object.as<access::v1::User>()->spec();
+  if (spec == nullptr) return out;
+  if (spec->password_hash() != nullptr) out.password_hash = spec->password_hash()->str();
+  if (spec->may() != nullptr) {
+    for (const auto* right : *spec->may()) out.may.push_back(right->str());
+  }
+  return out;
+}
+
+KnownNode known_node(const Object& object) {
+  const auto* spec = object.as<access::v1::NodeCredential>()->spec();
+  if (spec == nullptr) return {.name = std::string(object.name()), .password_hash = ""};
+  return {std::string(object.name()), std::string(text_of(spec->password_hash())),
+          spec->ingress().value_or(false)};
+}
+
+// Returns whether the file changed.
+template <class T>
+Result<bool> update(const Layout& layout, const std::vector<T>& now,
+                    Result<std::vector<T>> (*read)(const Layout&),
+                    Status (*write)(const Layout&, const std::vector<T>&)) {
+  auto before = read(layout);
+  if (before && *before == now) return false;
+  Status s = write(layout, now);
+  return s ? Result<bool>(true) : s.error();
+}
+
+}  // namespace
+
+UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Layout layout,
+                       std::function<void()> on_written)
+    : ports_(ports),
+      layout_(std::move(layout)),
+      on_written_(std::move(on_written)),
+      users_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "users")}),
+      nodes_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "nodecredentials")}),
+      queues_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "queues")}),
+      classes_(ports, client, {.kind = &schema::builtin_kind("storage.k8s.io", "storageclasses")}),
+      volumes_(ports, client,
+               {.kind = &schema::builtin_kind("", "persistentvolumes"),
+                .label_selector = std::string(storage::kCloudVolume)}) {
+  for (kit::Informer* informer : {&users_, &nodes_, &queues_, &classes_, &volumes_}) {
+    informer->on_progress([this] { on_progress(); });
+    informer->start();
+  }
+}
+
+void UserKeeper::on_progress() {
+  if (users_.synced() && nodes_.synced() && !soon_)
+    soon_ = ports_.clock.after(kCollectFor, [this] { write(); });
+}
+
+// Returns whether the file changed.
+Result<bool> UserKeeper::update_needs() {
+  if (!queues_.synced() || !classes_.synced() || !volumes_.synced()) return false;
+  Needs needs{.queues = !queues_.all().empty(), .volumes = !volumes_.all().empty()};
+  for (const auto& [key, c] : classes_.all())
+    needs.volumes |=
+        text_of(c.as<storage::v1::StorageClass>()->provisioner()) == storage::kNfsProvisioner;
+  if (needs == read_needs(layout_)) return false;
+  Status s = write_needs(layout_, needs);
+  return s ? Result<bool>(true) : s.error();
+}
+
+void UserKeeper::write() {
+  soon_.reset();
+  std::vector<KnownUser> users;
+  for (const auto& [key, object] : users_.all()) {
+    if (!object.terminating()) users.push_back(known(object));
+  }
+  std::vector<KnownNode> nodes;
+  for (const auto& [key, object] : nodes_.all()) {
+    if (!object.terminating()) nodes.push_back(known_node(object));
+  }
+  auto new_users = update(layout_, users, read_known_users, write_known_users);
+  auto new_nodes = update(layout_, nodes, read_known_nodes, write_known_nodes);
+  auto new_needs = update_needs();
+  if (!new_users || !new_nodes || !new_needs) {
+    ports_.log.error((!new_users ? new_users : !new_nodes ? new_nodes : new_needs).error().message);
+    started_ = false;  // the other files may have changed
+    soon_ = ports_.clock.after(kRetryAfter, [this] { write(); });
+    return;
+  }
+  if (*new_users || *new_nodes) {
+    ports_.log.info("the bus has " + std::to_string(users.size()) + " external users and " +
+                    std::to_string(nodes.size()) + " machines that joined");
+  }
+  if (*new_users || *new_nodes || *new_needs || !started_) on_written_();
+  started_ = true;
+}
+
+}  // namespace kubus::machine

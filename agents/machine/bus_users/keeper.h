@@ -1,0 +1,33 @@
+// Writes the cluster's Users and NodeCredentials to files, from which the bus servers are
+// configured, and what its Queues and volumes need. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "agents/machine/state/known_users.h"
+#include "bus/kit/informer.h"
+#include "bus/ports/ports.h"
+
+namespace kubus::machine {
+
+class UserKeeper {
+ public:
+  // Calls `on_written` once at the start and after each change: the bus server must reload.
+  UserKeeper(bus::Ports ports, kit::Client& client, Layout layout,
+             std::function<void()> on_written);
+
+ private:
+  void on_progress();
+  void write();
+  Result<bool> update_needs();
+
+  bus::Ports ports_;
+  Layout layout_;
+  std::function<void()> on_written_;
+  kit::Informer users_, nodes_, queues_, classes_, volumes_;
+  std::unique_ptr<bus::Timer> soon_;
+  bool started_ = false;
+};
+
+}  // namespace kubus::machine

@@ -1,0 +1,206 @@
+#include "agents/machine/containerd/containerd.h"
+
+#include <openssl/evp.h>
+#include <sys/stat.h>
+
+#include <net/if.h>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string_view>
+
+namespace kubus::agents {
+namespace {
+
+namespace fs = std::filesystem;
+
+// The path of a Unix socket has up to 107 bytes; for a longer directory the socket is in /run.
+constexpr size_t kMaxSocketPath = 100;
+
+std::string short_hash(const std::string& text) {
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  EVP_Digest(text.data(), text.size(), digest, &size, EVP_sha256(), nullptr);
+  static const char* kHex = "0123456789abcdef";
+  std::string out;
+  for (int i = 0; i < 4; ++i) {
+    out += kHex[digest[i] >> 4];
+    out += kHex[digest[i] & 15];
+  }
+  return out;
+}
+
+Status write(const std::string& path, const std::string& content) {
+  std::ofstream out(path, std::ios::trunc);
+  out << content;
+  out.flush();
+  return out ? Status() : Status(Error(Code::kInternal, "can't write " + path));
+}
+
+// The path that the names and settings of this containerd derive from. Earlier versions didn't
+// resolve symbolic links: a directory that they configured keeps its names as long as the link
+// leads to it.
+std::string path_of(const std::string& dir) {
+  constexpr std::string_view kStart = "root = \"", kEnd = "/root\"";
+  std::ifstream in(dir + "/config.toml");
+  for (std::string line; std::getline(in, line);) {
+    if (!line.starts_with(kStart) || !line.ends_with(kEnd)) continue;
+    std::string path = line.substr(kStart.size(), line.size() - kStart.size() - kEnd.size());
+    std::error_code code;
+    return fs::equivalent(path, dir, code) ? path : dir;
+  }
+  return dir;
+}
+
+std::string replaced(std::string text, std::string_view from, const std::string& to) {
+  for (size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size())
+    text.replace(at, from.size(), to);
+  return text;
+}
+
+constexpr const char* kDebianPlugins = "/usr/lib/cni";
+
+// containerd takes programs from one directory only.
+Status link_plugins() {
+  std::error_code code;
+  fs::create_directories(kPluginPrograms, code);
+  for (const auto& entry : fs::directory_iterator(kDebianPlugins, code)) {
+    fs::path link = fs::path(kPluginPrograms) / entry.path().filename();
+    if (!fs::exists(fs::symlink_status(link, code))) fs::create_symlink(entry.path(), link, code);
+  }
+  if (!code) return {};
+  return Error(Code::kInternal, std::string("can't link the CNI plugins of ") + kDebianPlugins +
+                                    " in " + kPluginPrograms + ": " + code.message());
+}
+
+std::string cni_settings(bool network) {
+  auto setting = [](const char* name, const std::string& value) {
+    return std::string(name) + " = \"" + value + "\"\n    ";
+  };
+  if (!network)
+    return setting("bin_dir", kPluginPrograms) + setting("conf_dir", kPluginConfigurations);
+  return setting("bin_dir", kDebianPlugins) + setting("conf_dir", "@/cni") +
+         setting("conf_template", "@/network.template");
+}
+
+std::string config_text(const std::string& dir, bool network) {
+  constexpr const char* kText = R"(version = 2
+root = "@/root"
+state = "@/state"
+disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapshotter.v1.zfs",
+  "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.aufs",
+  "io.containerd.tracing.processor.v1.otlp", "io.containerd.internal.v1.tracing",
+  "io.containerd.internal.v1.restart"]
+
+[grpc]
+  address = "@SOCKET"
+
+[plugins."io.containerd.internal.v1.opt"]
+  path = "@/opt"
+
+[plugins."io.containerd.grpc.v1.cri"]
+  sandbox_image = "@PAUSE"
+  # A process may not lower its OOM score on machines that withhold the capability.
+  restrict_oom_score_adj = true
+  # By default containerd ignores the limits of huge pages.
+  disable_hugetlb_controller = false
+  disable_tcp_service = true
+  # Exec, attach and port-forward are served to this machine's kubelet alone.
+  stream_server_address = "127.0.0.1"
+  stream_server_port = "0"
+  netns_mounts_under_state_dir = true
+  # kubus-images writes a hosts.toml here.
+  [plugins."io.containerd.grpc.v1.cri".registry]
+    config_path = "@/registries"
+  [plugins."io.containerd.grpc.v1.cri".cni]
+    @CNI
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+    runtime_type = "io.containerd.runc.v2"
+    [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
+      Root = "@/runc"
+  # For a RuntimeClass with this handler; works if the program is installed.
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.crun]
+    runtime_type = "io.containerd.runc.v2"
+    [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.crun.options]
+      BinaryName = "crun"
+      Root = "@/crun"
+)";
+  std::string text = replaced(kText, "@CNI", cni_settings(network));
+  return replaced(
+      replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage), "@", dir);
+}
+
+std::string mtu_setting(int mtu) {
+  return "\"mtu\": " + std::to_string(mtu) + ",";
+}
+
+// containerd renders the template only if it has no network yet. All Pods of a bridge need the same
+// MTU.
+void drop_network_with_other_mtu(const std::string& dir, int mtu) {
+  if (::if_nametoindex(bridge_name(dir).c_str()) != 0) return;
+  std::string path = dir + "/cni/10-containerd-net.conflist";
+  std::ifstream in(path);
+  std::string rendered(std::istreambuf_iterator<char>(in), {});
+  std::error_code code;
+  if (rendered.find(mtu_setting(mtu)) == std::string::npos) fs::remove(path, code);
+}
+
+// containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's
+// name, which identifies its rules and addresses when they are removed.
+std::string network_template(const std::string& dir, int mtu) {
+  constexpr const char* kText = R"({
+  "cniVersion": "0.4.0",
+  "name": "@BRIDGE",
+  "plugins": [
+    {
+      "type": "bridge",
+      "bridge": "@BRIDGE",
+      @MTU
+      "isGateway": true,
+      "ipMasq": true,
+      "hairpinMode": true,
+      "ipam": {
+        "type": "host-local",
+        "dataDir": "@/addresses",
+        "ranges": [{{range $i, $r := .PodCIDRRanges}}{{if $i}}, {{end}}[{ "subnet": "{{$r}}" }]{{end}}],
+        "routes": [{{range $i, $r := .Routes}}{{if $i}}, {{end}}{ "dst": "{{$r}}" }{{end}}]
+      }
+    },
+    { "type": "portmap", "capabilities": { "portMappings": true } }
+  ]
+}
+)";
+  std::string text = replaced(kText, "@MTU", mtu_setting(mtu));
+  return replaced(replaced(text, "@BRIDGE", bridge_name(dir)), "@", dir);
+}
+
+}  // namespace
+
+std::string bridge_name(const std::string& dir) {
+  return "kb" + short_hash(path_of(dir));
+}
+
+std::string containerd_socket(const std::string& dir) {
+  std::string path = path_of(dir), socket = path + "/containerd.sock";
+  // containerd also uses this path with ".ttrpc" appended.
+  return socket.size() <= kMaxSocketPath ? socket : "/run/kubus-" + short_hash(path) + ".sock";
+}
+
+std::vector<std::string> containerd_command(const std::string& dir) {
+  return {"containerd", "--config", dir + "/config.toml", "--log-level", "warn"};
+}
+
+Status prepare_containerd(const std::string& dir, bool network, int mtu) {
+  std::error_code code;
+  for (const char* sub : {"/root", "/state", "/cni", "/opt", "/runc", "/crun"}) {
+    fs::create_directories(dir + sub, code);
+    if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
+  }
+  std::string path = path_of(dir);
+  drop_network_with_other_mtu(dir, mtu);
+  Status ready =
+      network ? write(dir + "/network.template", network_template(path, mtu)) : link_plugins();
+  return ready ? write(dir + "/config.toml", config_text(path, network)) : ready;
+}
+
+}  // namespace kubus::agents

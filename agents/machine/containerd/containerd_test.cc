@@ -1,0 +1,106 @@
+#include "agents/machine/containerd/containerd.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+#include "agents/machine/containerd/leftovers.h"
+
+namespace kubus::agents {
+namespace {
+
+std::string read(const std::string& path) {
+  std::ifstream in(path);
+  return std::string(std::istreambuf_iterator<char>(in), {});
+}
+
+TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
+  std::string pattern = testing::TempDir() + "containerd-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data());
+  ASSERT_TRUE(prepare_containerd(dir).ok());
+  std::string config = read(dir + "/config.toml"), network = read(dir + "/network.template");
+  for (const std::string& part :
+       {"root = \"" + dir + "/root\"", "state = \"" + dir + "/state\"",
+        "Root = \"" + dir + "/runc\"", "\"" + containerd_socket(dir) + "\"",
+        std::string("sandbox_image = \"kubus.local/pause:1\""),
+        std::string("disable_hugetlb_controller = false"),
+        std::string("restrict_oom_score_adj = true")}) {
+    EXPECT_NE(config.find(part), std::string::npos) << part;
+  }
+  EXPECT_EQ(config.find('@'), std::string::npos);
+  EXPECT_EQ(network.find('@'), std::string::npos);
+  EXPECT_NE(network.find(".PodCIDRRanges"), std::string::npos);
+  std::filesystem::remove_all(dir);
+}
+
+TEST(Containerd, NamesFitAndDiffer) {
+  EXPECT_LE(bridge_name("/a").size(), 15u);
+  EXPECT_NE(bridge_name("/a"), bridge_name("/b"));
+  EXPECT_LE(containerd_socket("/" + std::string(300, 'd')).size(), 100u);
+}
+
+TEST(Containerd, KeepsItsNamesBehindALink) {
+  std::string pattern = testing::TempDir() + "containerd-XXXXXX";
+  std::string base = ::mkdtemp(pattern.data()), dir = base + "/dir", link = base + "/link";
+  std::filesystem::create_directory(dir);
+  std::filesystem::create_directory_symlink(dir, link);
+  std::string bridge = bridge_name(link), socket = containerd_socket(link);
+  ASSERT_TRUE(prepare_containerd(link));  // as earlier versions did
+  for (int starts = 0; starts < 2; ++starts) {
+    EXPECT_EQ(bridge_name(dir), bridge);
+    EXPECT_EQ(containerd_socket(dir), socket);
+    ASSERT_TRUE(prepare_containerd(dir));
+    EXPECT_NE(read(dir + "/network.template").find(bridge), std::string::npos);
+  }
+  std::string copy = base + "/copy";
+  std::filesystem::copy(dir, copy, std::filesystem::copy_options::recursive);
+  EXPECT_NE(bridge_name(copy), bridge) << "another cluster";
+  std::filesystem::remove_all(base);
+}
+
+constexpr const char* kSaved = R"(*nat
+:POSTROUTING ACCEPT [0:0]
+:CNI-1 - [0:0]
+:CNI-2 - [0:0]
+-A POSTROUTING -s 10.244.0.2/32 -m comment --comment "name: \"kb01\" id: \"a\"" -j CNI-1
+-A POSTROUTING -s 10.9.0.2/32 -m comment --comment "name: \"other\" id: \"b\"" -j CNI-2
+-A CNI-1 -d 10.244.0.0/24 -m comment --comment "name: \"kb01\" id: \"a\"" -j ACCEPT
+-A CNI-2 -d 10.9.0.0/24 -m comment --comment "name: \"other\" id: \"b\"" -j ACCEPT
+-A CNI-HOSTPORT-DNAT -p tcp -m comment --comment "dnat name: \"kb01\" id: \"a\"" -j CNI-DN-1
+COMMIT
+)";
+
+TEST(Leftovers, OnlyRulesOfOneNetworkAreRemoved) {
+  EXPECT_EQ(undo_rules(kSaved, "kb01"), R"(*nat
+-D POSTROUTING -s 10.244.0.2/32 -m comment --comment "name: \"kb01\" id: \"a\"" -j CNI-1
+-D CNI-HOSTPORT-DNAT -p tcp -m comment --comment "dnat name: \"kb01\" id: \"a\"" -j CNI-DN-1
+-F CNI-1
+-F CNI-DN-1
+-X CNI-1
+-X CNI-DN-1
+COMMIT
+)");
+}
+
+TEST(Leftovers, NothingToRemove) {
+  EXPECT_EQ(undo_rules(kSaved, "kb0"), "");
+  EXPECT_EQ(undo_rules("", "kb01"), "");
+}
+
+TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
+  std::string pattern = ::testing::TempDir() + "mtu-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
+  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  std::filesystem::copy_file(dir + "/network.template", rendered);
+  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  EXPECT_NE(read(rendered).find(R"("mtu": 9000,)"), std::string::npos);
+  ASSERT_TRUE(prepare_containerd(dir, true, 1400));
+  EXPECT_FALSE(std::filesystem::exists(rendered));
+  std::filesystem::remove_all(dir);
+}
+
+}  // namespace
+}  // namespace kubus::agents

@@ -1,0 +1,78 @@
+#include <signal.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "agents/machine/daemons/daemons.h"
+#include "agents/machine/setup/bus_config.h"
+#include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/components.h"
+#include "agents/machine/state/claims.h"
+#include "agents/machine/supervisor/background.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+// Writes the bus server's configuration and returns the components, both from the present files.
+std::vector<ChildSpec> reload(const Layout& layout) {
+  auto config = read_config(layout);
+  Status written = config ? Status() : Status(config.error());
+  if (config && !config->joined()) written = write_bus_config(*config, layout);
+  if (!written) {
+    std::fprintf(stderr, "configuration not reloaded: %s\n", written.error().message.c_str());
+    return {};
+  }
+  return components_of(*config, layout);
+}
+
+std::string bus_certificates(const Layout& layout) {
+  std::string out;
+  for (const char* name : {"node.crt", "route.crt"}) {
+    if (auto text = read_file(layout.pki(name))) out += *text;
+  }
+  return out;
+}
+
+// The gateway picks up a new certificate by itself; the bus servers read their files again after
+// SIGHUP.
+void renew(const Layout& layout) {
+  std::string before = bus_certificates(layout);
+  auto config = read_config(layout);
+  if (config && config->joined()) return;  // only the control plane has the CA
+  Status renewed =
+      config ? renew_certificates(*config, layout, ::time(nullptr)) : Status(config.error());
+  if (!renewed)
+    std::fprintf(stderr, "certificates not renewed: %s\n", renewed.error().message.c_str());
+  if (bus_certificates(layout) != before) ::kill(::getpid(), SIGHUP);
+}
+
+// Makes this process the supervisor of the directory.
+Status enter(const Layout& layout) {
+  if (Status s = take_lock(layout.lock()); !s) return s;
+  adopt_claims();
+  // Whoever reads it must not take the last words of the supervisor before for this one's.
+  std::error_code ignored;
+  std::filesystem::remove(layout.status(), ignored);
+  return write_file(layout.pid(), std::to_string(::getpid()) + "\n");
+}
+
+}  // namespace
+
+Status supervise(const Layout& layout, int report) {
+  auto config = read_config(layout);
+  Status entered = config ? enter(layout) : Status(config.error());
+  report_start(report, entered);
+  if (!entered) return entered;
+  Supervisor supervisor({.log_directory = layout.logs(),
+                         .own_log = report != 0 ? layout.logs() + "/supervisor.log" : "",
+                         .status_file = layout.status(),
+                         .reload = [layout] { return reload(layout); },
+                         .daily = [layout] { renew(layout); }});
+  return supervisor.run(components_of(*config, layout));
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,19 @@
+// One request over HTTPS, for verbs.
+#pragma once
+
+#include <string>
+
+#include "services/common/http/download.h"
+
+namespace kubus::machine {
+
+struct HttpsAnswer {
+  int status = 0;
+  std::string body;
+};
+// Sends a GET request, or POST if there is a `body`. Blocks until the answer is complete.
+Result<HttpsAnswer> request_https(const http::DownloadOptions& options, const std::string& server,
+                                  const std::string& target, const http::Headers& headers = {},
+                                  const std::string& body = "");
+
+}  // namespace kubus::machine

@@ -1,0 +1,141 @@
+#include "agents/machine/join/joining.h"
+
+#include <boost/json.hpp>
+#include <charconv>
+#include <cstdio>
+#include <filesystem>
+
+#include "agents/machine/bus_users/node_users.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/passwords.h"
+#include "schemas/lib/options/program.h"
+#include "schemas/lib/token/machine.h"
+#include "services/common/os/files.h"
+#include "services/common/pki/pki.h"
+
+namespace kubus::machine {
+namespace {
+
+namespace json = boost::json;
+
+constexpr const char* kPath = "/apis/kubus.io/v1/nodecredentials";
+constexpr int kSecretDirectory = 0700;
+
+struct Access {
+  std::string password, certificate;
+  pki::KeyPair request;
+  json::array bus;
+};
+
+std::string text_field(const json::object& from, const char* field) {
+  const json::value* v = from.if_contains(field);
+  return v && v->is_string() ? std::string(v->get_string()) : "";
+}
+
+json::object object_field(const json::object& from, const char* field) {
+  const json::value* v = from.if_contains(field);
+  return v && v->is_object() ? v->get_object() : json::object();
+}
+
+json::object credential(const ClusterConfig& config, const std::string& hash,
+                        const std::string& request) {
+  return {{"apiVersion", "kubus.io/v1"},
+          {"kind", "NodeCredential"},
+          {"metadata",
+           {{"name", config.node}, {"annotations", {{token::kReleaseAnnotation, version()}}}}},
+          {"spec",
+           {{"address", config.address},
+            {"passwordHash", hash},
+            {"request", request},
+            {"ingress", config.ingress}}}};
+}
+
+Error explain(const Error& error, const ClusterConfig& config) {
+  if (error.code != Code::kConflict && error.code != Code::kAlreadyExists) return error;
+  return Error(Code::kConflict, "a machine named " + config.node +
+                                    " has joined already. If it is this one, `kubus up` starts it; "
+                                    "else choose another name with --node, or run `kubus node "
+                                    "remove " +
+                                    config.node + "` on a machine of the control plane");
+}
+
+Status take_facts(const json::object& status, ClusterConfig* config, Access* access) {
+  json::object facts = object_field(status, "cluster");
+  access->certificate = text_field(status, "certificate");
+  const json::value* bus = facts.if_contains("bus");
+  if (access->certificate.empty() || !bus || !bus->is_array() || bus->get_array().empty()) {
+    return Error(Code::kInternal,
+                 "the cluster sent no certificate or no address of its bus; create a token with "
+                 "`kubus token create` there");
+  }
+  access->bus = bus->get_array();
+  config->name = text_field(facts, "name");
+  config->pod_cidr = text_field(facts, "podCIDR");
+  config->service_cidr = text_field(facts, "serviceCIDR");
+  std::string first(access->bus[0].as_string());
+  size_t colon = first.rfind(':');
+  std::from_chars(first.data() + colon + 1, first.data() + first.size(), config->bus_port);
+  return {};
+}
+
+// Moves the files of a former member to DIR/former-N: its store may have changes that were lost in
+// a recovery. Removes a node's list of machines.
+Status leave_control_plane(const Layout& layout) {
+  std::error_code code;
+  if (!is_replicated(layout)) {
+    std::filesystem::remove_all(PlaneFiles(layout).dir, code);
+    return {};
+  }
+  std::string aside;
+  for (int n = 1; aside.empty() || exists(aside); ++n)
+    aside = layout.dir + "/former-" + std::to_string(n) + "/";
+  if (Status s = make_directories(aside, kSecretDirectory); !s) return s;
+  std::printf("  note       the former member's data and keys are now in %s\n", aside.c_str());
+  for (const char* name : {"store", "pki", "credentials", "bus", "queues", "kubeconfig",
+                           "backups.json", "control-plane"}) {
+    std::string from = layout.dir + "/" + name;
+    if (exists(from)) std::filesystem::rename(from, aside + name, code);
+    if (code) return Error(Code::kInternal, "cannot move " + from + ": " + code.message());
+  }
+  return {};
+}
+
+Status write_access(const Layout& layout, const ClusterConfig& config, const Access& access,
+                    const std::string& ca_pem) {
+  for (const std::string& dir : {layout.dir + "/pki", layout.dir + "/credentials"}) {
+    if (Status s = make_directories(dir, kSecretDirectory); !s) return s;
+  }
+  if (Status s = write_file(layout.pki("ca.crt"), ca_pem); !s) return s;
+  if (Status s = write_file(layout.pki("node.key"), access.request.key_pem, kSecretMode); !s)
+    return s;
+  if (Status s = write_file(layout.pki("node.crt"), access.certificate); !s) return s;
+  for (const bus::BusUser& user : node_users(config.node, config.ingress)) {
+    json::object o{{"cluster", config.name},      {"actor", user.actor},
+                   {"servers", access.bus},       {"user", user.actor},
+                   {"password", access.password}, {"ca", layout.pki("ca.crt")}};
+    Status s = write_file(layout.credentials(user.actor), json::serialize(o) + "\n", kSecretMode);
+    if (!s) return s;
+  }
+  return {};
+}
+
+}  // namespace
+
+Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterConfig* config) {
+  Access access{.password = random_password()};
+  auto hash = bcrypt_hash(access.password);
+  if (!hash) return hash.error();
+  auto signing = pki::make_request("system:node:" + config->node);
+  if (!signing) return signing.error();
+  access.request = *std::move(signing);
+  auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
+                              credential(*config, *hash, access.request.certificate_pem));
+  if (!answer) return explain(answer.error(), *config);
+  if (Status s = take_facts(object_field(answer->object, "status"), config, &access); !s) return s;
+  config->server = request.server.str();
+  config->api_port = request.server.port;
+  if (Status s = leave_control_plane(layout); !s) return s;
+  return write_access(layout, *config, access, answer->ca_pem);
+}
+
+}  // namespace kubus::machine

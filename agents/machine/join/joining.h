@@ -1,0 +1,21 @@
+// Makes a state directory that belongs to a cluster on another machine.
+#pragma once
+
+#include <string>
+
+#include "agents/machine/join/api.h"
+#include "agents/machine/state/config.h"
+
+namespace kubus::machine {
+
+struct JoinRequest {
+  ClusterAddress server;
+  std::string token, ca_hash;
+};
+
+// Gets a password and a certificate for this machine's node, `config->node` at `config->address`,
+// and writes them. Completes `config` with what the cluster says about itself. kConflict: the
+// cluster has such a node already.
+Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterConfig* config);
+
+}  // namespace kubus::machine

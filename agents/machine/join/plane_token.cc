@@ -1,0 +1,141 @@
+#include "agents/machine/join/plane_token.h"
+
+#include <boost/json.hpp>
+#include <cstdio>
+#include <filesystem>
+
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/passwords.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/token/join.h"
+#include "services/common/os/files.h"
+#include "services/common/secrets/seal.h"
+#include "services/common/secrets/sha256.h"
+
+namespace kubus::machine {
+namespace {
+
+namespace json = boost::json;
+
+constexpr const char* kLabel = "kubus.io/control-plane";
+constexpr const char* kEntry = "kubus-control-plane";
+constexpr secrets::Place kPlace{.cluster = kEntry};
+constexpr const char* kShared[] = {"pki/ca.key",
+                                   "pki/sa.key",
+                                   "pki/sa.pub",
+                                   "pki/secrets.keys",
+                                   "pki/routes-ca.crt",
+                                   "pki/routes-ca.key",
+                                   "cloud.json",
+                                   "keep.json",
+                                   "config.json",
+                                   "control-plane/machines.json",
+                                   "control-plane/settings.json"};
+
+secrets::Key key_from(const std::string& text) {
+  return secrets::key_of(secrets::sha256(as_bytes(text)), "");
+}
+
+Result<SharedFiles> decrypt(const Buffer& stored, const std::string& key) {
+  secrets::KeyRing ring;
+  ring.add_newest(key_from(key));
+  // open() also accepts what isn't encrypted.
+  auto header = secrets::header_of(stored);
+  auto text = secrets::open(ring, kPlace, stored);
+  if (!header || header->key_id != ring.newest().id || !text)
+    return Error(Code::kForbidden, "--key isn't the one that was printed with this token");
+  boost::system::error_code code;
+  json::value all = json::parse(as_text(*text), code);
+  SharedFiles out;
+  for (const char* path : kShared) {
+    const json::value* content = all.is_object() ? all.get_object().if_contains(path) : nullptr;
+    if (content == nullptr || !content->is_string())
+      return Error(Code::kBadRequest, std::string("the token lacks ") + path);
+    out[path] = content->get_string();
+  }
+  return out;
+}
+
+// Reads the files in a directory of their own, because some need changes for this machine.
+Status take_settings(const Layout& received, const Layout& layout, ClusterConfig* config) {
+  auto theirs = read_config(received);
+  if (!theirs) return theirs.error();
+  config->node_grace_seconds = theirs->node_grace_seconds;
+  config->schedulable = theirs->schedulable;
+  auto plane = read_control_plane(received);
+  if (!plane) return plane.error();
+  (*plane)->member = config->node;
+  (*plane)->route_port = choose_route_port(config->address);
+  return write_control_plane(layout, **plane);
+}
+
+}  // namespace
+
+Result<std::string> add_shared_files(Session& session, json::object* secret) {
+  json::object files;
+  for (const char* path : kShared) {
+    auto content = read_file(session.layout().dir + "/" + path);
+    if (!content) return content.error();
+    files[path] = *content;
+  }
+  std::string text = random_password();
+  secrets::Key key = key_from(text);
+  Buffer encrypted = secrets::seal(&key, kPlace, as_bytes(json::serialize(files)),
+                                   secrets::fresh_of(session.host().ports().random));
+  (*secret)["data"] = json::object{{kEntry, codec::base64(encrypted)}};
+  secret->at("metadata").as_object()["labels"] = json::object{{kLabel, "true"}};
+  return text;
+}
+
+Result<SharedFiles> fetch_shared_files(const JoinRequest& request, const std::string& key) {
+  std::string name = token::secret_name_of(request.token.substr(0, request.token.find('.')));
+  auto answer = request_first(request.server, request.ca_hash, request.token,
+                              "/api/v1/namespaces/kube-system/secrets/" + name, {});
+  if (!answer) return answer.error();
+  boost::system::error_code code;
+  json::value secret = std::move(answer->object);
+  const json::value* entry = secret.find_pointer(std::string("/data/") + kEntry, code);
+  auto stored =
+      entry && entry->is_string() ? codec::from_base64(entry->get_string()) : std::nullopt;
+  if (stored) return decrypt(*stored, key);
+  return Error(Code::kForbidden,
+               "this token is for nodes; create one with `kubus token create --control-plane`");
+}
+
+Status install_shared_files(const SharedFiles& files, const Layout& layout, ClusterConfig* config) {
+  Layout received{layout.dir + "/pki/received"};
+  for (const auto& [path, content] : files) {
+    bool adapted = path == "config.json" || path == "control-plane/settings.json";
+    std::filesystem::path to = (adapted ? received : layout).dir + "/" + path;
+    if (Status s = make_directories(to.parent_path()); !s) return s;
+    if (Status s = write_file(to, content, kSecretMode); !s) return s;
+  }
+  Status taken = take_settings(received, layout, config);
+  std::error_code ignored;
+  std::filesystem::remove_all(received.dir, ignored);
+  // Its agents use the bus server on this machine.
+  std::filesystem::remove_all(layout.dir + "/credentials", ignored);
+  config->server.clear();
+  return taken;
+}
+
+bool is_plane_token(const Object& secret) {
+  return secret.label(kLabel).has_value();
+}
+
+Status delete_plane_tokens(Session& session) {
+  auto page = session.list_all(schema::builtin_kind("", "secrets"), "kube-system", kLabel, "");
+  if (!page) return page.error();
+  for (const Object& secret : page->items) {
+    auto token = token::read_join_token(secret);
+    if (!token) continue;
+    auto answer = session.call(kit::delete_request(secret.key(), std::nullopt, {}));
+    if (!answer) return answer.error();
+    std::printf("control-plane token %s deleted: its keys would be out of date\n",
+                token->id.c_str());
+  }
+  return {};
+}
+
+}  // namespace kubus::machine

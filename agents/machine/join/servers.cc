@@ -1,0 +1,58 @@
+#include "agents/machine/join/servers.h"
+
+#include <boost/json.hpp>
+#include <cstdio>
+
+#include "agents/machine/bus_users/node_users.h"
+#include "agents/machine/members/messages.h"
+#include "bus/machine_subjects.h"
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+namespace json = boost::json;
+
+Status set_servers(const std::string& path, const std::vector<std::string>& servers) {
+  auto text = read_file(path);
+  if (!text) return text.error();
+  boost::system::error_code code;
+  json::value credentials = json::parse(*text, code);
+  if (!credentials.is_object()) return Error(Code::kBadRequest, path + " isn't a JSON object");
+  credentials.get_object()["servers"] = json::array(servers.begin(), servers.end());
+  return write_file(path, json::serialize(credentials) + "\n", kSecretMode);
+}
+
+Status write_servers(const Layout& layout, const MachineList& list) {
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  for (const bus::BusUser& user : node_users(config->node, config->ingress)) {
+    std::string path = layout.credentials(user.actor);
+    if (Status s = exists(path) ? set_servers(path, list.nodes_urls()) : Status(); !s) return s;
+  }
+  config->server = list.machines.front().address + ":" + std::to_string(config->api_port);
+  if (Status s = write_config(layout, *config); !s) return s;
+  // Last: with it, the others count as written.
+  return write_machine_list(layout, list);
+}
+
+}  // namespace
+
+ServerKeeper::ServerKeeper(Session& session) : layout_(session.layout()) {
+  if (auto kept = read_machine_list(layout_)) known_ = *std::move(kept);
+  lists_ = session.host().ports().bus.subscribe(
+      bus::Pattern::given(bus::machine_list(session.client().subjects()).str()),
+      [this](const bus::Message& message) { on_list(message); });
+}
+
+void ServerKeeper::on_list(const bus::Message& message) {
+  auto list = decode_machine_list(message.payload.view());
+  if (!list || *list == known_ || list->epoch < known_.epoch) return;
+  if (Status s = write_servers(layout_, *list); !s) {
+    std::fprintf(stderr, "bus servers not updated: %s\n", s.error().message.c_str());
+    return;
+  }
+  known_ = *std::move(list);
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,68 @@
+#include "agents/machine/members/api_address.h"
+
+#include "services/common/interface/addresses.h"
+#include "services/common/interface/interfaces.h"
+#include "services/common/interface/neighbours.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr auto kRenewEvery = std::chrono::milliseconds(900);
+constexpr uint32_t kLeaseSeconds = 4;
+// An announcement can be lost, so the first renewals repeat it, and some later ones.
+constexpr int kFirstAnnouncements = 3, kAnnounceEvery = 10;
+
+Result<agents::AttachedNetwork> network_of(const std::string& text) {
+  auto address = ip::parse_address(text);
+  if (!address || address->family != ip::Family::kV4)
+    return Error(Code::kBadRequest, "\"" + text + "\" isn't an IPv4 address");
+  for (const agents::AttachedNetwork& network : agents::attached_networks()) {
+    if (network.range.contains(*address)) return network;
+  }
+  return Error(Code::kBadRequest, text + " is in no Ethernet network of this machine");
+}
+
+Status take(const std::string& text, bool announce) {
+  auto network = network_of(text);
+  if (!network) return network.error();
+  ip::Address address = *ip::parse_address(text);
+  Status leased = agents::lease_address(network->interface, address, kLeaseSeconds);
+  if (!leased || !announce) return leased;
+  auto socket = agents::NeighbourSocket::open(address.family);
+  if (!socket) return socket.error();
+  (*socket)->send(network->interface, {address, network->mac}, true);
+  return {};
+}
+
+}  // namespace
+
+Status check_api_address(const std::string& address) {
+  if (auto network = network_of(address); !network) return network.error();
+  for (const agents::InterfaceAddress& own : agents::interface_addresses()) {
+    if (ip::text_of(own.address) == address)
+      return Error(Code::kBadRequest, address + " belongs to this machine; choose an unused one");
+  }
+  return {};
+}
+
+void ApiAddress::hold() {
+  bus::Instant now = ports_.clock.now();
+  if (renewed_ && now - *renewed_ < kRenewEvery) return;
+  if (!renewed_) ports_.log.info("takes the API's address " + address_);
+  renewed_ = now;
+  bool announce = renewals_ < kFirstAnnouncements || renewals_ % kAnnounceEvery == 0;
+  ++renewals_;
+  if (Status s = take(address_, announce); !s && announce) ports_.log.error(s.error().message);
+}
+
+void ApiAddress::release() {
+  if (!renewed_) return;
+  renewed_.reset();
+  renewals_ = 0;
+  auto network = network_of(address_);
+  Status s = network ? agents::lease_address(network->interface, *ip::parse_address(address_), 0)
+                     : Status(network.error());
+  ports_.log.info(s ? "has released the API's address" : s.error().message);
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,177 @@
+#include "agents/machine/members/keeper.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agents/machine/members/keys.h"
+#include "bus/machine_subjects.h"
+#include "services/common/os/files.h"
+#include "services/common/secrets/sha256.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr auto kTick = std::chrono::milliseconds(500);
+// A former leader may report an old list until it learns of the new term.
+constexpr auto kRemovedAfter = std::chrono::seconds(2);
+// Long enough to learn from a silent machine that it has founded the control plane again.
+constexpr auto kStartCaution = std::chrono::seconds(3);
+constexpr auto kIsolatedAfter = std::chrono::seconds(10);
+
+bus::Pattern exactly(const bus::Subject& subject) {
+  return bus::Pattern::given(subject.str());
+}
+
+}  // namespace
+
+MemberKeeper::MemberKeeper(bus::Host& host, MemberKeeperOptions options)
+    : host_(host),
+      ports_(host.ports()),
+      options_(std::move(options)),
+      subjects_(ClusterName(options_.cluster)),
+      roster_(ports_, subjects_, [this] { on_member_status(); }),
+      started_(ports_.clock.now()),
+      leader_seen_(started_) {
+  if (!options_.plane.api_address.empty()) address_.emplace(ports_, options_.plane.api_address);
+  if (auto id = read_file(PlaneFiles(options_.layout).member_id())) member_id_ = *id;
+  lists_ = ports_.bus.subscribe(exactly(bus::machine_list(subjects_)),
+                                [this](const bus::Message& m) { on_list(m, false); });
+  keys_ = ports_.bus.subscribe(exactly(bus::machine_keys(subjects_)),
+                               [this](const bus::Message& m) { on_keys(m); });
+  on_tick_timeout();
+}
+
+void MemberKeeper::on_tick_timeout() {
+  tick_ = ports_.clock.after(kTick, [this] { on_tick_timeout(); });
+  report();
+  if (++ticks_ % 2 == 0 && leads()) publish_list();
+  watch_silent_machines();
+  update_isolation();
+  update_address();
+}
+
+void MemberKeeper::on_member_status() {
+  check_membership();
+  update_address();
+}
+
+void MemberKeeper::on_list(const bus::Message& message, bool from_peer) {
+  auto list = decode_machine_list(message.payload.view());
+  if (!list || decode_proof(message.payload.view()) != proof_of(list->epoch)) return;
+  if (list->epoch > options_.machines.epoch)
+    return leave("it was recovered or restored on " + list->machines.front().name);
+  if (!from_peer && list->epoch == options_.machines.epoch) keep(*list);
+}
+
+void MemberKeeper::on_keys(const bus::Message& message) {
+  auto file = decode_key_file(message.payload.view());
+  if (!file) return;
+  if (Status s = accept_keys(options_.layout, *file); !s)
+    ports_.log.error("keys not replaced: " + s.error().message);
+  report();
+}
+
+bool MemberKeeper::leads() const {
+  const MemberStatus* leader = roster_.leader();
+  return !left_ && leader != nullptr && std::to_string(leader->id) == member_id_;
+}
+
+Buffer MemberKeeper::proof_of(uint64_t epoch) const {
+  auto digest = secrets::sha256(as_bytes(std::to_string(epoch)), as_bytes(options_.secret));
+  return {digest.begin(), digest.end()};
+}
+
+void MemberKeeper::report() {
+  auto keys = read_keys(options_.layout);
+  options_.status.keys = keys ? key_ids(*keys) : std::vector<uint64_t>();
+  ports_.bus.publish(bus::machine_status(subjects_), encode(options_.status));
+}
+
+void MemberKeeper::publish_list() {
+  const MemberStatus* leader = roster_.leader();
+  if (leader == nullptr) return;
+  MachineList list = options_.machines;
+  std::erase_if(list.machines, [&](const PlaneMachine& m) { return !leader->find(m.name); });
+  for (const ListedMember& member : leader->members) {
+    const MachineStatus* status = roster_.machine(member.name);
+    if (status == nullptr) continue;
+    auto known = std::ranges::find(list.machines, member.name, &PlaneMachine::name);
+    (known == list.machines.end() ? list.machines.emplace_back() : *known) = status->machine;
+  }
+  ports_.bus.publish(bus::machine_list(subjects_), encode(list, proof_of(list.epoch)));
+}
+
+void MemberKeeper::keep(const MachineList& list) {
+  if (list == options_.machines) return;
+  if (Status s = write_machine_list(options_.layout, list); !s)
+    return ports_.log.error(s.error().message);
+  options_.machines = list;
+  ports_.log.info("machines of the control plane: " + std::to_string(list.machines.size()));
+  options_.on_written();
+}
+
+void MemberKeeper::check_membership() {
+  const MemberStatus* leader = roster_.leader();
+  if (leader == nullptr || !leader->members_settled) return unlisted_since_.reset();
+  const ListedMember* listed = leader->find(options_.plane.member);
+  if (member_id_.empty()) {
+    // The leader may still list a predecessor with this name, which is silent.
+    if (listed == nullptr || roster_.member(listed->id) == nullptr) return;
+    member_id_ = std::to_string(listed->id);
+    if (Status s = write_file(PlaneFiles(options_.layout).member_id(), member_id_); !s)
+      ports_.log.error(s.error().message);
+  }
+  if (listed != nullptr && std::to_string(listed->id) == member_id_) return unlisted_since_.reset();
+  if (!unlisted_since_) unlisted_since_ = ports_.clock.now();
+  if (ports_.clock.now() - *unlisted_since_ >= kRemovedAfter) leave("its member was removed");
+}
+
+void MemberKeeper::watch_silent_machines() {
+  std::map<std::string, Peer> watched;
+  for (const PlaneMachine& machine : options_.machines.machines) {
+    if (machine.name == options_.plane.member || roster_.machine(machine.name) != nullptr) continue;
+    std::string url = machine.nodes_url();
+    Peer& peer = watched[url] = std::move(peers_[url]);
+    if (peer.connection) continue;
+    peer.connection = host_.connect({.cluster = options_.cluster,
+                                     .actor = kPeerUser,
+                                     .servers = {url},
+                                     .user = kPeerUser,
+                                     .password = options_.plane.peer_password,
+                                     .ca_file = options_.layout.pki("ca.crt")});
+    peer.lists = peer.connection->subscribe(exactly(bus::machine_list(subjects_)),
+                                            [this](const bus::Message& m) { on_list(m, true); });
+  }
+  peers_ = std::move(watched);
+}
+
+void MemberKeeper::update_isolation() {
+  std::string path = PlaneFiles(options_.layout).isolated();
+  if (roster_.leader() != nullptr) {
+    leader_seen_ = ports_.clock.now();
+    std::error_code ignored;
+    if (std::filesystem::remove(path, ignored)) options_.on_written();
+  } else if (ports_.clock.now() - leader_seen_ >= kIsolatedAfter && !exists(path)) {
+    if (Status s = write_file(path, ""); !s) return ports_.log.error(s.error().message);
+    ports_.log.warn("no leader is reachable; nodes must use another machine");
+    options_.on_written();
+  }
+}
+
+void MemberKeeper::update_address() {
+  if (!address_) return;
+  bool cautious = !peers_.empty() && ports_.clock.now() - started_ < kStartCaution;
+  if (leads() && !cautious) return address_->hold();
+  address_->release();
+}
+
+void MemberKeeper::leave(const std::string& reason) {
+  if (std::exchange(left_, true)) return;
+  ports_.log.error("this machine is no longer part of the control plane: " + reason);
+  update_address();
+  if (Status s = write_file(PlaneFiles(options_.layout).removed(), reason); !s)
+    ports_.log.error(s.error().message);
+  options_.on_removed();
+}
+
+}  // namespace kubus::machine

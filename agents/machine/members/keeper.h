@@ -1,0 +1,72 @@
+// Does what a machine of a replicated control plane needs beside its store: reports the machine,
+// keeps the list of machines and the keys of Secrets on disk, holds the API's address while its
+// store leads, and notices that it is no longer a member. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "agents/machine/members/api_address.h"
+#include "agents/machine/members/roster.h"
+#include "bus/host/host.h"
+#include "bus/nats/nats_bus.h"
+
+namespace kubus::machine {
+
+struct MemberKeeperOptions {
+  Layout layout;
+  std::string cluster;
+  std::string secret;  // that all machines of the control plane have, and no node
+  ControlPlane plane;
+  MachineList machines;
+  MachineStatus status;              // without the keys
+  std::function<void()> on_written;  // the components must be configured again
+  std::function<void()> on_removed;  // the machine's components must stop
+};
+
+class MemberKeeper {
+ public:
+  MemberKeeper(bus::Host& host, MemberKeeperOptions options);
+  MemberKeeper(const MemberKeeper&) = delete;
+
+ private:
+  // A connection to a machine that isn't on the bus. It may have founded the control plane again.
+  struct Peer {
+    std::unique_ptr<bus::NatsBus> connection;
+    std::unique_ptr<bus::Subscription> lists;
+  };
+
+  void on_tick_timeout();
+  void on_member_status();
+  void on_list(const bus::Message& message, bool from_peer);
+  void on_keys(const bus::Message& message);
+  bool leads() const;
+  Buffer proof_of(uint64_t epoch) const;
+  void report();
+  void publish_list();
+  void keep(const MachineList& list);
+  void check_membership();
+  void watch_silent_machines();
+  void update_isolation();
+  void update_address();
+  void leave(const std::string& reason);
+
+  bus::Host& host_;
+  bus::Ports ports_;
+  MemberKeeperOptions options_;
+  bus::Subjects subjects_;
+  Roster roster_;
+  std::optional<ApiAddress> address_;
+  std::string member_id_;  // "" : the leader hasn't listed this store yet
+  bus::Instant started_, leader_seen_;
+  std::optional<bus::Instant> unlisted_since_;
+  std::map<std::string, Peer> peers_;  // by URL
+  uint64_t ticks_ = 0;
+  bool left_ = false;
+  std::unique_ptr<bus::Subscription> lists_, keys_;
+  std::unique_ptr<bus::Timer> tick_;
+};
+
+}  // namespace kubus::machine

@@ -1,0 +1,86 @@
+#include "agents/machine/session/session.h"
+
+#include <unistd.h>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/system/error_code.hpp>
+#include <cstdio>
+
+#include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
+
+namespace kubus::machine {
+namespace {
+
+void print_warnings(const wire::Outcome& outcome) {
+  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i)
+    std::fprintf(stderr, "Warning: %s\n", printable(outcome.warnings()->Get(i)->str()).c_str());
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Session>> Session::open(const Layout& layout, const std::string& actor) {
+  auto credentials = bus::read_credentials(layout.credentials(actor));
+  if (!credentials) return credentials.error();
+  std::unique_ptr<Session> s(new Session(layout));
+  kit::ClientOptions options{ClusterName(credentials->cluster), Actor(credentials->actor)};
+  s->host_ = std::make_unique<bus::Host>(bus::HostOptions{.component = "kubus",
+                                                          .credentials = *std::move(credentials),
+                                                          .log_level = bus::Level::kError,
+                                                          .workers = 1});
+  s->client_ = std::make_unique<kit::Client>(s->host_->ports(), std::move(options));
+  return s;
+}
+
+int64_t Session::now_ns() {
+  int64_t time = time_ns_ ? time_ns_() : 0;
+  return time != 0 ? time : host_->ports().clock.wall_ns();
+}
+
+bool Session::run_until(const std::function<bool()>& done) {
+  host_->on_terminate([this] { interrupted_ = true; });
+  while (!interrupted_ && !done()) {
+    if (host_->loop().run_one() == 0) host_->loop().restart();
+  }
+  return !interrupted_;
+}
+
+bool Session::run_for(bus::Duration time) {
+  bool passed = false;
+  auto timer = host_->ports().clock.after(time, [&] { passed = true; });
+  return run_until([&] { return passed; });
+}
+
+std::string Session::source() const {
+  char host[256] = "";
+  ::gethostname(host, sizeof host - 1);
+  return std::string(host) + " kubus";
+}
+
+Result<kit::Answer> Session::call(wire::RequestT request) {
+  if (request.source.empty()) request.source = source();
+  auto answer =
+      await<kit::Answer>([&](auto done) { client_->call(std::move(request), std::move(done)); });
+  if (!answer) return answer;
+  const auto* outcomes = answer->reply().outcomes();
+  for (size_t i = 0; outcomes && i < outcomes->size(); ++i) {
+    if (Status s = kit::status_of(answer->outcome(i)); !s) {
+      s.error().message = printable(s.error().message);  // it can quote other users' text
+      return s.error();
+    }
+    print_warnings(answer->outcome(i));
+  }
+  return answer;
+}
+
+Result<Object> Session::get(const ObjectKey& key) {
+  return await<Object>([&](auto done) { client_->get(key, std::move(done)); });
+}
+
+Result<kit::Page> Session::list_all(const schema::KindInfo& kind, const std::string& ns,
+                                    const std::string& labels, const std::string& fields) {
+  return await<kit::Page>(
+      [&](auto done) { client_->list_all(kind, ns, labels, fields, std::move(done)); });
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,60 @@
+// A connection to this machine's cluster. Single-threaded: requests run the loop until they are
+// answered.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "agents/machine/state/config.h"
+#include "bus/host/host.h"
+#include "bus/kit/client.h"
+
+namespace kubus::machine {
+
+class Session {
+ public:
+  static Result<std::unique_ptr<Session>> open(const Layout& layout,
+                                               const std::string& actor = "admin");
+
+  bus::Host& host() { return *host_; }
+  kit::Client& client() { return *client_; }
+  const Layout& layout() const { return layout_; }
+  // The time that ages ("-10m") refer to, in Unix nanoseconds: now, or when the file was exported.
+  int64_t now_ns();
+  // now_ns() returns its result unless that is 0. It outlives the connection.
+  void set_time(std::function<int64_t()> time_ns) { time_ns_ = std::move(time_ns); }
+  // Identifies this machine and program in the audit log.
+  std::string source() const;
+
+  // Sends a request. Returns the first error of its outcomes.
+  Result<kit::Answer> call(wire::RequestT request);
+  Result<Object> get(const ObjectKey& key);
+  Result<kit::Page> list_all(const schema::KindInfo& kind, const std::string& ns,
+                             const std::string& labels, const std::string& fields);
+
+  // Runs the loop until `done()`. Returns false if the user interrupted (Ctrl-C).
+  bool run_until(const std::function<bool()>& done);
+  // Runs the loop for that time. Returns false if the user interrupted.
+  bool run_for(bus::Duration time);
+  // Runs the loop until `start` has called back. kTimeout: the user interrupted.
+  template <class T>
+  Result<T> await(const std::function<void(std::function<void(Result<T>)>)>& start) {
+    std::optional<Result<T>> answer;
+    start([&](Result<T> r) { answer.emplace(std::move(r)); });
+    if (!run_until([&] { return answer.has_value(); })) return Error(Code::kTimeout, "interrupted");
+    return *std::move(answer);
+  }
+  bool interrupted() const { return interrupted_; }
+
+ private:
+  explicit Session(Layout layout) : layout_(std::move(layout)) {}
+  std::function<int64_t()> time_ns_;
+  Layout layout_;
+  std::unique_ptr<bus::Host> host_;
+  std::unique_ptr<kit::Client> client_;
+  bool interrupted_ = false;
+};
+
+}  // namespace kubus::machine

@@ -1,0 +1,218 @@
+#include "agents/machine/setup/bus_config.h"
+
+#include <algorithm>
+#include <bit>
+#include <boost/json.hpp>
+
+#include "agents/machine/bus_users/node_users.h"
+#include "agents/machine/setup/memory_limit.h"
+#include "agents/machine/setup/queue_server.h"
+#include "agents/machine/state/cloud_settings.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/known_nodes.h"
+#include "agents/machine/state/known_users.h"
+#include "agents/machine/state/needs.h"
+#include "agents/machine/state/passwords.h"
+#include "bus/nats/server_config.h"
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+std::string url_of(const std::string& address, uint16_t port) {
+  return "nats://" + address + ":" + std::to_string(port);
+}
+
+// Returns the password in the actor's credentials file, which is created if it is missing and
+// updated if the server has another address.
+Result<std::string> credentials(const ClusterConfig& config, const Layout& layout,
+                                const std::string& actor, const std::string& server) {
+  std::string path = layout.credentials(actor);
+  boost::json::array servers{boost::json::value(server)};
+  boost::json::object o{{"cluster", config.name},
+                        {"actor", actor},
+                        {"servers", servers},
+                        {"user", actor},
+                        {"password", ""}};
+  if (exists(path)) {
+    auto text = read_file(path);
+    if (!text) return text.error();
+    boost::system::error_code code;
+    auto v = boost::json::parse(*text, code);
+    const auto* password = !code && v.is_object() ? v.as_object().if_contains("password") : nullptr;
+    if (!password || !password->is_string())
+      return Error(Code::kBadRequest, path + " has no password");
+    o = v.as_object();
+    if (o["servers"] == servers) return std::string(o["password"].as_string());
+    o["servers"] = servers;
+  } else {
+    o["password"] = random_password();
+  }
+  if (Status s = write_file(path, boost::json::serialize(o) + "\n", kSecretMode); !s)
+    return s.error();
+  return std::string(o["password"].as_string());
+}
+
+bus::BusUser supervisor_user() {
+  return {.actor = "supervisor",
+          .role = bus::Role::kReader,
+          .lanes = {{.group = "kubus.io", .resource = "users"},
+                    {.group = "kubus.io", .resource = "nodecredentials"},
+                    {.group = "kubus.io", .resource = "queues"},
+                    {.group = "storage.k8s.io", .resource = "storageclasses"},
+                    {.group = "", .resource = "persistentvolumes"}},
+          .keeps_member = true};
+}
+
+Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
+  auto password = credentials(config, layout, user->actor, url_of(config.listen, config.bus_port));
+  if (!password) return password.error();
+  user->password = *std::move(password);
+  return {};
+}
+
+// The server for other machines, which speaks TLS only.
+Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
+                          const std::optional<ControlPlane>& plane,
+                          const std::string& link_password) {
+  bus::ServerConfig server{.cluster = ClusterName(config.name),
+                           .name = plane ? "nodes-" + plane->member : "nodes",
+                           .listen = config.address,
+                           .port = config.nodes_port,
+                           .cert_file = layout.pki("node.crt"),
+                           .key_file = layout.pki("node.key"),
+                           .ca_file = layout.pki("ca.crt")};
+  server.connects = {config.link_port, link_password};
+  // A server without users would accept everyone.
+  server.users = {{.actor = "nobody", .password = link_password, .role = bus::Role::kReader}};
+  if (plane) {
+    server.users.push_back({.actor = kPeerUser,
+                            .password = plane->peer_password,
+                            .role = bus::Role::kReader,
+                            .follows_machines = true});
+  }
+  auto nodes = read_known_nodes(layout);
+  if (!nodes) return nodes.error();
+  for (const KnownNode& node : *nodes) {
+    for (bus::BusUser& user : node_users(node.name, node.ingress)) {
+      user.password = node.password_hash;
+      user.serves_metrics = true;
+      server.users.push_back(std::move(user));
+    }
+  }
+  auto outside = read_known_users(layout);
+  if (!outside) return outside.error();
+  for (const KnownUser& user : *outside) {
+    if (!user.password_hash.empty()) server.users.push_back(bus_user(user));
+  }
+  return write_file(layout.nodes_bus_config(), bus::render_server_config(server), kSecretMode);
+}
+
+Result<bus::ServerRoutes> routes_of(const PlaneMachine& own, const Layout& layout) {
+  auto list = read_machine_list(layout);
+  if (!list) return list.error();
+  auto address = [](const PlaneMachine& m) {
+    return m.address + ":" + std::to_string(m.route_port);
+  };
+  bus::ServerRoutes out{address(own),
+                        layout.pki("route.crt"),
+                        layout.pki("route.key"),
+                        layout.pki("routes-ca.crt"),
+                        {}};
+  for (const PlaneMachine& machine : list->machines) {
+    if (machine.name != own.name) out.others.push_back(address(machine));
+  }
+  return out;
+}
+
+// Connects the main server with the one for nodes, and with the control plane's other machines.
+Status add_other_servers(const ClusterConfig& config, const Layout& layout,
+                         bus::ServerConfig* server) {
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  auto password = credentials(config, layout, "link", url_of(config.listen, config.bus_port));
+  if (!password) return password.error();
+  server->name = *plane ? "main-" + (*plane)->member : "main";
+  server->accepts = {config.link_port, *password};
+  if (*plane) {
+    auto routes = routes_of(own_machine(config, **plane), layout);
+    if (!routes) return routes.error();
+    server->routes = *std::move(routes);
+  }
+  return write_nodes_config(config, layout, *plane, *password);
+}
+
+}  // namespace
+
+size_t bus_buffer_bytes(const ClusterConfig& config) {
+  constexpr size_t kMinBytes = size_t{256} << 20, kMaxBytes = size_t{2} << 30;
+  constexpr size_t kShare = 6;
+  if (config.hollow > 0) return kMaxBytes;  // thousands of nodes share a connection
+  return std::clamp<size_t>(std::bit_floor(memory_limit() / kShare), kMinBytes, kMaxBytes);
+}
+
+Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
+  bus::ServerConfig server{
+      .cluster = ClusterName(config.name), .listen = config.listen, .port = config.bus_port};
+  std::vector<bus::BusUser> users = {{.actor = "store", .role = bus::Role::kStore},
+                                     {.actor = "gateway"},
+                                     {.actor = "scheduler"},
+                                     {.actor = "controllers"},
+                                     {.actor = "bridge", .role = bus::Role::kBridge},
+                                     {.actor = "admin", .role = bus::Role::kAdmin},
+                                     {.actor = "replay", .role = bus::Role::kReplay},
+                                     supervisor_user()};
+  auto cloud = read_cloud_settings(layout);
+  if (!cloud) return cloud.error();
+  Needs needs = read_needs(layout);
+  // In advance if the server has routes, which a reload can disturb.
+  if (cloud->any() || needs.any() || is_replicated(layout))
+    users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
+  if (needs.queues) {
+    auto password =
+        credentials(config, layout, "queues", url_of(config.address, config.queues_port));
+    if (!password) return password.error();
+    if (Status s = write_queue_server_config(config, layout, *password); !s) return s;
+  }
+  if (!config.node.empty()) {
+    for (bus::BusUser& user : node_users(config.node, config.ingress))
+      users.push_back(std::move(user));
+  }
+  server.max_pending = bus_buffer_bytes(config);
+  if (config.hollow > 0) {
+    bus::BusUser hollow{.actor = kHollowPrefix, .role = bus::Role::kHollow};
+    for (int i = 0; i < config.hollow; ++i)
+      hollow.nodes.push_back(std::string(kHollowPrefix) + "-" + std::to_string(i));
+    users.push_back(std::move(hollow));
+  }
+  auto outside = read_known_users(layout);
+  if (!outside) return outside.error();
+  if (config.stream) {
+    // It follows the cluster's lane here, and writes in the stream's account.
+    users.push_back({.actor = "stream", .role = bus::Role::kReader, .lanes = {bus::LaneId()}});
+    server.stream = {.store_dir = layout.jetstream(),
+                     .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
+                               {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};
+    for (bus::BusUser& user : server.stream->users) {
+      if (Status s = set_password(config, layout, &user); !s) return s;
+    }
+    for (const KnownUser& user : *outside) {
+      auto reader = stream_user(user);
+      if (reader && !user.password_hash.empty()) server.stream->users.push_back(*std::move(reader));
+    }
+  }
+  for (bus::BusUser& user : users) {
+    user.serves_metrics = user.role != bus::Role::kReplay;
+    if (Status s = set_password(config, layout, &user); !s) return s;
+  }
+  for (const KnownUser& user : *outside) {
+    if (!user.password_hash.empty()) users.push_back(bus_user(user));
+  }
+  server.users = std::move(users);
+  if (config.nodes_port != 0) {
+    if (Status s = add_other_servers(config, layout, &server); !s) return s;
+  }
+  return write_file(layout.bus_config(), bus::render_server_config(server), kSecretMode);
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,201 @@
+#include "agents/machine/setup/certificates.h"
+
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/kubeconfig.h"
+#include "schemas/lib/base/range_list.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/os/files.h"
+#include "services/common/pki/pki.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr int64_t kRenewSeconds = int64_t{365} * 86400;  // before their end
+// Clients verify the API's certificate by the CA. Copies of the kubeconfig contain the
+// administrator's, which lasts as long as the CA.
+constexpr int kServerDays = 2 * 365;
+
+Result<pki::KeyPair> load_pair(const Layout& layout, const std::string& name) {
+  auto certificate = read_file(layout.pki(name + ".crt"));
+  if (!certificate) return certificate.error();
+  auto key = read_file(layout.pki(name + ".key"));
+  if (!key) return key.error();
+  return pki::KeyPair{*std::move(certificate), *std::move(key)};
+}
+
+Result<pki::KeyPair> save_pair(const Layout& layout, const std::string& name,
+                               Result<pki::KeyPair> made) {
+  if (!made) return made;
+  if (Status s = write_file(layout.pki(name + ".key"), made->key_pem, kSecretMode); !s)
+    return s.error();
+  if (Status s = write_file(layout.pki(name + ".crt"), made->certificate_pem); !s) return s.error();
+  return made;
+}
+
+// The key may be kept elsewhere: then it is empty. A CA without a certificate gets one for its key,
+// so what it has signed stays valid.
+Result<pki::KeyPair> authority(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  std::string key;
+  if (exists(layout.pki("ca.key"))) {
+    auto kept = read_file(layout.pki("ca.key"));
+    if (!kept) return kept.error();
+    key = *std::move(kept);
+  }
+  if (exists(layout.pki("ca.crt"))) {
+    auto certificate = read_file(layout.pki("ca.crt"));
+    if (!certificate) return certificate.error();
+    return pki::KeyPair{*std::move(certificate), std::move(key)};
+  }
+  std::string name = "kubus-" + config.name;
+  return save_pair(
+      layout, "ca",
+      key.empty() ? pki::make_authority(name, now) : pki::renew_authority(name, now, key));
+}
+
+// Certificates of other authorities are their administrators' business.
+bool is_due(const std::string& certificate, const std::string& ca,
+            const pki::CertificateRequest& request) {
+  if (!pki::covers(certificate, request)) return true;
+  if (!pki::names_issuer(certificate, ca)) return false;
+  if (!pki::is_signed_by(certificate, ca)) return true;
+  int64_t end = pki::end_of(certificate);
+  return end < request.now_unix_seconds + kRenewSeconds && end < pki::end_of(ca);
+}
+
+// `changed`: set if the pair is new.
+Result<pki::KeyPair> pair(const Layout& layout, const pki::KeyPair& ca, const std::string& name,
+                          const pki::CertificateRequest& request, bool* changed = nullptr) {
+  if (exists(layout.pki(name + ".crt"))) {
+    auto known = load_pair(layout, name);
+    if (!known || ca.key_pem.empty() ||
+        !is_due(known->certificate_pem, ca.certificate_pem, request))
+      return known;
+  }
+  if (ca.key_pem.empty())
+    return Error(Code::kNotFound,
+                 layout.pki("ca.key") + " is needed to create " + layout.pki(name + ".crt"));
+  if (changed) *changed = true;
+  return save_pair(layout, name, pki::issue(ca, request));
+}
+
+// The first address of a range, which is the ClusterIP of the Service default/kubernetes.
+Result<std::string> first_address(const std::string& cidr) {
+  auto range = ip::parse_cluster_ranges(cidr);
+  if (!range) return Error(Code::kBadRequest, "\"" + cidr + "\" isn't an address range");
+  return ip::text_of(range->v4.first + 1);
+}
+
+Status prepare_signing_key(const Layout& layout) {
+  if (exists(layout.pki("sa.pub"))) return {};
+  auto made = pki::make_signing_key();
+  if (!made) return made.error();
+  if (Status s = write_file(layout.pki("sa.key"), made->key_pem, kSecretMode); !s) return s;
+  return write_file(layout.pki("sa.pub"), made->certificate_pem);
+}
+
+Result<pki::KeyPair> gateway_pair(const ClusterConfig& config, const Layout& layout,
+                                  const pki::KeyPair& ca, const std::string& api_address,
+                                  int64_t now) {
+  auto service = first_address(config.service_cidr);
+  if (!service) return service.error();
+  std::vector<std::string> addresses{"127.0.0.1", config.listen, config.address, *service};
+  if (!api_address.empty()) addresses.push_back(api_address);
+  return pair(layout, ca, "gateway",
+              {.common_name = "kubus-gateway",
+               .dns_names = {"localhost", "kubernetes", "kubernetes.default",
+                             "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"},
+               .ip_addresses = std::move(addresses),
+               .server = true,
+               .now_unix_seconds = now,
+               .days = kServerDays});
+}
+
+// With it this machine speaks to others of the cluster.
+Result<pki::KeyPair> node_pair(const ClusterConfig& config, const Layout& layout,
+                               const pki::KeyPair& ca, int64_t now) {
+  std::string node = config.node.empty() ? "control-plane" : config.node;
+  return pair(layout, ca, "node",
+              {.common_name = "system:node:" + node,
+               .organizations = {"system:nodes"},
+               .dns_names = {node},
+               .ip_addresses = {config.address},
+               .server = true,
+               .client = true,
+               .now_unix_seconds = now,
+               .days = kServerDays});
+}
+
+// Routes have a CA of their own, because every node has a certificate of the cluster's. Each
+// machine renews it by itself: its key stays.
+Status update_route_pair(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  constexpr const char* kName = "kubus-routes";
+  auto ca = exists(layout.pki("routes-ca.crt"))
+                ? load_pair(layout, "routes-ca")
+                : save_pair(layout, "routes-ca", pki::make_authority(kName, now));
+  if (ca && pki::end_of(ca->certificate_pem) < now + kRenewSeconds)
+    ca = save_pair(layout, "routes-ca", pki::renew_authority(kName, now, ca->key_pem));
+  if (!ca) return ca.error();
+  auto route = pair(layout, *ca, "route",
+                    {.common_name = "kubus-route",
+                     .ip_addresses = {config.address},
+                     .server = true,
+                     .client = true,
+                     .now_unix_seconds = now});
+  return route ? Status() : Status(route.error());
+}
+
+// `only_new`: keeps the kubeconfig if the certificate stays, with what people have changed in it.
+Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bool only_new) {
+  auto ca = authority(config, layout, now);
+  if (!ca) return ca.error();
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  if (Status s = *plane ? update_route_pair(config, layout, now) : Status(); !s) return s;
+  std::string api_address = *plane ? (*plane)->api_address : "";
+  auto gateway = gateway_pair(config, layout, *ca, api_address, now);
+  if (!gateway) return gateway.error();
+  // A cluster of an earlier version whose key is elsewhere can't have one.
+  auto node = node_pair(config, layout, *ca, now);
+  if (!node && node.error().code != Code::kNotFound) return node.error();
+  bool is_new = false;
+  auto admin = pair(
+      layout, *ca, "admin",
+      {.common_name = "kubus-admin", .organizations = {"system:masters"}, .now_unix_seconds = now},
+      &is_new);
+  if (!admin) return admin.error();
+  if (only_new && !is_new) return {};
+  return write_file(
+      layout.kubeconfig(),
+      render_kubeconfig(config, layout, api_address.empty() ? config.listen : api_address,
+                        ca->certificate_pem, *admin),
+      kSecretMode);
+}
+
+}  // namespace
+
+Status prepare_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  if (Status s = update(config, layout, now, false); !s) return s;
+  return prepare_signing_key(layout);
+}
+
+Status renew_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  return update(config, layout, now, true);
+}
+
+std::string note_on_certificates(const Layout& layout, int64_t now) {
+  auto ca = read_file(layout.pki("ca.crt")), gateway = read_file(layout.pki("gateway.crt"));
+  auto ends = [now](const std::string& certificate) {
+    int64_t end = pki::end_of(certificate);
+    return (end < now ? " expired at " : " expires at ") + codec::format_time(end);
+  };
+  if (ca && pki::end_of(*ca) < now + kRenewSeconds)
+    return "the cluster's CA" + ends(*ca) +
+           "; to renew it, delete pki/ca.crt and run `kubus up --restart`";
+  bool renewed =
+      exists(layout.pki("ca.key")) || !ca || !gateway || !pki::names_issuer(*gateway, *ca);
+  if (renewed || pki::end_of(*gateway) >= now + kRenewSeconds) return "";
+  return "the API's certificate" + ends(*gateway) +
+         "; to renew it, put back pki/ca.key and run `kubus up --restart`";
+}
+
+}  // namespace kubus::machine

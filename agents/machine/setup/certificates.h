@@ -1,0 +1,26 @@
+// The cluster's CA, the certificates of the API and of the administrator, and the kubeconfig with
+// the latter.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "agents/machine/state/config.h"
+
+namespace kubus::machine {
+
+// Creates what is missing, and replaces certificates that renew_certificates() would replace.
+Status prepare_certificates(const ClusterConfig& config, const Layout& layout,
+                            int64_t now_unix_seconds);
+
+// Replaces the certificates that end within a year, were signed with an earlier key of the CA, or
+// lack an address of the cluster. Writes the kubeconfig only if the administrator's is among them.
+// Does nothing if the CA ends as early, or its key is kept elsewhere.
+Status renew_certificates(const ClusterConfig& config, const Layout& layout,
+                          int64_t now_unix_seconds);
+
+// Returns which certificate ends within a year and isn't renewed by itself, and the remedy; "" :
+// none.
+std::string note_on_certificates(const Layout& layout, int64_t now_unix_seconds);
+
+}  // namespace kubus::machine

@@ -1,0 +1,114 @@
+#include "agents/machine/setup/certificates.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <filesystem>
+
+#include "services/common/os/files.h"
+#include "services/common/pki/pki.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr int64_t kStart = 1'700'000'000, kYear = int64_t{365} * 86400;
+
+class Certificates : public testing::Test {
+ protected:
+  Certificates() {
+    std::string pattern = testing::TempDir() + "certificates-XXXXXX";
+    layout_.dir = ::mkdtemp(pattern.data());
+    config_.address = "192.0.2.7";
+    EXPECT_TRUE(make_directories(layout_.dir + "/pki"));
+    EXPECT_TRUE(prepare_certificates(config_, layout_, kStart));
+  }
+  ~Certificates() override { std::filesystem::remove_all(layout_.dir); }
+
+  std::string text(const std::string& name) const {
+    auto out = read_file(layout_.pki(name));
+    return out ? *out : "";
+  }
+  int64_t years_left(const std::string& name, int64_t now) const {
+    return (pki::end_of(text(name)) - now) / kYear;
+  }
+  bool belongs_to_ca(const std::string& name) const {
+    return pki::is_signed_by(text(name), text("ca.crt"));
+  }
+  void remove(const std::string& name) { std::filesystem::remove(layout_.pki(name)); }
+
+  Layout layout_;
+  ClusterConfig config_;
+};
+
+TEST_F(Certificates, AreRenewedInTheirLastYear) {
+  EXPECT_EQ(years_left("gateway.crt", kStart), 2);
+  EXPECT_EQ(years_left("admin.crt", kStart), 10);
+  std::string gateway = text("gateway.crt");
+  ASSERT_TRUE(write_file(layout_.kubeconfig(), "changed by its owner"));
+  ASSERT_TRUE(renew_certificates(config_, layout_, kStart + kYear - 1));
+  EXPECT_EQ(text("gateway.crt"), gateway);
+  int64_t now = kStart + kYear + 1;
+  ASSERT_TRUE(renew_certificates(config_, layout_, now));
+  EXPECT_EQ(years_left("gateway.crt", now), 2);
+  EXPECT_TRUE(belongs_to_ca("gateway.crt"));
+  EXPECT_EQ(*read_file(layout_.kubeconfig()), "changed by its owner");
+}
+
+TEST_F(Certificates, TheCaIsRenewedWithItsKey) {
+  EXPECT_EQ(note_on_certificates(layout_, kStart + 9 * kYear - 1), "");
+  int64_t now = kStart + 9 * kYear + 1;
+  EXPECT_EQ(
+      note_on_certificates(layout_, now).find("the cluster's CA expires at 2033-11-11T22:13:20Z"),
+      0u);
+  std::string admin = text("admin.crt");
+  ASSERT_TRUE(renew_certificates(config_, layout_, now));
+  EXPECT_EQ(text("admin.crt"), admin) << "it can't outlive its CA";
+  remove("ca.crt");
+  ASSERT_TRUE(prepare_certificates(config_, layout_, now));
+  EXPECT_EQ(note_on_certificates(layout_, now), "");
+  EXPECT_TRUE(pki::is_signed_by(admin, text("ca.crt")));
+  EXPECT_EQ(years_left("admin.crt", now), 10);
+}
+
+TEST_F(Certificates, ANewCaReplacesAllCertificates) {
+  remove("ca.crt"), remove("ca.key");
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_TRUE(belongs_to_ca("gateway.crt"));
+  EXPECT_TRUE(belongs_to_ca("admin.crt"));
+}
+
+TEST_F(Certificates, TheKeyOfTheCaMayBeElsewhere) {
+  std::string gateway = text("gateway.crt");
+  remove("ca.key");
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart + 3 * kYear));
+  EXPECT_EQ(text("gateway.crt"), gateway);
+  EXPECT_EQ(note_on_certificates(layout_, kStart), "");
+  EXPECT_EQ(
+      note_on_certificates(layout_, kStart + 2 * kYear + 1)
+          .find("the API's certificate expired at 2025-11-13T22:13:20Z; to renew it, put back"),
+      0u);
+  remove("gateway.crt");
+  Status s = prepare_certificates(config_, layout_, kStart);
+  ASSERT_FALSE(s);
+  EXPECT_NE(s.error().message.find("ca.key is needed to create "), std::string::npos);
+}
+
+TEST_F(Certificates, ThoseOfOtherAuthoritiesStay) {
+  auto other = pki::make_authority("company", kStart);
+  ASSERT_TRUE(other);
+  auto own = pki::issue(
+      *other, {.common_name = "api",
+               .dns_names = {"localhost", "*.default", "kubernetes", "kubernetes.default",
+                             "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"},
+               .ip_addresses = {"127.0.0.1", "192.0.2.7", "10.96.0.1"},
+               .server = true,
+               .now_unix_seconds = kStart,
+               .days = 90});
+  ASSERT_TRUE(own);
+  ASSERT_TRUE(write_file(layout_.pki("gateway.crt"), own->certificate_pem));
+  ASSERT_TRUE(renew_certificates(config_, layout_, kStart));
+  EXPECT_EQ(text("gateway.crt"), own->certificate_pem);
+}
+
+}  // namespace
+}  // namespace kubus::machine

@@ -1,0 +1,314 @@
+#include "agents/machine/setup/components.h"
+
+#include <signal.h>
+
+#include <cstdlib>
+
+#include <algorithm>
+#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/setup/bus_config.h"
+#include "agents/machine/setup/queue_server.h"
+#include "agents/machine/state/cloud_settings.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/history_limits.h"
+#include "agents/machine/state/needs.h"
+#include "agents/machine/state/ranges.h"
+#include "bus/nats/server_config.h"
+#include "services/common/interface/interfaces.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
+
+namespace kubus::machine {
+namespace {
+
+// Everything else waits for these.
+constexpr int kFirst = -5;
+// Real nodes have processors of their own: simulated ones must not take those of people's commands.
+constexpr int kSimulated = 10;
+
+// The server's heap is small and its garbage grows with each message: collecting less often saves a
+// third of its CPU time under load. The users of thousands of simulated nodes make the heap large.
+// Near the limit the collector takes half of all processors; one stalled client stays below it. A
+// server takes a new buffer size only at its start: the changed limit restarts it.
+std::map<std::string, std::string> bus_environment(const ClusterConfig& c) {
+  constexpr int kManyNodes = 3000;
+  return {{"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
+          {"GOMEMLIMIT", std::to_string(bus_buffer_bytes(c))}};
+}
+
+ChildSpec own(const std::string& name, const Layout& layout, const std::string& actor,
+              std::vector<std::string> more) {
+  ChildSpec spec{
+      .name = name,
+      .argv = {find_program("kubus-" + name), "--credentials", layout.credentials(actor)}};
+  spec.argv.insert(spec.argv.end(), more.begin(), more.end());
+  if (name != "gateway") spec.argv.emplace_back("--serve-metrics");
+  return spec;
+}
+
+// `up` has checked the files.
+std::optional<ControlPlane> plane_of(const Layout& layout) {
+  auto plane = read_control_plane(layout);
+  return plane ? *plane : std::nullopt;
+}
+
+MachineList machines_of(const Layout& layout) {
+  auto list = read_machine_list(layout);
+  return list ? *list : MachineList();
+}
+
+std::string shared_api_address(const Layout& layout) {
+  return plane_of(layout).value_or(ControlPlane()).api_address;
+}
+
+ChildSpec keeper(const std::string& name, const Layout& layout) {
+  return {.name = name, .argv = {find_program("kubus"), "keep-" + name, "--state", layout.dir}};
+}
+
+// After an upgrade containerd inherits its proxies from the keeper of the machine.
+ChildSpec keeper_with_proxies(const std::string& name, const Layout& layout) {
+  ChildSpec spec = keeper(name, layout);
+  spec.uses_proxies = true;
+  return spec;
+}
+
+// A component of which one instance works at a time.
+ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std::string> more) {
+  if (auto plane = plane_of(layout)) more.insert(more.end(), {"--member", plane->member});
+  return own(name, layout, name, std::move(more));
+}
+
+ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
+  std::optional<ControlPlane> plane = plane_of(layout);
+  std::string shared = shared_api_address(layout);
+  auto read = read_history_limits(layout);
+  HistoryLimits kept = read ? *read : HistoryLimits();  // `up` has checked it
+  ChildSpec spec =
+      own("store", layout, "store",
+          {"--state", layout.store(), "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr,
+           "--ca-file", layout.pki("ca.crt"), "--api-port", std::to_string(c.api_port),
+           "--api-address", shared.empty() ? c.address : shared, "--service-account-key",
+           layout.pki("sa.key"), "--secrets-keys", layout.pki("secrets.keys")});
+  if (plane) spec.argv.insert(spec.argv.end(), {"--member", plane->member});
+  // With a certificate for this address, a node could pose as this machine and serve programs.
+  if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
+  if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
+  if (auto cloud = read_cloud_settings(layout); cloud && !cloud->provider.empty())
+    spec.argv.emplace_back("--cloud-provider");
+  if (c.hollow == 0)
+    spec.argv.insert(spec.argv.end(), {"--own-node", plane ? plane->first_node : c.node});
+  // Administrators may keep the key elsewhere: then nobody signs certificates.
+  if (exists(layout.pki("ca.key")))
+    spec.argv.insert(spec.argv.end(), {"--ca-key-file", layout.pki("ca.key")});
+  auto keep = [&](const char* option, const std::optional<uint64_t>& n) {
+    if (n) spec.argv.insert(spec.argv.end(), {option, std::to_string(*n)});
+  };
+  keep("--keep-hours", kept.hours);
+  keep("--keep-revisions", kept.revisions);
+  keep("--keep-mib", kept.mib);
+  spec.niceness = kFirst;
+  for (const auto& [kind, time] : kept.kinds)
+    spec.argv.insert(spec.argv.end(), {"--keep-kind", kind + "=" + time});
+  return spec;
+}
+
+// containerd asks the registry at the node's address for imported images, never through a proxy.
+std::string hosts_without_proxy(const ClusterConfig& c) {
+  const char* set = std::getenv("NO_PROXY");
+  if (!set) set = std::getenv("no_proxy");
+  return set && *set ? c.address + "," + set : c.address;
+}
+
+ChildSpec images_of(const ClusterConfig& c, const Layout& layout) {
+  std::string dir = layout.containerd();
+  return own("images", layout, "images:" + c.node,
+             {"--node", c.node, "--address", c.address, "--containerd-root", dir + "/root",
+              "--containerd-socket", agents::containerd_socket(dir), "--hosts-file",
+              dir + "/registries/_default/hosts.toml", "--ca-file", layout.pki("ca.crt"), "--cert",
+              layout.pki("node.crt"), "--key", layout.pki("node.key")});
+}
+
+void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
+  std::string endpoint = c.runtime_endpoint;
+  if (endpoint.empty()) {
+    endpoint = "unix://" + agents::containerd_socket(layout.containerd());
+    out->push_back({.name = "containerd",
+                    .argv = agents::containerd_command(layout.containerd()),
+                    .environment = {{"NO_PROXY", hosts_without_proxy(c)}},
+                    .stop_seconds = 10,
+                    .uses_proxies = true});
+    // Clusters of earlier versions whose CA's key is kept elsewhere have no certificate for it.
+    if (exists(layout.pki("node.crt"))) out->push_back(images_of(c, layout));
+  }
+  std::vector<std::string> kubelet{"--node",  c.node,           "--runtime-endpoint", endpoint,
+                                   "--state", layout.kubelet(), "--address",          c.address};
+  if (c.stream_port != 0)
+    kubelet.insert(kubelet.end(), {"--stream-port", std::to_string(c.stream_port)});
+  if (c.network == "none" && c.runtime_endpoint.empty())
+    kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
+  for (const std::string& arg : c.kubelet_args) {
+    size_t equals = arg.find('=');
+    kubelet.push_back("--" + arg.substr(0, equals));
+    if (equals != std::string::npos) kubelet.push_back(arg.substr(equals + 1));
+  }
+  if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
+    kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
+  out->push_back(own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet)));
+  out->push_back(own("proxy", layout, "proxy:" + c.node,
+                     {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",
+                      c.proxy_mode, "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr}));
+  if (c.network == "none" || !c.runtime_endpoint.empty())
+    out->back().argv.emplace_back("--foreign-network");
+  out->push_back(own("dns", layout, "dns:" + c.node,
+                     {"--state", layout.dns(), "--interface", layout.dns_interface()}));
+  if (connects_machines(c)) {
+    out->push_back(own("network", layout, "network:" + c.node,
+                       {"--node", c.node, "--state", layout.network(), "--interface",
+                        layout.vxlan_interface(), "--pod-cidr", c.pod_cidr}));
+    if (c.network == "vxlan") out->back().argv.emplace_back("--vxlan-only");
+  }
+  if (!c.ingress) return;
+  out->push_back(own(
+      "ingress", layout, "ingress:" + c.node,
+      {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
+       std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port)}));
+  if (!c.ingress_trusted_proxies.empty())
+    out->back().argv.insert(out->back().argv.end(),
+                            {"--trusted-proxies", c.ingress_trusted_proxies});
+}
+
+// Also the server of Queues, if there are any and it can run.
+void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
+  auto settings = read_cloud_settings(layout);
+  Needs needs = read_needs(layout);
+  if (!settings || (!settings->any() && !needs.any())) return;
+  // The messages of Queues are on one disk: that of the oldest machine.
+  if (auto plane = plane_of(layout); plane && needs.queues) {
+    std::vector<PlaneMachine> all = machines_of(layout).machines;
+    if (!all.empty() && all.front().name != plane->member) return;
+  }
+  std::vector<std::string> more{"--load-balancer-range",
+                                settings->load_balancer_range,
+                                "--provider",
+                                settings->provider,
+                                "--node",
+                                c.node};
+  if (needs.queues) {
+    std::string problem = queue_server_problem(c);
+    if (problem.empty()) {
+      out->push_back(
+          {.name = "nats-queues", .argv = {queue_server_program(c), "-c", layout.queues_config()}});
+    }
+    more.insert(more.end(),
+                {"--queues", layout.queues(), "--queues-credentials", layout.credentials("queues"),
+                 "--queues-address", c.address, "--queues-port", std::to_string(c.queues_port),
+                 "--queues-problem", problem});
+  }
+  out->push_back(elected("cloud", layout, std::move(more)));
+}
+
+// Before 2.9.17, a server's routes can miss a subscription that begins or ends during a reload. So
+// it reloads only for what needs that.
+std::string routed_bus_key(const Layout& layout) {
+  auto config = read_file(layout.bus_config()), certificate = read_file(layout.pki("route.crt"));
+  return config && certificate ? bus::without_routes(*config) + *certificate : "";
+}
+
+ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
+  std::vector<std::string> more{"--node-grace-seconds", std::to_string(c.node_grace_seconds)};
+  std::string nodes;
+  for (const PlaneMachine& machine : machines_of(layout).machines)
+    nodes += (nodes.empty() ? "" : ",") + machine.name;
+  if (nodes.empty() && c.hollow == 0) nodes = c.node;
+  if (!nodes.empty()) more.insert(more.end(), {"--control-plane", nodes});
+  if (c.schedulable) more.emplace_back("--schedulable");
+  return elected("controllers", layout, std::move(more));
+}
+
+}  // namespace
+
+ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
+  std::string port = ":" + std::to_string(c.api_port);
+  std::vector<std::string> more{"--listen",
+                                c.listen + port,
+                                "--cert",
+                                layout.pki("gateway.crt"),
+                                "--key",
+                                layout.pki("gateway.key"),
+                                "--client-ca",
+                                layout.pki("ca.crt"),
+                                "--service-account-key",
+                                layout.pki("sa.pub")};
+  if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
+  if (std::string shared = shared_api_address(layout); !shared.empty())
+    more.insert(more.end(), {"--listen", shared + port});
+  ChildSpec spec = own("gateway", layout, "gateway", std::move(more));
+  spec.niceness = kFirst;
+  spec.batched = true;  // like the bus server
+  return spec;
+}
+
+std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layout) {
+  std::vector<ChildSpec> out;
+  if (c.joined()) {
+    add_node(c, layout, &out);
+    out.push_back(keeper_with_proxies("machine", layout));
+    return out;
+  }
+  // Without SCHED_BATCH it preempts its clients and passes their messages on one by one, which
+  // costs a fifth of the requests over HTTPS.
+  out.push_back({.name = "nats-server",
+                 .argv = {find_program("nats-server"), "-c", layout.bus_config()},
+                 .environment = bus_environment(c),
+                 .reload_signal = SIGHUP,
+                 .niceness = kFirst,
+                 .batched = true});
+  bool replicated = is_replicated(layout);
+  if (replicated) {
+    out.back().reload_key = routed_bus_key(layout);
+    out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
+  }
+  if (c.nodes_port != 0) {
+    // A server takes a link only at its start: the changed environment restarts it.
+    out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
+  }
+  if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
+    out.push_back({.name = "nats-nodes",
+                   .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
+                   .reload_signal = SIGHUP,
+                   .niceness = kFirst,
+                   .batched = true});
+  }
+  if (replicated) {
+    out.push_back(keeper("member", layout));
+    out.back().niceness = kFirst;
+  } else {
+    out.push_back(store_of(c, layout));
+  }
+  out.push_back(keeper("users", layout));
+  if (exists(layout.backup_schedule())) out.push_back(keeper_with_proxies("backups", layout));
+  if (c.stream) {
+    out.push_back(own("stream", layout, "stream",
+                      {"--stream-credentials", layout.credentials("stream-writer"), "--max-bytes",
+                       std::to_string(c.stream_max_bytes)}));
+  }
+  if (!c.node.empty()) add_node(c, layout, &out);
+  if (replicated && !c.node.empty()) out.push_back(keeper_with_proxies("machine", layout));
+  out.push_back(gateway_of(c, layout));
+  // A member stops before its gateway, so the API's address moves to one that runs.
+  if (replicated) out.push_back(store_of(c, layout));
+  out.push_back(elected("scheduler", layout, {}));
+  out.push_back(controllers_of(c, layout));
+  add_cloud(c, layout, &out);
+  if (c.hollow > 0) {
+    out.push_back(
+        {.name = "hollow",
+         .argv = {find_program("kubus-kubelet"), "--credentials", layout.credentials(kHollowPrefix),
+                  "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
+                  std::to_string(c.hollow_windows), "--address", c.address},
+         .niceness = kSimulated});
+  }
+  return out;
+}
+
+}  // namespace kubus::machine

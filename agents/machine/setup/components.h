@@ -1,0 +1,17 @@
+// The processes of a cluster and their arguments.
+#pragma once
+
+#include <vector>
+
+#include "agents/machine/state/config.h"
+#include "agents/machine/supervisor/supervisor.h"
+
+namespace kubus::machine {
+
+// In start order. Everything that they need must be on disk (see prepare.h).
+std::vector<ChildSpec> components_of(const ClusterConfig& config, const Layout& layout);
+
+// The gateway alone.
+ChildSpec gateway_of(const ClusterConfig& config, const Layout& layout);
+
+}  // namespace kubus::machine

@@ -1,0 +1,68 @@
+#include "agents/machine/setup/leftovers.h"
+
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <vector>
+
+#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/containerd/leftovers.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
+
+namespace kubus::machine {
+namespace {
+
+// Runs a program to its end. `doing`: what fails if it fails.
+Status run_program(const std::string& name, std::vector<std::string> words, const char* doing) {
+  std::string program = find_program(name);
+  words.insert(words.begin(), program);
+  std::vector<char*> argv;
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t pid = 0;
+  int error = ::posix_spawn(&pid, program.c_str(), nullptr, nullptr, argv.data(), environ);
+  if (error != 0) return Error(Code::kInternal, program + ": " + std::strerror(error));
+  int status = 0;
+  while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (status == 0) return {};
+  return Error(Code::kInternal, std::string("cannot ") + doing + "; see above");
+}
+
+Status remove_network(const ClusterConfig& config, const Layout& layout) {
+  Status rules = run_program("kubus-proxy", {"--remove", config.name, "--id", layout.id()},
+                             "remove the nftables rules of Services");
+  Status address = run_program("kubus-dns", {"--remove", "--interface", layout.dns_interface()},
+                               "remove the address of the cluster's DNS");
+  Status routes = run_program(
+      "kubus-network",
+      {"--remove", "--interface", layout.vxlan_interface(), "--pod-cidr", config.pod_cidr},
+      "remove the routes to other machines' Pods");
+  if (!rules) return rules;
+  return address ? routes : address;
+}
+
+}  // namespace
+
+Status stop_node(const ClusterConfig& config, const Layout& layout) {
+  if (config.node.empty()) return {};
+  if (Status s = remove_network(config, layout); !s) return s;
+  if (Status s = stop_haproxy(layout); !s) return s;
+  if (!config.runtime_endpoint.empty()) return {};
+  if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
+  agents::remove_pod_cgroups(layout.kubelet() + "/pods");
+  // Volumes in memory, which no container uses any more.
+  return agents::unmount_below(layout.kubelet());
+}
+
+Status stop_haproxy(const Layout& layout) {
+  if (!exists(layout.ingress())) return {};
+  return run_program("kubus-ingress", {"--remove", "--state", layout.ingress()},
+                     "stop the haproxy of Ingresses");
+}
+
+}  // namespace kubus::machine

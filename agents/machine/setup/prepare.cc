@@ -1,0 +1,78 @@
+#include "agents/machine/setup/prepare.h"
+
+#include <openssl/rand.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/setup/bus_config.h"
+#include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/founding.h"
+#include "agents/machine/state/ranges.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/interface/interfaces.h"
+#include "services/common/os/files.h"
+#include "services/common/secrets/keyring.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr int kSecretDirectory = 0700;
+
+Status make_layout(const Layout& layout) {
+  for (const std::string& dir : {layout.dir, layout.dir + "/bus", layout.logs(), layout.run(),
+                                 layout.store(), layout.kubelet()}) {
+    if (Status s = make_directories(dir); !s) return s;
+  }
+  for (const std::string& dir : {layout.dir + "/pki", layout.dir + "/credentials"}) {
+    if (Status s = make_directories(dir, kSecretDirectory); !s) return s;
+  }
+  return {};
+}
+
+// Encrypts Secrets. Apart from the store's files, and readable by their owner only.
+Status prepare_secrets_keys(const Layout& layout, int64_t now) {
+  if (exists(layout.pki("secrets.keys"))) return {};
+  secrets::KeyBytes bytes;
+  if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1)
+    return Error(Code::kInternal, "cannot create the key of Secrets: no random numbers");
+  secrets::KeyRing ring;
+  ring.add_newest(secrets::key_of(bytes, codec::format_time(now)));
+  return write_file(layout.pki("secrets.keys"), ring.render(), kSecretMode);
+}
+
+int pod_mtu(const ClusterConfig& config) {
+  constexpr int kMinIpv6Mtu = 1280;
+  int mtu = agents::mtu_at(config.address).value_or(agents::kEthernetMtu);
+  return is_dual_stack(config.pod_cidr) ? std::max(mtu, kMinIpv6Mtu) : mtu;
+}
+
+}  // namespace
+
+Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  if (Status s = make_layout(layout); !s) return s;
+  if (!config.joined()) {
+    if (Status s = prepare_member(config, layout, now); !s) return s;
+    if (Status s = prepare_certificates(config, layout, now); !s) return s;
+    if (Status s = write_bus_config(config, layout); !s) return s;
+    if (Status s = prepare_secrets_keys(layout, now); !s) return s;
+  }
+  if (!config.node.empty() && config.runtime_endpoint.empty()) {
+    Status s =
+        agents::prepare_containerd(layout.containerd(), config.network != "none", pod_mtu(config));
+    if (!s) return s;
+  }
+  // Last: a directory with this file is complete.
+  return write_config(layout, config);
+}
+
+Status prepare_replay(const ClusterConfig& config, const Layout& layout, int64_t now, bool api) {
+  if (Status s = make_layout(layout); !s) return s;
+  if (api) {
+    if (Status s = prepare_certificates(config, layout, now); !s) return s;
+  }
+  if (Status s = write_bus_config(config, layout); !s) return s;
+  return write_config(layout, config);
+}
+
+}  // namespace kubus::machine

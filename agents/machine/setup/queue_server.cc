@@ -1,0 +1,53 @@
+#include "agents/machine/setup/queue_server.h"
+
+#include <cstdio>
+
+#include "bus/nats/queue_config.h"
+#include "services/common/image/run_program.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr int kDirectoryMode = 0700;
+// The first version that syncs each message to the disk.
+constexpr int kMajor = 2, kMinor = 10;
+
+}  // namespace
+
+Status write_queue_server_config(const ClusterConfig& config, const Layout& layout,
+                                 const std::string& admin_password) {
+  if (Status s = make_directories(layout.queues(), kDirectoryMode); !s) return s;
+  std::string accounts = layout.queues() + "/" + bus::kQueueAccountsFile;
+  // A power failure can leave the file empty, and a server without accounts admits everybody.
+  auto present = read_file(accounts);
+  if (!present || !bus::are_queue_accounts(*present, admin_password)) {
+    std::string none = bus::render_queue_accounts(admin_password, {});
+    if (Status s = write_file(accounts, none, kSecretMode); !s) return s;
+  }
+  return write_file(
+      layout.queues_config(),
+      bus::render_queue_server_config(layout.queues(), config.address, config.queues_port));
+}
+
+std::string queue_server_program(const ClusterConfig& config) {
+  return config.queues_server.empty() ? find_program("nats-server") : config.queues_server;
+}
+
+std::string queue_server_problem(const ClusterConfig& config) {
+  std::string program = queue_server_program(config);
+  std::string remedy = "; `kubus up --restart --queues-server FILE` uses another nats-server";
+  auto ended = agents::run_program({program, "--version"});
+  if (!ended) return ended.error().message + remedy;
+  int major = 0, minor = 0;
+  size_t number = ended->output.find(" v");
+  if (number == std::string::npos ||
+      std::sscanf(ended->output.c_str() + number, " v%d.%d", &major, &minor) != 2)
+    return program + " isn't a nats-server" + remedy;
+  if (major > kMajor || (major == kMajor && minor >= kMinor)) return "";
+  return "queues need nats-server 2.10 or later, but " + program + " is " +
+         ended->output.substr(number + 2) + remedy;
+}
+
+}  // namespace kubus::machine

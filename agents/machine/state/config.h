@@ -1,0 +1,66 @@
+// The settings of a cluster, chosen when it is created and kept in DIR/config.json.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "agents/machine/state/layout.h"
+#include "schemas/lib/base/result.h"
+
+namespace kubus::machine {
+
+constexpr int kMaxHollow = 20'000;
+constexpr const char* kHollowPrefix = "hollow";
+
+struct ClusterConfig {
+  std::string name = "default";
+  std::string listen = "127.0.0.1";  // bus and API
+  std::string address;               // of this node, where the API listens too; "": not chosen yet
+  uint16_t bus_port = 0;
+  uint16_t api_port = 0;
+  std::string pod_cidr = "10.244.0.0/16";
+  std::string service_cidr = "10.96.0.0/16";
+  int hollow = 0;                    // simulated nodes for scale tests: hollow-0, hollow-1, …
+  int hollow_windows = 0;            // the last of them are Windows nodes
+  std::string node;                  // name of this machine's node; "": it runs no Pods
+  bool schedulable = false;          // whether it takes Pods even if the cluster has other nodes
+  uint16_t node_grace_seconds = 40;  // without a heartbeat, until the node counts as lost
+  bool stream = false;               // whether events go to the optional JetStream stream
+  uint64_t stream_max_bytes = 0;  // of that stream, which then drops its oldest events; 0: no limit
+  std::string proxy_mode = "nftables";  // how the node forwards packets to Services
+  // How Pods reach those of other machines: "auto", "vxlan", or "none" for a CNI plugin that the
+  // user installs.
+  std::string network = "auto";
+  // Whether the node serves Ingresses, and on which ports of its address.
+  bool ingress = false;
+  uint16_t ingress_http_port = 80, ingress_https_port = 443;
+  std::string ingress_trusted_proxies;  // address ranges, separated by commas
+  std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
+  // More options of the kubelet: "image-gc-high-threshold=90".
+  std::vector<std::string> kubelet_args;
+  // The bus server for other machines: its port on `address`, and that of its link to the bus.
+  // 0: the cluster accepts no other machines.
+  uint16_t nodes_port = 0, link_port = 0;
+  // The server of Queues: its port on `address`, chosen at each start, and its program; "" :
+  // nats-server on PATH.
+  uint16_t queues_port = 0;
+  std::string queues_server;
+  // On which the node serves logs, commands and forwarded ports; 0: any free one.
+  uint16_t stream_port = 0;
+  // API of the cluster that this machine joined, "10.0.0.1:6443"; the ports above are the cluster's
+  // then. "": the control plane runs here.
+  std::string server;
+
+  bool joined() const { return !server.empty(); }
+};
+
+Status check_proxy_mode(const std::string& mode);
+Status check_network(const std::string& mode);
+// Whether this machine's Pods must reach those of other machines.
+bool connects_machines(const ClusterConfig& config);
+// kNotFound if there is no cluster in the directory; kBadRequest names a malformed field.
+Result<ClusterConfig> read_config(const Layout& layout);
+Status write_config(const Layout& layout, const ClusterConfig& config);
+
+}  // namespace kubus::machine

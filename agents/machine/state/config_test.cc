@@ -1,0 +1,90 @@
+#include "agents/machine/state/config.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <filesystem>
+
+#include "agents/machine/setup/preflight.h"
+#include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+class Config : public testing::Test {
+ protected:
+  Config() {
+    std::string pattern = testing::TempDir() + "config-XXXXXX";
+    layout_.dir = ::mkdtemp(pattern.data());
+  }
+  ~Config() override { std::filesystem::remove_all(layout_.dir); }
+
+  Layout layout_;
+};
+
+TEST_F(Config, IsReadAsItWasWritten) {
+  ClusterConfig c;
+  c.address = "192.0.2.7";
+  c.bus_port = 1;
+  c.api_port = 2;
+  c.node = "n1";
+  c.kubelet_args = {"image-gc-high-threshold=90"};
+  c.proxy_mode = "iptables";
+  c.network = "none";
+  ASSERT_TRUE(write_config(layout_, c));
+  auto read = read_config(layout_);
+  ASSERT_TRUE(read) << read.error().message;
+  EXPECT_EQ(read->address, "192.0.2.7");
+  EXPECT_EQ(read->api_port, 2);
+  EXPECT_EQ(read->node_grace_seconds, 40);
+  EXPECT_EQ(read->kubelet_args, c.kubelet_args);
+  EXPECT_EQ(read->proxy_mode, "iptables");
+  EXPECT_EQ(read->network, "none");
+}
+
+TEST_F(Config, AClusterThatIsOlderHasNoAddressYet) {
+  ASSERT_TRUE(write_file(layout_.config(),
+                         R"({"name":"default","listen":"127.0.0.1","busPort":1,"apiPort":2,)"
+                         R"("podCIDR":"a","serviceCIDR":"b","node":"n","runtimeEndpoint":""})"));
+  auto read = read_config(layout_);
+  ASSERT_TRUE(read) << read.error().message;
+  EXPECT_EQ(read->address, "");
+  EXPECT_EQ(read->proxy_mode, "nftables");
+  EXPECT_EQ(read->network, "auto");
+}
+
+TEST_F(Config, WhatIsMalformedIsNamed) {
+  EXPECT_EQ(read_config(layout_).error().code, Code::kNotFound);
+  ASSERT_TRUE(write_file(layout_.config(), "[]"));
+  EXPECT_EQ(read_config(layout_).error().code, Code::kBadRequest);
+  ClusterConfig c;
+  c.bus_port = c.api_port = 1;
+  c.proxy_mode = "bpf";
+  ASSERT_TRUE(write_config(layout_, c));
+  EXPECT_THAT(read_config(layout_).error().message, testing::HasSubstr("proxyMode must be"));
+  c.proxy_mode = "nftables";
+  c.network = "flannel";
+  ASSERT_TRUE(write_config(layout_, c));
+  EXPECT_THAT(read_config(layout_).error().message, testing::HasSubstr("network must be"));
+}
+
+TEST(Preflight, IpvsNeedsItsKernelModule) {
+  ClusterConfig c;
+  c.node = "n";
+  c.proxy_mode = "ipvs";
+  std::string remedies;
+  for (const Finding& f : check_machine(c, Layout{testing::TempDir()})) remedies += f.remedy + "\n";
+  bool has_module = exists("/proc/net/ip_vs");
+  EXPECT_EQ(remedies.find("modprobe ip_vs") == std::string::npos, has_module) << remedies;
+}
+
+TEST(Preflight, APortIsFreeOnBothAddressesOrElsewhere) {
+  uint16_t port = free_port("127.0.0.1", "127.0.0.2", 0);
+  EXPECT_NE(port, 0);
+  EXPECT_EQ(free_port("127.0.0.1", "203.0.113.254", 0), 0);
+}
+
+}  // namespace
+}  // namespace kubus::machine

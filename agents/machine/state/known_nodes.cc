@@ -1,0 +1,48 @@
+#include "agents/machine/state/known_nodes.h"
+
+#include <boost/json.hpp>
+
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+namespace json = boost::json;
+
+bool read_node(const json::value& from, KnownNode* to) {
+  const json::object* o = from.if_object();
+  const json::value* name = o ? o->if_contains("name") : nullptr;
+  const json::value* hash = o ? o->if_contains("passwordHash") : nullptr;
+  const json::value* ingress = o ? o->if_contains("ingress") : nullptr;
+  if (!name || !name->is_string() || !hash || !hash->is_string() || !ingress || !ingress->is_bool())
+    return false;
+  *to = {std::string(name->get_string()), std::string(hash->get_string()), ingress->get_bool()};
+  return true;
+}
+
+}  // namespace
+
+Result<std::vector<KnownNode>> read_known_nodes(const Layout& layout) {
+  std::vector<KnownNode> out;
+  if (!exists(layout.bus_nodes())) return out;
+  auto text = read_file(layout.bus_nodes());
+  if (!text) return text.error();
+  boost::system::error_code code;
+  json::value all = json::parse(*text, code);
+  bool good = !code && all.is_array();
+  for (size_t i = 0; good && i < all.get_array().size(); ++i)
+    good = read_node(all.get_array()[i], &out.emplace_back());
+  if (!good) return Error(Code::kBadRequest, layout.bus_nodes() + " isn't a list of nodes");
+  return out;
+}
+
+Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes) {
+  json::array all;
+  for (const KnownNode& node : nodes) {
+    all.push_back(
+        {{"name", node.name}, {"passwordHash", node.password_hash}, {"ingress", node.ingress}});
+  }
+  return write_file(layout.bus_nodes(), json::serialize(all) + "\n", kSecretMode);
+}
+
+}  // namespace kubus::machine

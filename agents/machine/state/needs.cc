@@ -1,0 +1,24 @@
+#include "agents/machine/state/needs.h"
+
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr const char *kNeedsFile = "/bus/needs", *kNeedsQueues = "queues\n",
+                     *kNeedsVolumes = "volumes\n";
+
+}  // namespace
+
+Needs read_needs(const Layout& layout) {
+  auto text = read_file(layout.dir + kNeedsFile);
+  auto has = [&](const char* line) { return text && text->find(line) != std::string::npos; };
+  return {.queues = has(kNeedsQueues), .volumes = has(kNeedsVolumes)};
+}
+
+Status write_needs(const Layout& layout, const Needs& needs) {
+  return write_file(layout.dir + kNeedsFile, std::string(needs.queues ? kNeedsQueues : "") +
+                                                 (needs.volumes ? kNeedsVolumes : ""));
+}
+
+}  // namespace kubus::machine

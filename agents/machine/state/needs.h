@@ -1,0 +1,20 @@
+// What the cluster's objects need of processes that don't run otherwise, as last known: in a file,
+// from which the supervisor chooses the components.
+#pragma once
+
+#include "agents/machine/state/layout.h"
+#include "schemas/lib/base/result.h"
+
+namespace kubus::machine {
+
+struct Needs {
+  bool queues = false;   // kubus-cloud and the server of Queues
+  bool volumes = false;  // kubus-cloud
+  bool any() const { return queues || volumes; }
+  friend bool operator==(const Needs&, const Needs&) = default;
+};
+
+Needs read_needs(const Layout& layout);
+Status write_needs(const Layout& layout, const Needs& needs);
+
+}  // namespace kubus::machine

@@ -1,0 +1,34 @@
+#include "agents/machine/state/ranges.h"
+
+#include <algorithm>
+
+#include "schemas/lib/base/range_list.h"
+#include "services/common/interface/interfaces.h"
+
+namespace kubus::machine {
+namespace {
+
+bool overlaps(const std::string& list, const ip::Range& range) {
+  auto ranges = ip::parse_range_list(list);
+  return ranges &&
+         std::ranges::any_of(*ranges, [&](const ip::Range& r) { return r.overlaps(range); });
+}
+
+}  // namespace
+
+bool is_dual_stack(const std::string& cidr) {
+  auto ranges = ip::parse_cluster_ranges(cidr);
+  return ranges && ranges->v6;
+}
+
+bool overlap(const std::string& a, const std::string& b) {
+  auto ranges = ip::parse_range_list(a);
+  return ranges && std::ranges::any_of(*ranges, [&](const ip::Range& r) { return overlaps(b, r); });
+}
+
+bool is_local_network(const std::string& cidr) {
+  return std::ranges::any_of(agents::interface_addresses(),
+                             [&](const auto& own) { return overlaps(cidr, own.network); });
+}
+
+}  // namespace kubus::machine

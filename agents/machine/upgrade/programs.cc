@@ -1,0 +1,109 @@
+#include "agents/machine/upgrade/programs.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+
+#include "services/common/image/run_program.h"
+#include "services/common/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+namespace fs = std::filesystem;
+
+// kComponentsFile is last: a machine that crashes earlier starts its old agents.
+std::vector<std::string> installed_files(const std::string& installation) {
+  std::vector<std::string> out{"/images/pause.tar", "/bin/kubus"};
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(installation + "/bin", ignored)) {
+    std::string file = "/bin/" + entry.path().filename().string();
+    if (file.starts_with("/bin/kubus-") && file != kComponentsFile) out.push_back(file);
+  }
+  out.emplace_back(kComponentsFile);
+  return out;
+}
+
+// One of the two may be missing.
+bool exchange_files(const std::string& a, const std::string& b) {
+  if (::renameat2(AT_FDCWD, a.c_str(), AT_FDCWD, b.c_str(), RENAME_EXCHANGE) == 0) return true;
+  if (errno == ENOENT && ::rename(a.c_str(), b.c_str()) == 0) return true;
+  return errno == ENOENT && ::rename(b.c_str(), a.c_str()) == 0;
+}
+
+}  // namespace
+
+std::string own_installation() {
+  std::error_code ignored;
+  return fs::read_symlink("/proc/self/exe", ignored).parent_path().parent_path().string();
+}
+
+Result<std::string> output_of_program(const std::vector<std::string>& argv) {
+  auto ended = agents::run_program(argv);
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return ended->output;
+  return Error(Code::kInternal, ended->output.empty() ? argv[0] + " failed" : ended->output);
+}
+
+Result<std::string> digest_of_file(const std::string& path) {
+  auto line = output_of_program({"sha256sum", "--zero", path});
+  if (!line) return line;
+  return line->substr(0, line->find(' '));
+}
+
+Result<std::string> pack_programs(const std::string& installation, const Layout& layout) {
+  std::string path = layout.run() + "/programs.tar";
+  std::vector<std::string> tar{"tar", "-cf", path, "-C", installation};
+  for (const std::string& file : installed_files(installation)) tar.push_back("." + file);
+  auto out = output_of_program(tar);
+  if (out) out = read_file(path);
+  ::unlink(path.c_str());
+  return out;
+}
+
+StagedPrograms::StagedPrograms(const std::string& installation)
+    : installation_(installation), dir_(installation + "/.upgrade") {}
+
+StagedPrograms::~StagedPrograms() {
+  std::error_code ignored;
+  fs::remove_all(dir_, ignored);
+}
+
+Status StagedPrograms::unpack(const std::string& archive, const std::string& digest) {
+  std::error_code ignored;
+  fs::remove_all(dir_, ignored);
+  std::string path = dir_ + "/programs.tar";
+  if (Status s = make_directories(dir_); !s) return s;
+  if (Status s = write_file(path, archive); !s) return s;
+  if (auto r = output_of_program({"tar", "-xf", path, "-C", dir_, "--no-same-owner"}); !r)
+    return r.error();
+  auto found = digest_of_file(dir_ + kComponentsFile);
+  if (!found) return found.error();
+  if (*found != digest) return Error(Code::kConflict, "the programs have another digest");
+  if (auto r = output_of_program({dir_ + kComponentsFile, "--version"}); !r)
+    return Error(Code::kInvalid, "the new programs don't run there: " + r.error().message);
+  files_ = installed_files(dir_);
+  std::vector<std::string> sync{"sync"};
+  for (const std::string& file : files_) sync.push_back(dir_ + file);
+  auto synced = output_of_program(sync);
+  return synced ? Status() : Status(synced.error());
+}
+
+Status StagedPrograms::exchange() {
+  auto one = [this](size_t i) {
+    return exchange_files(dir_ + files_[i], installation_ + files_[i]);
+  };
+  for (size_t i = 0; i < files_.size(); ++i) {
+    if (one(i)) continue;
+    std::string why = std::strerror(errno);
+    for (size_t done = 0; done < i; ++done) one(done);
+    return Error(Code::kInternal, "cannot replace " + installation_ + files_[i] + ": " + why);
+  }
+  return {};
+}
+
+}  // namespace kubus::machine

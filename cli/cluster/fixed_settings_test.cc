@@ -1,0 +1,49 @@
+#include "cli/cluster/fixed_settings.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "cli/command/verb.h"
+
+namespace kubus::cli {
+namespace {
+
+// The error of `up` with these options for a cluster with a node and the default settings; "" :
+// none.
+std::string error_of(const std::vector<std::string>& arguments) {
+  const auto& all = all_verbs();
+  auto up = std::find_if(all.begin(), all.end(), [](const Verb* v) { return v->name == "up"; });
+  auto options = options_of(**up).parse(arguments);
+  EXPECT_TRUE(options) << options.error().message;
+  ClusterConfig config;
+  config.node = "n1";
+  Status s = check_fixed_settings(*options, config);
+  return s ? "" : s.error().message;
+}
+
+TEST(FixedSettings, MayBeRepeated) {
+  EXPECT_EQ(error_of({}), "");
+  EXPECT_EQ(error_of({"--name", "default", "--node", "n1", "--pod-cidr", "10.244.0.0/16",
+                      "--node-grace-seconds", "40", "--hollow", "0", "--stream-max-bytes", "0"}),
+            "");
+  EXPECT_EQ(error_of({"--api-port", "1", "--address", "192.0.2.1", "--keep-hours", "1"}), "")
+      << "these can change";
+}
+
+TEST(FixedSettings, AChangeIsRejected) {
+  EXPECT_EQ(error_of({"--pod-cidr", "10.9.0.0/16", "--no-node", "--name", "default"}),
+            "`up` can't change --no-node, --pod-cidr of an existing cluster; create another one "
+            "with --state DIR");
+  for (const char* option :
+       {"--name", "--node", "--listen", "--service-cidr", "--runtime-endpoint"})
+    EXPECT_NE(error_of({option, "x"}).find(option), std::string::npos) << option;
+  EXPECT_NE(error_of({"--network", "none"}).find("--network"), std::string::npos);
+  EXPECT_EQ(error_of({"--network", "vxlan"}), "");
+  for (const char* option : {"--hollow", "--node-grace-seconds", "--stream-max-bytes"})
+    EXPECT_NE(error_of({option, "7"}).find(option), std::string::npos) << option;
+  EXPECT_NE(error_of({"--stream-events"}).find("kubus stream enable"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace kubus::cli

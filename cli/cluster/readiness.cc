@@ -1,0 +1,139 @@
+#include "cli/cluster/readiness.h"
+
+#include <cstdio>
+#include <fstream>
+
+#include "agents/machine/join/membership.h"
+#include "agents/machine/members/changes.h"
+#include "agents/machine/setup/places.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/command/session.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/os/files.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr std::chrono::milliseconds kRetry{20}, kCheck{250};
+
+bool is_ready(const Object& node) {
+  auto value = codec::to_value(node.kind(), node.bytes());
+  const auto* status = value.as_object().if_contains("status");
+  const auto* conditions = status ? status->as_object().if_contains("conditions") : nullptr;
+  if (!conditions) return false;
+  for (const auto& c : conditions->as_array()) {
+    if (c.at("type") == "Ready") return c.at("status") == "True";
+  }
+  return false;
+}
+
+std::string last_line(const std::string& path) {
+  std::ifstream in(path);
+  std::string last;
+  for (std::string line; std::getline(in, line);) {
+    if (!line.empty()) last = line;
+  }
+  return last;
+}
+
+// A line for each component that has ended and waits for its restart, with its last words.
+std::string describe_failures(const Layout& layout) {
+  std::string out;
+  for (const ChildState& c : read_children(layout.status())) {
+    if (!c.has_failed()) continue;
+    out += "\n  " + c.name + " ended (" + c.last_end +
+           "): " + last_line(layout.logs() + "/" + c.name + ".log");
+  }
+  return out;
+}
+
+class Readiness {
+ public:
+  Readiness(Session& session, const ClusterConfig& config, int seconds)
+      : session_(session),
+        config_(config),
+        clock_(session.host().ports().clock),
+        deadline_(clock_.now() + std::chrono::seconds(seconds)) {
+    check();
+  }
+
+  Status wait() {
+    const auto* nodes = &schema::builtin_kind("", "nodes");
+    if (Status s = wait_for({&schema::builtin_kind("", "namespaces"), "", "default"},
+                            [](const Object&) { return true; });
+        !s)
+      return s;
+    std::printf("  store      answers\n");
+    if (config_.hollow > 0) {
+      std::string last = std::string(kHollowPrefix) + "-" + std::to_string(config_.hollow - 1);
+      if (Status s = wait_for({nodes, "", last}, is_ready); !s) return s;
+      std::printf("  nodes      %d simulated nodes\n", config_.hollow);
+    }
+    if (config_.node.empty()) return {};
+    Status s = wait_for({nodes, "", config_.node}, is_ready);
+    if (s) std::printf("  node       %s is Ready\n", config_.node.c_str());
+    return s;
+  }
+
+ private:
+  // Looks from time to time for reasons to give up.
+  void check() {
+    if (Status member = check_not_removed(session_.layout()); !member) {
+      failure_ = member.error();
+    } else if (lock_owner(session_.layout().lock()) == 0) {
+      failure_ = Error(Code::kUnavailable, "the cluster has stopped");
+    } else if (std::string lost = describe_lost_port(config_, session_.layout()); !lost.empty()) {
+      failure_ = Error(Code::kConflict, lost);
+    } else {
+      timer_ = clock_.after(kCheck, [this] { check(); });
+    }
+  }
+
+  Status wait_for(const ObjectKey& key, bool (*good)(const Object&)) {
+    auto over = [this] { return failure_ || clock_.now() >= deadline_; };
+    while (!over()) {
+      // Outlives this call if the request does.
+      auto answer = std::make_shared<std::optional<Result<Object>>>();
+      session_.client().get(key, [answer](Result<Object> r) { answer->emplace(std::move(r)); });
+      if (!session_.run_until([&] { return answer->has_value() || over(); }))
+        return Error(Code::kTimeout, "interrupted");
+      if (answer->has_value() && answer->value() && good(*answer->value())) return {};
+      bool passed = false;
+      auto timer = clock_.after(kRetry, [&] { passed = true; });
+      if (!session_.run_until([&] { return passed; })) return Error(Code::kTimeout, "interrupted");
+    }
+    if (failure_) return *failure_;
+    return Error(Code::kTimeout, key.str() + " is not ready in time; see `kubus status` and " +
+                                     session_.layout().logs() +
+                                     describe_failures(session_.layout()));
+  }
+
+  Session& session_;
+  const ClusterConfig& config_;
+  bus::Clock& clock_;
+  bus::Instant deadline_;
+  std::optional<Error> failure_;
+  std::unique_ptr<bus::Timer> timer_;
+};
+
+}  // namespace
+
+Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds) {
+  if (seconds == 0) return {};
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
+  if (!session) return session.error();
+  if (is_replicated(layout)) {
+    auto votes = await_own_member(**session, Deadline(**session, std::chrono::seconds(seconds)));
+    if (!votes) return Error(votes.error().code, votes.error().message + describe_failures(layout));
+    std::printf("  member     %s\n", *votes ? "votes" : "waits for a majority; start the others");
+    if (!*votes) return {};
+  }
+  Status ready = Readiness(**session, config, seconds).wait();
+  if (!config.joined() || (!ready && ready.error().code == Code::kTimeout)) return ready;
+  // Agents of a release that the control plane refuses stop, while their Node may still be Ready.
+  Status accepted = report_release(**session, config.node);
+  return accepted ? ready : accepted;
+}
+
+}  // namespace kubus::cli

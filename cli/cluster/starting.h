@@ -1,0 +1,16 @@
+// What starting a cluster and joining one have in common.
+#pragma once
+
+#include "agents/machine/state/config.h"
+#include "cli/command/machine.h"
+#include "schemas/lib/base/result.h"
+
+namespace kubus::cli {
+
+// kUnavailable lists what this machine lacks for its part of the cluster, with remedies.
+Status check_ready(const ClusterConfig& config, const Layout& layout);
+// Starts the processes of a prepared state directory, and waits up to `seconds` until they answer
+// and the node is Ready; 0: doesn't wait.
+Status start_prepared(const ClusterConfig& config, const Layout& layout, int seconds);
+
+}  // namespace kubus::cli

@@ -1,0 +1,162 @@
+#include "cli/command/reference.h"
+
+#include <sstream>
+
+#include "cli/command/command_line.h"
+#include "cli/command/verb.h"
+#include "schemas/lib/options/program.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr const char* kExitCodes =
+    "0 on success, 1 if the verb failed, 2 for a wrong command line; `exec` returns the exit code "
+    "of its command.";
+
+// Verbs for people, group by group.
+template <class F>
+void for_each_group(F&& f) {
+  for (int g = 0; g < static_cast<int>(VerbGroup::kHidden); ++g) {
+    std::vector<const Verb*> verbs;
+    for (const Verb* v : all_verbs()) {
+      if (v->group == static_cast<VerbGroup>(g)) verbs.push_back(v);
+    }
+    f(title_of(static_cast<VerbGroup>(g)), verbs);
+  }
+}
+
+// Those that a verb has beyond --help and --state.
+std::vector<Option> own_options(const Verb& verb) {
+  std::vector<Option> out = options_of(verb).all();
+  out.erase(out.begin(), out.begin() + 2);
+  return out;
+}
+
+std::vector<Option> common_options() {
+  std::vector<Option> out = options_of(Verb{}).all();
+  return out;
+}
+
+std::string replaced(std::string text, std::string_view from, std::string_view to) {
+  for (size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size())
+    text.replace(at, from.size(), to);
+  return text;
+}
+
+std::string description_of(const Option& o) {
+  std::string out = o.help;
+  bool shows = o.type != Option::Type::kSwitch && o.fallback && !o.fallback->empty();
+  if (shows) out += " (default: `" + *o.fallback + "`)";
+  if (o.required) out += " (required)";
+  return out;
+}
+
+// ---- Markdown ----
+
+std::string cell(const std::string& text) {
+  return replaced(replaced(replaced(text, "|", "\\|"), "<", "&lt;"), "*", "\\*");
+}
+
+void add_option_table(const std::vector<Option>& options, std::ostream& out) {
+  if (options.empty()) return;
+  out << "| Option | Meaning |\n|---|---|\n";
+  for (const Option& o : options)
+    out << "| `" << replaced(usage_of(o), "|", "\\|") << "` | " << cell(description_of(o))
+        << " |\n";
+  out << "\n";
+}
+
+void add_section(const Verb& verb, std::ostream& out) {
+  out << "### " << verb.name << "\n\n" << verb.summary << ".\n\n```\n";
+  for (const std::string& form : verb.usage) out << "kubus " << form << "\n";
+  out << "```\n\n";
+  if (!verb.details.empty()) out << verb.details << "\n\n";
+  add_option_table(own_options(verb), out);
+  if (verb.examples.empty()) return;
+  out << "Examples:\n\n```\n";
+  for (const Example& e : verb.examples)
+    out << e.command << (e.comment.empty() ? "" : "  # " + e.comment) << "\n";
+  out << "```\n\n";
+}
+
+// ---- man pages ----
+
+std::string roff(const std::string& text) {
+  std::string out = replaced(replaced(text, "\\", "\\e"), "-", "\\-");
+  out = replaced(replaced(out, "`", ""), "\n", "\n\\&");  // no line may begin with a dot
+  return out;
+}
+
+void add_man_options(const std::vector<Option>& options, std::ostream& out) {
+  for (const Option& o : options)
+    out << ".TP\n.B " << roff(usage_of(o)) << "\n\\&" << roff(description_of(o)) << "\n";
+}
+
+std::string man_head(const std::string& name, const std::string& summary) {
+  std::string upper = name;
+  for (char& c : upper) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return ".TH " + roff(upper) + " 1 \"\" \"Kubus " + version() + "\" \"Kubus manual\"\n.SH NAME\n" +
+         roff(name) + " \\- " + roff(summary) + "\n";
+}
+
+Page man_page(const Verb& verb) {
+  std::string name = "kubus-" + verb.name;
+  std::ostringstream out;
+  out << man_head(name, verb.summary) << ".SH SYNOPSIS\n.nf\n";
+  for (const std::string& form : verb.usage) out << "\\&kubus " << roff(form) << "\n";
+  out << ".fi\n";
+  if (!verb.details.empty()) out << ".SH DESCRIPTION\n\\&" << roff(verb.details) << "\n";
+  out << ".SH OPTIONS\n";
+  add_man_options(options_of(verb).all(), out);
+  if (!verb.examples.empty()) {
+    out << ".SH EXAMPLES\n.nf\n";
+    for (const Example& e : verb.examples)
+      out << "\\&" << roff(e.command + (e.comment.empty() ? "" : "  # " + e.comment)) << "\n";
+    out << ".fi\n";
+  }
+  out << ".SH SEE ALSO\n.BR kubus (1)\n";
+  return {name + ".1", out.str()};
+}
+
+}  // namespace
+
+Page markdown_reference() {
+  std::ostringstream out;
+  out << "# CLI reference\n\n<!-- Written by `kubus generate docs`. Change the verbs instead. "
+         "-->\n\n"
+         "`kubus VERB [options]` manages clusters and their objects. `kubus help VERB` shows the "
+         "same text. Options and names may be mixed; `--` ends the options.\n\n"
+         "`POINT` stands for a revision (`1200`), a time (`2026-11-23T05:00:00Z`) or an age "
+         "(`-10m`).\n\nExit code: "
+      << kExitCodes << "\n\nEvery verb has these options:\n\n";
+  add_option_table(common_options(), out);
+  for_each_group([&](const char* title, const std::vector<const Verb*>& verbs) {
+    out << "## " << title << "\n\n";
+    for (const Verb* v : verbs) add_section(*v, out);
+  });
+  std::string text = out.str();
+  text.pop_back();
+  return {"cli.md", std::move(text)};
+}
+
+std::vector<Page> man_pages() {
+  std::ostringstream out;
+  out << man_head("kubus", "manage Kubus clusters and their objects")
+      << ".SH SYNOPSIS\n.B kubus\nVERB [options]\n.SH VERBS\n"
+         "Each verb has a manual page of its own, as in kubus\\-get(1).\n";
+  std::vector<Page> pages(1);
+  for_each_group([&](const char* title, const std::vector<const Verb*>& verbs) {
+    out << ".SS " << title << "\n";
+    for (const Verb* v : verbs) {
+      out << ".TP\n.B " << roff(v->name) << "\n\\&" << roff(v->summary) << "\n";
+      pages.push_back(man_page(*v));
+    }
+  });
+  out << ".SH OPTIONS\n";
+  add_man_options(common_options(), out);
+  out << ".SH EXIT STATUS\n\\&" << roff(kExitCodes) << "\n";
+  pages[0] = {"kubus.1", out.str()};
+  return pages;
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,47 @@
+#include "cli/command/session.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "cli/command/private_replay.h"
+#include "schemas/lib/base/duration.h"
+
+namespace kubus::cli {
+
+Result<std::unique_ptr<Session>> open_session(const Invocation& call) {
+  if (call.options.has("file")) {
+    auto file = PrivateReplay::start({.file = call.options.text("file"), .range = {"--standing"}});
+    if (!file) return file.error();
+    auto session = Session::open((*file)->layout());
+    std::shared_ptr<PrivateReplay> replay = *std::move(file);
+    if (session) (*session)->set_time([replay] { return replay->time_ns(); });
+    return session;
+  }
+  Layout layout = layout_of(call.options.text("state"));
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  if (config->joined()) {
+    return Error(Code::kBadRequest, "this machine is a node of the cluster at " + config->server +
+                                        "; run the command on a machine of its control plane");
+  }
+  if (Status s = check_not_removed(layout); !s) return s.error();
+  if (lock_owner(layout.lock()) == 0) {
+    return Error(Code::kUnavailable,
+                 "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
+  }
+  return Session::open(layout);
+}
+
+void add_timeout_option(Options* options, const char* fallback) {
+  options->text("timeout", "TIME", "Longest time to wait, as in 30s or 5m; 0: no limit", fallback);
+}
+
+Result<std::optional<bus::Duration>> timeout_of(const Invocation& call) {
+  std::string text = call.options.text("timeout");
+  if (text.empty()) return std::optional<bus::Duration>();
+  if (text.find_first_not_of("0123456789") == std::string::npos) text += "s";
+  auto time = parse_duration(text);
+  if (!time)
+    return Error(Code::kBadRequest, "--timeout takes a time such as 30s, not \"" + text + "\"");
+  return *time == bus::Duration::zero() ? std::nullopt : time;
+}
+
+}  // namespace kubus::cli

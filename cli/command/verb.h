@@ -1,0 +1,63 @@
+// A verb of `kubus`. Each file under verbs/ defines one, in a namespace named after the file:
+//   namespace kubus::cli::verb_port_forward { extern const Verb kVerb{…}; }
+// The build collects them. Without `extern`, a constant is invisible to other files.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/command/machine.h"
+#include "schemas/lib/base/result.h"
+#include "schemas/lib/options/options.h"
+
+namespace kubus::schema {
+class Registry;
+}
+
+namespace kubus::cli {
+
+// The command line that a verb runs with.
+struct Invocation {
+  OptionValues options;
+  std::vector<std::string> words;  // the arguments that belong to no option
+  const schema::Registry& kinds;   // that the arguments can name
+  // The process's exit code if the verb succeeds: `exec` passes on another command's.
+  mutable int exit_code = 0;
+};
+
+struct Example {
+  std::string command, comment = {};
+};
+
+// The sections of help and manual, in their order.
+enum class VerbGroup : uint8_t {
+  kCluster,
+  kObjects,
+  kNodes,
+  kContainers,
+  kHistory,
+  kIntegration,
+  kHidden  // for programs, not for people
+};
+
+struct Verb {
+  std::string name;
+  VerbGroup group = VerbGroup::kHidden;
+  std::string summary;             // a line that starts with a verb, without full stop
+  std::vector<std::string> usage;  // "get KIND [NAME…]", a line for each form
+  std::string details = {};        // paragraphs for help and manual, as Markdown
+  std::vector<Example> examples = {};
+  void (*declare)(Options* options) = nullptr;
+  // Prints its result to standard output. An error's message goes to standard error, and its code
+  // decides the exit code.
+  Status (*run)(const Invocation& call) = nullptr;
+  bool reads_history = false;  // accepts --file: an exported file instead of a running cluster
+};
+
+// Every verb, in alphabetical order.
+const std::vector<const Verb*>& all_verbs();
+
+// The options of a verb, --help and --state first.
+Options options_of(const Verb& verb);
+
+}  // namespace kubus::cli

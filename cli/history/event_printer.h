@@ -1,0 +1,40 @@
+// Prints events in the format of -o. For diffs it caches the objects that it has printed and reads
+// others from the store.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "bus/kit/feed.h"
+#include "cli/command/session.h"
+
+namespace kubus::cli {
+
+class EventPrinter {
+ public:
+  // kDiff: a line, and below it what changed. kJson, kCloudEvents: an object a line.
+  enum class Output : uint8_t { kDiff, kLine, kJson, kCloudEvents };
+
+  EventPrinter(Session& session, Output output);
+
+  // kTimeout: the user interrupted. kUnavailable: standard output was closed.
+  Status print(const kit::EventView& event);
+
+  // Parses "diff", "line", "json" or "cloudevents".
+  static Result<Output> output_of(const std::string& word);
+
+ private:
+  std::string text_of(const kit::EventView& event);
+  // Returns the object before the event; empty if it was pruned or events have no content of it.
+  Result<Object> before(const kit::EventView& event, const std::string& key);
+  void keep(const std::string& key, const Object& object);
+
+  Session& session_;
+  Output output_;
+  std::string source_;
+  std::map<std::string, Object> shown_;
+  size_t shown_bytes_ = 0;
+};
+
+}  // namespace kubus::cli

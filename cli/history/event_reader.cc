@@ -1,0 +1,98 @@
+#include "cli/history/event_reader.h"
+
+#include <algorithm>
+
+#include "schemas/bus/event_generated.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr size_t kMaxWaiting = 10'000;
+constexpr std::chrono::milliseconds kRetryAfter{300};
+
+bool is_temporary(const Error& error) {
+  return error.code == Code::kTimeout || error.code == Code::kUnavailable ||
+         error.code == Code::kTooManyRequests;
+}
+
+}  // namespace
+
+EventReader::EventReader(Session& session, bus::LaneId lane, Revision after, Revision to,
+                         bool follow)
+    : session_(session),
+      lane_(std::move(lane)),
+      position_(after),
+      to_(to),
+      follow_(follow),
+      source_(session.client(), lane_) {}
+
+Result<std::optional<kit::EventView>> EventReader::next() {
+  for (;;) {
+    if (interrupted_) return std::optional<kit::EventView>();
+    if (auto event = take()) return event;
+    if (feed_ == nullptr) {
+      if (position_ < to_) {
+        if (Status s = read_page(); !s) return s.error();
+        continue;
+      }
+      if (!follow_) return std::optional<kit::EventView>();
+      follow_on();
+    }
+    interrupted_ = !session_.run_until([&] { return !waiting_.empty() || behind_ || expired_; });
+    if (expired_ && waiting_.empty()) {
+      return Error(
+          Code::kExpired,
+          "the events after revision " + std::to_string(position_.value()) +
+              " were compacted, or the cluster was restored; they can't be followed without a gap");
+    }
+  }
+}
+
+std::optional<kit::EventView> EventReader::take() {
+  if (waiting_.empty()) return std::nullopt;
+  kit::EventView event = std::move(waiting_.front());
+  waiting_.pop_front();
+  position_ = event.revision();
+  if (waiting_.empty() && behind_) {  // read the rest page by page again
+    feed_.reset();
+    behind_ = false;
+    to_ = dropped_;
+  }
+  return event;
+}
+
+Status EventReader::read_page() {
+  std::optional<Result<replay::Source::Page>> page;
+  source_.read(position_, to_, [&](Result<replay::Source::Page> p) { page.emplace(std::move(p)); });
+  if (!session_.run_until([&] { return page.has_value(); })) {
+    interrupted_ = true;
+    return {};
+  }
+  if (*page) {
+    for (kit::EventView& e : (*page)->events) waiting_.push_back(std::move(e));
+    Revision complete = std::min((*page)->complete_to, to_);
+    if (waiting_.empty()) position_ = std::max(position_, complete);
+    return {};
+  }
+  if (!follow_ || !is_temporary((*page).error())) return (*page).error();
+  bool waited = false;
+  auto timer = session_.host().ports().clock.after(kRetryAfter, [&] { waited = true; });
+  interrupted_ = !session_.run_until([&] { return waited; });
+  return {};
+}
+
+void EventReader::follow_on() {
+  feed_ = std::make_unique<kit::Feed>(
+      session_.host().ports(), session_.client(), lane_, position_,
+      [this](const kit::EventView& event) {
+        behind_ |= waiting_.size() >= kMaxWaiting;
+        if (behind_) {
+          dropped_ = event.revision();
+        } else {
+          waiting_.push_back(event);
+        }
+      },
+      [this] { expired_ = true; });
+}
+
+}  // namespace kubus::cli

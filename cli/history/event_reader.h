@@ -1,0 +1,40 @@
+// Iterates over the events of a lane without gaps: first the history, page by page, then new
+// events. Survives restarts of the cluster's components. Its buffer is bounded.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <optional>
+
+#include "bus/kit/feed.h"
+#include "cli/command/session.h"
+#include "services/common/replay/lane_source.h"
+
+namespace kubus::cli {
+
+class EventReader {
+ public:
+  // Returns the events after `after` up to `to` and, if `follow`, all later ones.
+  EventReader(Session& session, bus::LaneId lane, Revision after, Revision to, bool follow);
+
+  // Runs the loop until there is an event. nullopt: the end, or the user interrupted. kExpired: the
+  // next event was compacted. With `follow`, retries while the cluster doesn't answer.
+  Result<std::optional<kit::EventView>> next();
+  // All events of the lane up to here were returned.
+  Revision position() const { return position_; }
+
+ private:
+  Status read_page();
+  void follow_on();
+  std::optional<kit::EventView> take();
+
+  Session& session_;
+  bus::LaneId lane_;
+  Revision position_, to_, dropped_;
+  bool follow_, interrupted_ = false, behind_ = false, expired_ = false;
+  replay::LaneSource source_;
+  std::deque<kit::EventView> waiting_;
+  std::unique_ptr<kit::Feed> feed_;
+};
+
+}  // namespace kubus::cli

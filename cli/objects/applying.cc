@@ -1,0 +1,35 @@
+#include "cli/objects/applying.h"
+
+#include <boost/json/serialize.hpp>
+
+#include "bus/kit/requests.h"
+
+namespace kubus::cli {
+namespace {
+
+wire::RequestT apply_request(const Manifest& manifest, const ApplyOptions& options) {
+  wire::RequestT request = kit::request_for(wire::Verb::Apply, manifest.key);
+  request.dry_run = options.dry_run;
+  wire::OperationT& op = *request.operations.front();
+  std::string text = boost::json::serialize(manifest.value);
+  op.patch.assign(text.begin(), text.end());
+  op.field_manager = options.field_manager;
+  op.force = options.force;
+  op.field_validation = wire::FieldValidation::Strict;
+  return request;
+}
+
+}  // namespace
+
+Result<const char*> apply_manifest(Session& session, const Manifest& manifest,
+                                   const ApplyOptions& options) {
+  auto before = session.get(manifest.key);
+  if (!before && before.error().code != Code::kNotFound) return before.error();
+  auto answer = session.call(apply_request(manifest, options));
+  if (!answer) return answer.error();
+  const wire::Outcome& outcome = answer->outcome();
+  if (outcome.created()) return "created";
+  return before && before->revision().value() == outcome.revision() ? "unchanged" : "configured";
+}
+
+}  // namespace kubus::cli

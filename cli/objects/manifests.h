@@ -1,0 +1,39 @@
+// Manifests from files, folders and standard input.
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <string>
+#include <vector>
+
+#include "cli/command/verb.h"
+#include "schemas/lib/object.h"
+
+namespace kubus::cli {
+
+struct Manifest {
+  std::string source;        // "web.yaml:12"
+  ObjectKey key;             // without a name if the server generates it
+  boost::json::value value;  // with apiVersion and kind
+};
+
+enum class Names : uint8_t {
+  kRequired,
+  kMayBeGenerated  // metadata.generateName is enough
+};
+
+// Reads every document of every path. "-" is standard input; of a folder, its .yaml, .yml and .json
+// files in the order of their names. Replaces lists (kind List, PodList, …) by their items, and
+// converts objects to the storage version of their kind.
+// kBadRequest names file and line of everything that is wrong, so that nothing is sent of a set
+// that can't be applied entirely.
+Result<std::vector<Manifest>> read_manifests(const std::vector<std::string>& paths,
+                                             const std::string& default_ns, Names names,
+                                             const schema::Registry& kinds);
+
+// -f, and -n for manifests without a namespace.
+void add_manifest_options(Options* options);
+// Reads the manifests that -f and the words name. kNotFound "no objects passed to VERB" if there is
+// none.
+Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names);
+
+}  // namespace kubus::cli

@@ -1,0 +1,70 @@
+#include "cli/objects/object_reads.h"
+
+#include "schemas/bus/envelope_generated.h"
+
+namespace kubus::cli {
+namespace {
+
+wire::RequestT read_request(wire::Verb verb, const Selection& s, Revision revision) {
+  wire::RequestT request;
+  auto op = std::make_unique<wire::OperationT>();
+  op->verb = verb;
+  op->group = s.kind->group;
+  op->resource = s.kind->resource;
+  op->namespace_ = s.ns;
+  op->revision = revision.value();
+  if (revision) op->match = wire::ListMatch::Exact;
+  request.operations.push_back(std::move(op));
+  return request;
+}
+
+Result<std::vector<Object>> read_names(Session& session, const Selection& s, Revision revision) {
+  std::vector<Object> out;
+  for (const std::string& name : s.names) {
+    wire::RequestT request = read_request(wire::Verb::Get, s, revision);
+    request.operations[0]->name = name;
+    auto answer = session.call(std::move(request));
+    if (!answer) return answer.error();
+    auto object = object_in(*answer, *s.kind, answer->outcome().object());
+    if (!object) return object.error();
+    out.push_back(*std::move(object));
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<Object> object_in(const kit::Answer& answer, const schema::KindInfo& kind,
+                         const flatbuffers::Vector<uint8_t>* bytes) {
+  auto object = bytes ? Object::from(kind, answer.payload().part({bytes->data(), bytes->size()}))
+                      : std::nullopt;
+  if (!object)
+    return Error(Code::kInternal, "the store sent a malformed object of " + kind.resource);
+  return *std::move(object);
+}
+
+Result<std::vector<Object>> read_objects(Session& session, const Selection& s,
+                                         const std::string& labels, const std::string& fields,
+                                         Revision revision) {
+  if (!s.names.empty()) return read_names(session, s, revision);
+  std::vector<Object> out;
+  std::string token;
+  do {
+    wire::RequestT request = read_request(wire::Verb::List, s, revision);
+    request.operations[0]->label_selector = labels;
+    request.operations[0]->field_selector = fields;
+    request.operations[0]->continue_token = token;
+    auto answer = session.call(std::move(request));
+    if (!answer) return answer.error();
+    const auto* items = answer->outcome().items();
+    for (size_t i = 0; items && i < items->size(); ++i) {
+      auto object = object_in(*answer, *s.kind, items->Get(i)->bytes());
+      if (!object) return object.error();
+      out.push_back(*std::move(object));
+    }
+    token = answer->outcome().continue_token() ? answer->outcome().continue_token()->str() : "";
+  } while (!token.empty());
+  return out;
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,89 @@
+#include "cli/objects/resources.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+
+namespace kubus::cli {
+namespace {
+
+// The kind that can be read although no objects of it are stored.
+const schema::KindInfo& component_status() {
+  return schema::builtin_kind("", "componentstatuses");
+}
+
+bool names_component_status(const std::string& word) {
+  const schema::KindInfo& kind = component_status();
+  std::string text = to_lower(word);
+  return text == kind.resource || text == kind.singular ||
+         std::count(kind.short_names.begin(), kind.short_names.end(), text) > 0;
+}
+
+}  // namespace
+
+std::vector<std::string> split(const std::string& text, char separator) {
+  std::vector<std::string> out;
+  std::istringstream in(text);
+  for (std::string part; std::getline(in, part, separator);) out.push_back(part);
+  return out;
+}
+
+Result<const schema::KindInfo*> kind_named(const std::string& word, const schema::Registry& kinds) {
+  if (const schema::KindInfo* kind = kinds.by_user_word(word)) return kind;
+  if (names_component_status(word)) return &component_status();
+  std::string known = component_status().resource;
+  for (const schema::KindInfo* k : kinds.kinds()) {
+    if (k->stored) known += ", " + k->resource;
+  }
+  return Error(Code::kBadRequest, "there is no kind \"" + word + "\"; the kinds are " + known);
+}
+
+void add_namespace_options(Options* options) {
+  options->text("namespace,n", "NAME", "Namespace", "default");
+  options->flag("all-namespaces,A", "All namespaces");
+}
+
+void add_selector_options(Options* options) {
+  options->text("selector,l", "SELECTOR", "Select by labels: a=b,c!=d,e in (f,g),h,!i");
+  options->text("field-selector", "SELECTOR",
+                "Select by fields: status.phase=Running,spec.nodeName!=n1");
+}
+
+Result<std::vector<Selection>> selections_of(const Invocation& call) {
+  if (call.words.empty())
+    return Error(Code::kBadRequest, "name a kind or an object, as in `pods` or `pod/web`");
+  bool all = call.options.has("all-namespaces") && call.options.flag("all-namespaces");
+  std::string ns = all || !call.options.has("namespace") ? "" : call.options.text("namespace");
+  std::vector<Selection> out;
+  auto add = [&](const std::string& word) -> Status {
+    auto kind = kind_named(word, call.kinds);
+    if (!kind) return kind.error();
+    out.push_back({*kind, (*kind)->namespaced ? ns : "", {}});
+    return {};
+  };
+  if (call.words[0].find('/') != std::string::npos) {
+    for (const std::string& word : call.words) {
+      size_t slash = word.find('/');
+      if (slash == std::string::npos)
+        return Error(Code::kBadRequest, "\"" + word + "\" must be KIND/NAME like the others");
+      if (Status s = add(word.substr(0, slash)); !s) return s.error();
+      out.back().names.push_back(word.substr(slash + 1));
+    }
+  } else {
+    for (const std::string& word : split(call.words[0], ',')) {
+      if (Status s = add(word); !s) return s.error();
+      out.back().names.assign(call.words.begin() + 1, call.words.end());
+    }
+  }
+  if (all && !out[0].names.empty())
+    return Error(Code::kBadRequest, "--all-namespaces can't be combined with names");
+  return out;
+}
+
+std::string display_name(const schema::KindInfo& kind, std::string_view name) {
+  return kind.singular + (kind.group.empty() ? "" : "." + kind.group) + "/" + printable(name);
+}
+
+}  // namespace kubus::cli

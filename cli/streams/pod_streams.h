@@ -1,0 +1,27 @@
+// Opens byte streams to Pods: for `logs`, `exec` and `port-forward`.
+#pragma once
+
+#include <string>
+
+#include "cli/command/session.h"
+#include "schemas/bus/envelope_generated.h"
+#include "services/common/bytestream/ports.h"
+
+namespace kubus::cli {
+
+struct PodName {
+  std::string ns, name;
+};
+
+// Resolves "web", "pod/web" or an owner of Pods, as "deployment/web": its newest running Pod.
+// kNotFound: there is none; kBadRequest: the kind has no Pods.
+Result<PodName> pod_of(Session& session, const std::string& word, const std::string& ns);
+
+// Requests a stream to the Pod. `operation`: "log", "exec", "portforward".
+wire::RequestT connect_request(const PodName& pod, const std::string& operation,
+                               wire::ConnectT connect);
+// Sends that request and returns the ticket for the stream.
+Result<stream::Ticket> ticket_for(Session& session, const PodName& pod,
+                                  const std::string& operation, wire::ConnectT connect);
+
+}  // namespace kubus::cli

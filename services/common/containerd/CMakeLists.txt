@@ -1,1 +1,0 @@
-component(containerd DEPS kubus_base OpenSSL::Crypto)

@@ -1,0 +1,1 @@
+component(os DEPS kubus_base)
