@@ -10,9 +10,9 @@ namespace kubus::store {
 namespace {
 
 constexpr std::string_view kEvents = "events", kElections = "elections";
-constexpr std::array<std::string_view, 10> kComponents = {
-    "scheduler", "controllers", "kubelet", "proxy",      "dns",
-    "ingress",   "bridge",      "store",   "supervisor", "stream"};
+constexpr std::array<std::string_view, 13> kComponents = {
+    "scheduler", "controllers", "kubelet", "proxy", "dns",     "ingress", "bridge",
+    "store",     "supervisor",  "stream",  "cloud", "network", "images"};
 
 // Shares of the time while all roles have something waiting.
 constexpr int64_t kWeightOfPeople = 32, kWeightOfElections = 32, kWeightOfComponents = 16,

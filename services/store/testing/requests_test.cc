@@ -637,12 +637,14 @@ TEST(Queues, ARareCallerComesBeforeABusyOne) {
 
 TEST(Queues, GiveUrgentRequestsAlone) {
   FairQueues queues(QueueLimits{});
-  for (const char* actor : {"controllers", "cli:jane", "kubelet:n1"}) queues.push(incoming(actor));
+  for (const char* actor :
+       {"cloud", "network:n1", "images:n1", "controllers", "cli:jane", "kubelet:n1"})
+    queues.push(incoming(actor));
   queues.push(on("events", "scheduler"));
   EXPECT_EQ(queues.take(Which::kUrgent)->actor, "cli:jane");
   EXPECT_TRUE(queues.empty(Which::kUrgent));
   EXPECT_FALSE(queues.take(Which::kUrgent));
-  EXPECT_EQ(queues.size(), 3u);
+  EXPECT_EQ(queues.size(), 6u);
 }
 
 TEST(Queues, RefuseWhatWouldWaitTooLong) {
