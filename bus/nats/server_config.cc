@@ -221,6 +221,28 @@ std::string routes_text(const ServerRoutes& routes) {
 
 }  // namespace
 
+BusUser user_of(const ActorInfo& actor, const std::string& node) {
+  BusUser out{.actor = std::string(actor.name) + (node.empty() ? "" : ":") + node,
+              .role = actor.role,
+              .node = actor.role == Role::kKubelet || actor.announces ? node : "",
+              .lanes = actor.lanes,
+              .follows_machines = actor.role == Role::kKubelet,
+              .keeps_member = actor.name == "supervisor"};
+  for (LaneId& lane : out.lanes) {
+    if (lane.node == ActorInfo::kOwnNode) lane.node = node;
+  }
+  return out;
+}
+
+std::vector<BusUser> node_users(const std::string& node, bool ingress) {
+  std::vector<BusUser> out;
+  for (const ActorInfo& actor : actors()) {
+    if (actor.place == Place::kNode && (ingress || actor.name != "ingress"))
+      out.push_back(user_of(actor, node));
+  }
+  return out;
+}
+
 std::string without_routes(std::string text) {
   size_t line = text.find(kRoutesLine);
   return line == text.npos ? text : text.erase(line, text.find('\n', line) - line);

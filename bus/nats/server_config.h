@@ -9,26 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "bus/actors.h"
 #include "bus/event_stream_subjects.h"
 
 namespace kubus::bus {
-
-enum class Role : uint8_t {
-  kStore,         // receives requests; publishes events, heads, replies, commands to nodes
-  kComponent,     // scheduler, controllers, gateway: own requests, all events and heads
-  kCloud,         // like a component; sends requests to cloud providers
-  kKubelet,       // own requests, the events and head of its `node`
-  kHollow,        // the kubelets of all `nodes` over one connection, for tests with many nodes
-  kAdmin,         // the cluster's administrator: like a component
-  kBridge,        // receives all events and publishes them as CloudEvents
-  kReader,        // own requests; follows `lanes`; receives and answers `admissions` and requests
-                  // to `providers`; sends heartbeats as an announcer on its `node`, if that is set
-  kReplay,        // publishes like the store, but only with the names of replays
-  kStreamWriter,  // writes the event stream; this role and the next two are in its account
-                  // alone
-  kStreamAdmin,   // creates and deletes durable consumers
-  kStreamReader,  // has a durable consumer for each of `lanes`
-};
 
 struct BusUser {
   std::string actor;     // "scheduler", "kubelet:n1"; also the user name
@@ -44,6 +28,11 @@ struct BusUser {
   bool follows_machines = false;  // receives the list of the control plane's machines
   bool keeps_member = false;      // speaks for a machine of a replicated control plane
 };
+
+// These return users for the table of actors, without passwords.
+BusUser user_of(const ActorInfo& actor, const std::string& node = "");
+// `ingress`: whether the node serves Ingresses.
+std::vector<BusUser> node_users(const std::string& node, bool ingress);
 
 // The optional event stream: JetStream, in an account from which no subject of the cluster can be
 // reached.

@@ -5,9 +5,9 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "agents/machine/bus_users/node_users.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
+#include "bus/nats/server_config.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/os/files.h"
@@ -109,7 +109,7 @@ Status write_access(const Layout& layout, const ClusterConfig& config, const Acc
   if (Status s = write_file(layout.pki("node.key"), access.request.key_pem, kSecretMode); !s)
     return s;
   if (Status s = write_file(layout.pki("node.crt"), access.certificate); !s) return s;
-  for (const bus::BusUser& user : node_users(config.node, config.ingress)) {
+  for (const bus::BusUser& user : bus::node_users(config.node, config.ingress)) {
     json::object o{{"cluster", config.name},      {"actor", user.actor},
                    {"servers", access.bus},       {"user", user.actor},
                    {"password", access.password}, {"ca", layout.pki("ca.crt")}};

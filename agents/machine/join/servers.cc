@@ -3,9 +3,9 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "agents/machine/bus_users/node_users.h"
 #include "agents/machine/members/messages.h"
 #include "bus/machine_subjects.h"
+#include "bus/nats/server_config.h"
 #include "services/common/os/files.h"
 
 namespace kubus::machine {
@@ -26,7 +26,7 @@ Status set_servers(const std::string& path, const std::vector<std::string>& serv
 Status write_servers(const Layout& layout, const MachineList& list) {
   auto config = read_config(layout);
   if (!config) return config.error();
-  for (const bus::BusUser& user : node_users(config->node, config->ingress)) {
+  for (const bus::BusUser& user : bus::node_users(config->node, config->ingress)) {
     std::string path = layout.credentials(user.actor);
     if (Status s = exists(path) ? set_servers(path, list.nodes_urls()) : Status(); !s) return s;
   }

@@ -4,7 +4,6 @@
 #include <bit>
 #include <boost/json.hpp>
 
-#include "agents/machine/bus_users/node_users.h"
 #include "agents/machine/setup/memory_limit.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/state/cloud_settings.h"
@@ -53,17 +52,6 @@ Result<std::string> credentials(const ClusterConfig& config, const Layout& layou
   return std::string(o["password"].as_string());
 }
 
-bus::BusUser supervisor_user() {
-  return {.actor = "supervisor",
-          .role = bus::Role::kReader,
-          .lanes = {{.group = "kubus.io", .resource = "users"},
-                    {.group = "kubus.io", .resource = "nodecredentials"},
-                    {.group = "kubus.io", .resource = "queues"},
-                    {.group = "storage.k8s.io", .resource = "storageclasses"},
-                    {.group = "", .resource = "persistentvolumes"}},
-          .keeps_member = true};
-}
-
 Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
   auto password = credentials(config, layout, user->actor, url_of(config.listen, config.bus_port));
   if (!password) return password.error();
@@ -94,7 +82,7 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
   auto nodes = read_known_nodes(layout);
   if (!nodes) return nodes.error();
   for (const KnownNode& node : *nodes) {
-    for (bus::BusUser& user : node_users(node.name, node.ingress)) {
+    for (bus::BusUser& user : bus::node_users(node.name, node.ingress)) {
       user.password = node.password_hash;
       user.serves_metrics = true;
       server.users.push_back(std::move(user));
@@ -154,20 +142,16 @@ size_t bus_buffer_bytes(const ClusterConfig& config) {
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   bus::ServerConfig server{
       .cluster = ClusterName(config.name), .listen = config.listen, .port = config.bus_port};
-  std::vector<bus::BusUser> users = {{.actor = "store", .role = bus::Role::kStore},
-                                     {.actor = "gateway"},
-                                     {.actor = "scheduler"},
-                                     {.actor = "controllers"},
-                                     {.actor = "bridge", .role = bus::Role::kBridge},
-                                     {.actor = "admin", .role = bus::Role::kAdmin},
-                                     {.actor = "replay", .role = bus::Role::kReplay},
-                                     supervisor_user()};
+  std::vector<bus::BusUser> users;
+  for (const bus::ActorInfo& actor : bus::actors()) {
+    if (actor.place == bus::Place::kControlPlane) users.push_back(bus::user_of(actor));
+  }
   auto cloud = read_cloud_settings(layout);
   if (!cloud) return cloud.error();
   Needs needs = read_needs(layout);
   // In advance if the server has routes, which a reload can disturb.
   if (cloud->any() || needs.any() || is_replicated(layout))
-    users.push_back({.actor = "cloud", .role = bus::Role::kCloud});
+    users.push_back(bus::user_of(*bus::find_actor("cloud")));
   if (needs.queues) {
     auto password =
         credentials(config, layout, "queues", url_of(config.address, config.queues_port));
@@ -175,7 +159,7 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     if (Status s = write_queue_server_config(config, layout, *password); !s) return s;
   }
   if (!config.node.empty()) {
-    for (bus::BusUser& user : node_users(config.node, config.ingress))
+    for (bus::BusUser& user : bus::node_users(config.node, config.ingress))
       users.push_back(std::move(user));
   }
   server.max_pending = bus_buffer_bytes(config);
@@ -188,8 +172,7 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   auto outside = read_known_users(layout);
   if (!outside) return outside.error();
   if (config.stream) {
-    // It follows the cluster's lane here, and writes in the stream's account.
-    users.push_back({.actor = "stream", .role = bus::Role::kReader, .lanes = {bus::LaneId()}});
+    users.push_back(bus::user_of(*bus::find_actor("stream")));
     server.stream = {.store_dir = layout.jetstream(),
                      .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
                                {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "bus/actors.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/join.h"
@@ -31,33 +32,49 @@ bool needs(const Access& a, Permission permission) {
 bool follows(const Access& a) {
   return needs(a, Permission::kRead) || needs(a, Permission::kFollow);
 }
-bool reads(const Access& a) {
-  return follows(a) || needs(a, Permission::kHistory);
-}
 
 constexpr std::array<std::string_view, 4> kNodeReferences = {
     "configmaps", "secrets", "serviceaccounts", "persistentvolumeclaims"};
 
-constexpr std::array kEventWrites = {Verb::Create, Verb::Patch, Verb::Update};
 constexpr std::array kStatusWrites = {Verb::Update, Verb::Patch, Verb::Apply};
 
-constexpr std::string_view kKubelet = "kubelet:", kProxy = "proxy:";
-
-bool is(std::string_view actor, std::string_view role) {
-  return actor == role ||
-         (actor.starts_with(role) && actor.size() > role.size() && actor[role.size()] == ':');
+bool is(std::string_view actor, std::string_view name) {
+  return actor.substr(0, actor.find(':')) == name;
 }
 
-std::string_view node_of_kubelet(std::string_view actor) {
-  return actor.starts_with(kKubelet) ? actor.substr(kKubelet.size()) : "";
+bool lane_permits(const bus::LaneId& lane, const Access& a) {
+  if (!follows(a) || lane.resource.empty() != (a.kind == nullptr)) return false;
+  if (a.kind == nullptr) return a.node == (lane.node.empty() ? "" : bus::node_of_agent(a.actor));
+  return a.kind->resource == lane.resource && a.kind->group == lane.group &&
+         (lane.ns.empty() || lane.ns == a.ns) &&
+         (!a.kind->confidential || needs(a, Permission::kFollow));
 }
 
-// The node for which an agent acts; "" : the actor is no node's agent.
-std::string_view node_of_agent(std::string_view actor) {
-  for (std::string_view role : {"kubelet", "proxy", "dns", "ingress", "network", "images"}) {
-    if (actor != role && is(actor, role)) return actor.substr(role.size() + 1);
-  }
-  return "";
+bool permit_applies(const bus::Permit& permit, const Access& a) {
+  auto is_verb = [&](std::string_view verb) {
+    return verb == "*" || verb == wire::info(a.verb).name || (verb == "read" && follows(a));
+  };
+  auto is_resource = [&](std::string_view text) {
+    std::string_view sub = text.substr(std::min(text.size(), a.kind->resource.size() + 1));
+    return text.substr(0, text.find('/')) == a.kind->resource &&
+           (sub == "*" || sub == a.subresource);
+  };
+  return a.kind != nullptr && (permit.ns.empty() || permit.ns == a.ns) &&
+         (permit.group.empty() || permit.group == a.kind->group) &&
+         std::ranges::any_of(permit.resources, is_resource) &&
+         std::ranges::any_of(permit.verbs, is_verb);
+}
+
+// Whether the actor's row in the table permits the access.
+bool row_permits(const bus::ActorInfo& row, const Access& a) {
+  if (row.reach == bus::Reach::kEverything) return true;
+  if (row.reach == bus::Reach::kFollow && needs(a, Permission::kFollow)) return true;
+  if (row.reach == bus::Reach::kRead && (a.kind == nullptr || !a.kind->confidential) &&
+      (follows(a) || (a.kind != nullptr && needs(a, Permission::kHistory))))
+    return true;
+  if (a.past) return false;
+  return std::ranges::any_of(row.lanes, [&](const auto& l) { return lane_permits(l, a); }) ||
+         std::ranges::any_of(row.permits, [&](const auto& p) { return permit_applies(p, a); });
 }
 
 class FixedRoles final : public Authorizer {
@@ -75,50 +92,36 @@ class FixedRoles final : public Authorizer {
 
   bool may_impersonate(std::string_view actor) const override { return is(actor, "gateway"); }
 
-  std::string_view node_of(std::string_view actor) const override { return node_of_kubelet(actor); }
+  std::string_view node_of(std::string_view actor) const override {
+    return is(actor, "kubelet") ? bus::node_of_agent(actor) : "";
+  }
 
  private:
   // Whether the actor is no agent of a machine that was removed from the cluster.
   bool is_member(std::string_view actor, const View& view) const {
     if (!own_node_) return true;
-    std::string_view node = node_of_agent(actor);
+    std::string_view node = bus::node_of_agent(actor);
     static const schema::KindInfo& kCredentials =
         schema::builtin_kind("kubus.io", "nodecredentials");
     return node.empty() || node == *own_node_ || view.find(kCredentials, "", node);
   }
 
   bool may(const Access& a, const View& view) const {
-    if (needs(a, Permission::kAdminister)) return may_administer(a, view);
-    if (wire::is_stream(a.subresource) && a.identity == nullptr && !is(a.actor, "cli") &&
-        !is(a.actor, "admin"))
-      return false;
-    if (is(a.actor, "gateway")) return a.identity != nullptr ? may_user(a, view) : may_gateway(a);
-    if (a.identity != nullptr) return false;
-    if (a.actor == "store" || is(a.actor, "admin") || is(a.actor, "cli") ||
-        is(a.actor, "controllers"))
-      return true;
-    if (is(a.actor, "scheduler")) return may_scheduler(a);
-    if (is(a.actor, "cloud")) return may_cloud(a) || may_serve_queues(a, view);
-    if (is(a.actor, "ingress")) return may_ingress(a, view);
-    if (is(a.actor, "proxy")) return may_follow_services(a) || may_follow_policies(a);
-    if (is(a.actor, "dns")) return may_follow_services(a);
-    if (is(a.actor, "network"))
-      return !a.past && follows(a) && a.kind && a.kind->resource == "nodes";
-    if (is(a.actor, "images")) return may_serve_images(a);
-    // Events of confidential kinds have no content, so following is enough.
-    if (is(a.actor, "bridge")) return needs(a, Permission::kFollow);
-    if (a.actor == "supervisor") return may_supervisor(a);
-    if (a.actor == "stream") return may_stream(a);
+    if (a.identity != nullptr) return may_impersonate(a.actor) && may_user(a, view);
+    const bus::ActorInfo* row = bus::find_actor(a.actor);
+    if (needs(a, Permission::kAdminister) || wire::is_stream(a.subresource))
+      return row != nullptr && row->role == bus::Role::kAdmin;
     if (std::string_view user = outside_user(a.actor); !user.empty())
       return may_outside(a, user, view);
-    if (std::string_view node = node_of_kubelet(a.actor); !node.empty())
-      return may_kubelet(a, node, view);
-    return false;
-  }
-
-  bool may_administer(const Access& a, const View& view) const {
-    if (is(a.actor, "gateway")) return a.identity != nullptr && may_user(a, view);
-    return a.identity == nullptr && (is(a.actor, "admin") || is(a.actor, "cli"));
+    if (row == nullptr) return false;
+    if (row_permits(*row, a)) return true;
+    // Reads confidential objects for authorized watchers, because their events lack the content.
+    if (row->name == "gateway") return a.verb == Verb::Get;
+    if (a.kind == nullptr || a.past) return false;
+    if (row->name == "kubelet") return may_kubelet(a, bus::node_of_agent(a.actor), view);
+    if (row->name == "cloud") return may_serve_queues(a, view);
+    if (row->name == "ingress") return may_ingress(a, view);
+    return row->name == "proxy" && lists_own_node(a);
   }
 
   bool may_user(const Access& a, const View& view) const {
@@ -132,127 +135,37 @@ class FixedRoles final : public Authorizer {
     return !id.empty() && a.kind->resource == "secrets" && a.name == token::secret_name_of(id);
   }
 
-  // A gateway follows lanes for authorized watchers, and reads confidential objects because their
-  // events lack the content.
-  static bool may_gateway(const Access& a) {
-    return needs(a, Permission::kFollow) || a.verb == Verb::Get;
-  }
-
-  static bool may_scheduler(const Access& a) {
-    if (a.kind == nullptr) return follows(a);
-    if (a.kind->confidential) return false;
-    if (reads(a)) return true;
-    std::string_view r = a.kind->resource;
-    if (r == "pods" && a.subresource == "binding") return a.verb == Verb::Create;
-    if (r == "pods" && a.subresource == "eviction") return a.verb == Verb::Create;
-    if (r == "pods" && a.subresource == "status") return true;
-    if (r == "pods") return a.verb == Verb::Delete;
-    if (r == "persistentvolumeclaims" || r == "persistentvolumes")
-      return a.verb == Verb::Patch && a.subresource.empty();
-    if (r == "events") return one_of(a.verb, kEventWrites);
-    return r == "leases" && a.ns == "kube-system";
-  }
-
-  // Reports load balancers and machines, and creates volumes.
-  static bool may_cloud(const Access& a) {
-    if (a.kind == nullptr || a.past) return false;
-    std::string_view r = a.kind->resource;
-    if (r == "loadbalanceraddresses" || (r == "leases" && a.ns == "kube-system")) return true;
-    if (r == "events") return one_of(a.verb, kEventWrites);
-    if (r == "services" || r == "nodes")
-      return follows(a) || a.verb == Verb::Patch || (r == "nodes" && a.verb == Verb::Delete);
-    if (r == "persistentvolumes")
-      return follows(a) || a.verb == Verb::Create || a.verb == Verb::Patch;
-    return (r == "endpointslices" || r == "persistentvolumeclaims" || r == "storageclasses") &&
-           follows(a);
-  }
-
-  // Gives each Queue a Secret with its credentials, and a Service to all of them. Events of Secrets
-  // have no content.
+  // Gives each Queue a Secret with its credentials.
   static bool may_serve_queues(const Access& a, const View& view) {
-    if (a.kind == nullptr || a.past) return false;
-    std::string_view r = a.kind->resource;
-    bool writes = a.verb == Verb::Create || a.verb == Verb::Patch;
-    if (r == "queues") return follows(a) || a.verb == Verb::Patch;
-    if (r == "services" || r == "endpointslices") return writes && a.ns == "kube-system";
-    if (r != "secrets" || !a.subresource.empty()) return false;
-    if (needs(a, Permission::kFollow) || a.verb == Verb::Create) return true;
+    if (a.kind->resource != "secrets" || !a.subresource.empty()) return false;
     if (a.verb == Verb::List) return a.label_selector == queues::kSecretLabel;
     Stored secret = view.find(*a.kind, a.ns, a.name);
     if (!secret) return a.verb == Verb::Get;
-    return (a.verb == Verb::Get || writes) &&
+    return (a.verb == Verb::Get || a.verb == Verb::Patch) &&
            secret.object(*a.kind).label(queues::kSecretLabel).has_value();
   }
 
-  static bool may_follow_services(const Access& a) {
-    if (a.kind == nullptr || a.past || !follows(a)) return false;
-    return a.kind->resource == "services" || a.kind->resource == "endpointslices";
-  }
-
-  // The Ingress controller, which also serves Gateways, reports addresses and problems, and reads
-  // the Secrets of certificates.
+  // Reads the Secrets of certificates. Each node that serves has a Lease, which the others delete
+  // when it expires.
   static bool may_ingress(const Access& a, const View& view) {
-    if (may_follow_services(a)) return true;
-    if (a.kind == nullptr || a.past) return false;
-    std::string_view r = a.kind->resource;
-    if (r == "ingresses" && a.subresource == "status") return a.verb == Verb::Patch;
-    if (r == "ingresses" || r == "ingressclasses") return follows(a);
-    if (a.kind->group == "gateway.networking.k8s.io") {
-      bool writes = a.subresource == "status" && a.verb == Verb::Patch;
-      return writes || follows(a);
+    constexpr std::string_view kPrefix = "ingress-";
+    if (a.kind->resource == "leases") {
+      return a.ns == "kube-system" && a.name.starts_with(kPrefix) &&
+             validation::check_ip(a.name.substr(kPrefix.size())).empty();
     }
-    if (r == "namespaces") return follows(a);
-    // Each node that serves has a Lease, which the others delete when it expires.
-    if (r == "leases") {
-      constexpr std::string_view kPrefix = "ingress-";
-      bool of_a_node = a.name.starts_with(kPrefix) &&
-                       validation::check_ip(a.name.substr(kPrefix.size())).empty();
-      return a.ns == "kube-system" && (follows(a) || of_a_node);
-    }
-    if (r == "events") return one_of(a.verb, kEventWrites);
-    if (r != "secrets") return false;
-    bool reads = a.verb == Verb::Get && a.subresource.empty();
-    return needs(a, Permission::kFollow) || (reads && is_certificate(a.ns, a.name, view));
+    return a.kind->resource == "secrets" && a.verb == Verb::Get && a.subresource.empty() &&
+           is_certificate(a.ns, a.name, view);
   }
 
-  // A proxy enforces NetworkPolicies for the Pods of its node.
-  static bool may_follow_policies(const Access& a) {
-    std::string_view node = a.actor.substr(std::min(a.actor.size(), kProxy.size()));
-    if (node.empty() || a.past || !follows(a)) return false;
-    if (a.kind == nullptr) return a.node == node;
-    std::string_view r = a.kind->resource;
-    if (r == "pods" || r == "nodes") return a.verb == Verb::List && a.selected_node == node;
-    return r == "networkpolicies" || r == "addresssets" || r == "loadbalanceraddresses";
-  }
-
-  // A node reports which images it has. The kind's rules limit what it can change.
-  static bool may_serve_images(const Access& a) {
-    if (!is_image(a) || a.past) return false;
-    return follows(a) || a.verb == Verb::Patch;
-  }
-  static bool is_image(const Access& a) {
-    return a.kind != nullptr && a.kind->group == "kubus.io" && a.kind->resource == "images";
-  }
-
-  // The supervisor writes the permissions of outside users and of machines that joined to the
-  // configuration of the bus servers, and runs what Queues and NFS volumes need.
-  static bool may_supervisor(const Access& a) {
-    if (a.kind == nullptr || a.past || !follows(a)) return false;
-    std::string_view r = a.kind->resource;
-    if (r == "storageclasses" || r == "persistentvolumes") return true;
-    return a.kind->group == "kubus.io" && (r == "users" || r == "nodecredentials" || r == "queues");
-  }
-
-  // The event stream copies the cluster's lane.
-  static bool may_stream(const Access& a) {
-    return a.kind == nullptr && a.node.empty() && follows(a);
+  static bool lists_own_node(const Access& a) {
+    return (a.kind->resource == "pods" || a.kind->resource == "nodes") && a.verb == Verb::List &&
+           a.selected_node == bus::node_of_agent(a.actor);
   }
 
   // Node restriction: a kubelet can access its own Node and Lease, the Pods bound to it, and the
   // objects that these refer to.
   static bool may_kubelet(const Access& a, std::string_view node, const View& view) {
-    if (a.kind == nullptr) return a.node == node && follows(a);
-    if (node.empty() || a.past || a.kind->group == "metrics.k8s.io") return false;
+    if (a.kind->group == "metrics.k8s.io") return false;
     std::string_view r = a.kind->resource;
     if (r == "pods") return may_pods(a, node, view);
     if (r == "persistentvolumes") return may_volumes(a, node, view);
@@ -266,9 +179,6 @@ class FixedRoles final : public Authorizer {
     if (r == "nodecredentials") return a.name == node && a.verb == Verb::Patch;
     if (r == "configmaps" && a.ns == token::kAuthorityNamespace && a.name == "kube-root-ca.crt")
       return a.verb == Verb::Get;
-    if (r == "events") return one_of(a.verb, kEventWrites);
-    if (r == "services") return follows(a);
-    if (r == "namespaces" || r == "runtimeclasses" || is_image(a)) return a.verb == Verb::Get;
     bool token = r == "serviceaccounts" && a.subresource == "token" && a.verb == Verb::Create;
     bool refers = a.verb == Verb::Get && a.subresource.empty() && one_of(r, kNodeReferences);
     if (!token && !refers) return false;

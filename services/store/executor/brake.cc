@@ -4,6 +4,7 @@
 #include <charconv>
 #include <initializer_list>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/store/state/batch.h"
@@ -48,9 +49,8 @@ WriterClass class_of(const Brake::Write& write) {
     bool program = write.user.starts_with("system:serviceaccount:");
     return program ? WriterClass::kProgram : WriterClass::kPerson;
   }
-  std::string_view role = write.actor.substr(0, write.actor.find(':'));
-  if (role == "admin" || role == "cli" || role == "gateway") return WriterClass::kPerson;
-  return role == "user" ? WriterClass::kProgram : WriterClass::kComponent;
+  if (bus::is_person(write.actor)) return WriterClass::kPerson;
+  return write.actor.starts_with("user:") ? WriterClass::kProgram : WriterClass::kComponent;
 }
 
 uint64_t hash_of_parts(std::initializer_list<std::string_view> parts) {

@@ -1,8 +1,8 @@
 #include "services/store/intake/queues.h"
 
 #include <algorithm>
-#include <array>
 
+#include "bus/actors.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -10,9 +10,6 @@ namespace kubus::store {
 namespace {
 
 constexpr std::string_view kEvents = "events", kElections = "elections";
-constexpr std::array<std::string_view, 13> kComponents = {
-    "scheduler", "controllers", "kubelet", "proxy", "dns",     "ingress", "bridge",
-    "store",     "supervisor",  "stream",  "cloud", "network", "images"};
 
 // Shares of the time while all roles have something waiting.
 constexpr int64_t kWeightOfPeople = 32, kWeightOfElections = 32, kWeightOfComponents = 16,
@@ -27,7 +24,8 @@ std::string caller_of(const Incoming& incoming, std::string_view role) {
 }
 
 bool is_component(std::string_view name) {
-  return std::find(kComponents.begin(), kComponents.end(), name) != kComponents.end();
+  auto found = std::ranges::find(bus::actors(), name, &bus::ActorInfo::name);
+  return found != bus::actors().end() && !found->person;
 }
 
 // Components write Events, and the leases by which they elect leaders, under roles of their own.

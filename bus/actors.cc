@@ -1,0 +1,91 @@
+#include "bus/actors.h"
+
+namespace kubus::bus {
+
+const std::vector<ActorInfo>& actors() {
+  using enum Place;
+  constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
+                       *kGateways = "gateway.networking.k8s.io";
+  static const LaneId kServices{"", "services"}, kSlices{"discovery.k8s.io", "endpointslices"};
+  static const Permit kEvents{{"create", "patch", "update"}, {"events"}},
+      kElections{{"*"}, {"leases"}, "kube-system"};
+  // clang-format off
+  static const std::vector<ActorInfo> kAll = {
+      {.name = "store", .place = kControlPlane, .role = Role::kStore, .reach = Reach::kEverything,
+       .single = true},
+      {.name = "gateway", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kFollow,
+       .person = true},
+      {.name = "scheduler", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kRead,
+       .permits = {kEvents, kElections, {{"create"}, {"pods/binding", "pods/eviction"}},
+                   {{"*"}, {"pods/status"}}, {{"delete"}, {"pods"}},
+                   {{"patch"}, {"persistentvolumeclaims", "persistentvolumes"}}}},
+      {"controllers", kControlPlane, Role::kComponent, Reach::kEverything},
+      {"bridge", kControlPlane, Role::kBridge, Reach::kFollow},
+      {.name = "admin", .place = kControlPlane, .role = Role::kAdmin, .reach = Reach::kEverything,
+       .person = true},
+      {.name = "cli", .place = kOnDemand, .role = Role::kAdmin, .reach = Reach::kEverything,
+       .person = true},
+      {"replay", kControlPlane, Role::kReplay},
+      // Configures the bus servers, and runs what Queues and NFS volumes need.
+      {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
+       .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
+                 {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"}},
+       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
+      // Reports load balancers and machines, creates volumes, and gives Queues a Service.
+      {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
+       .permits = {kEvents, kElections, {{"*"}, {"loadbalanceraddresses/*"}},
+                   {{"read", "patch"}, {"services/*", "nodes/*", "persistentvolumes/*", "queues/*"}},
+                   {{"read"}, {"endpointslices", "persistentvolumeclaims/*", "storageclasses"}},
+                   {{"delete"}, {"nodes"}}, {{"create"}, {"persistentvolumes"}},
+                   {{"create", "patch"}, {"services", "endpointslices"}, "kube-system"},
+                   {{"create", "events-after", "heads"}, {"secrets"}}}},
+      // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
+      {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()},
+       .single = true},
+      {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
+       .lanes = {{.node = ActorInfo::kOwnNode}},
+       .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
+                   {{"get"}, {"namespaces/*", "runtimeclasses"}}}},
+      {.name = "dns", .place = kNode, .role = Role::kReader, .lanes = {kServices, kSlices}},
+      // Reports which images the node has. The kind's rules limit what it can change.
+      {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},
+       .permits = {{{"patch"}, {"images/*"}, "", kKubus}}},
+      // Also enforces NetworkPolicies.
+      {.name = "proxy", .place = kNode, .role = Role::kReader,
+       .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},
+                 {.node = ActorInfo::kOwnNode}, {kKubus, "loadbalanceraddresses"}},
+       .announces = true},
+      {.name = "network", .place = kNode, .role = Role::kReader, .lanes = {{"", "nodes"}}},
+      // Also serves Gateways.
+      {.name = "ingress", .place = kNode, .role = Role::kReader,
+       .lanes = {kServices, kSlices, {kNetworking, "ingresses"}, {kNetworking, "ingressclasses"},
+                 {kGateways, "gatewayclasses"}, {kGateways, "gateways"}, {kGateways, "httproutes"},
+                 {kGateways, "referencegrants"}, {"", "namespaces"},
+                 {"coordination.k8s.io", "leases", "kube-system"}, {"", "secrets"}},
+       .permits = {kEvents, {{"patch"}, {"ingresses/status", "gatewayclasses/status",
+                                         "gateways/status", "httproutes/status"}}}}};
+  // clang-format on
+  return kAll;
+}
+
+const ActorInfo* find_actor(std::string_view actor) {
+  std::string_view name = actor.substr(0, actor.find(':'));
+  for (const ActorInfo& info : actors()) {
+    if (info.name != name) continue;
+    if (info.place == Place::kNode) return actor.size() > name.size() + 1 ? &info : nullptr;
+    return !info.single || actor == name ? &info : nullptr;
+  }
+  return nullptr;
+}
+
+bool is_person(std::string_view actor) {
+  const ActorInfo* info = find_actor(actor);
+  return info != nullptr && info->person;
+}
+
+std::string_view node_of_agent(std::string_view actor) {
+  const ActorInfo* info = find_actor(actor);
+  return info && info->place == Place::kNode ? actor.substr(info->name.size() + 1) : "";
+}
+
+}  // namespace kubus::bus
