@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <sstream>
 
 #include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
@@ -55,11 +56,29 @@ Result<std::string> digest_of_file(const std::string& path) {
   return line->substr(0, line->find(' '));
 }
 
+namespace {
+
+// Adds the libraries that earlier releases didn't need, so that machines without their packages
+// can upgrade. The programs look for them in bin/kubus-libraries.
+Result<std::string> add_libraries(const std::string& archive, const std::string& installation) {
+  auto needed = output_of_program({"ldd", installation + kComponentsFile});
+  if (!needed) return needed;
+  std::vector<std::string> tar{"tar", "-rhf", archive, "--transform=s|.*/|./bin/kubus-libraries/|"};
+  std::istringstream words(*needed);
+  for (std::string word; words >> word;) {
+    if (word.find("/libcctz.") != std::string::npos) tar.push_back(word);
+  }
+  return output_of_program(tar);
+}
+
+}  // namespace
+
 Result<std::string> pack_programs(const std::string& installation, const Layout& layout) {
   std::string path = layout.run() + "/programs.tar";
   std::vector<std::string> tar{"tar", "-cf", path, "-C", installation};
   for (const std::string& file : installed_files(installation)) tar.push_back("." + file);
   auto out = output_of_program(tar);
+  if (out) out = add_libraries(path, installation);
   if (out) out = read_file(path);
   ::unlink(path.c_str());
   return out;
