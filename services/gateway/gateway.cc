@@ -77,12 +77,14 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
       lists_(ports, client_),
       metrics_(ports, client_),
       monitoring_(ports, client_),
+      readiness_(ports, client_),
       openapi_(ports.kinds),
       tokens_(ports, client_, std::move(tokens)),
       dialer_(dialer) {}
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
   requests_.Increment();
+  if (exchange->request().path == "/readyz") return readiness_.answer(std::move(exchange));
   if (handle_public(*exchange)) return;
   const HttpRequest& r = exchange->request();
   if (!r.peer.user.empty()) return handle_authenticated(std::move(exchange));
@@ -133,9 +135,8 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
 
 bool Gateway::handle_public(Exchange& exchange) {
   const std::string& path = exchange.request().path;
-  if (path == "/healthz" || path == "/livez" || path == "/readyz") {
-    bool ready = path != "/readyz" || ports_.bus.connected();
-    answer_text(exchange, ready ? 200 : 503, ready ? "ok" : "not connected to the bus");
+  if (path == "/healthz" || path == "/livez") {
+    answer_text(exchange, 200, "ok");
     return true;
   }
   return path == "/version" && answer_discovery(exchange, ports_.kinds);

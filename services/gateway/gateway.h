@@ -15,6 +15,7 @@
 #include "services/gateway/lists.h"
 #include "services/gateway/metrics.h"
 #include "services/gateway/monitoring.h"
+#include "services/gateway/readiness.h"
 #include "services/gateway/watch/hub.h"
 
 namespace kubus::gateway {
@@ -48,6 +49,7 @@ class Gateway {
   Lists lists_;
   Metrics metrics_;
   Monitoring monitoring_;
+  Readiness readiness_;
   OpenApi openapi_;
   Tokens tokens_;
   stream::StreamDialer& dialer_;

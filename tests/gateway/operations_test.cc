@@ -288,6 +288,21 @@ INSTANTIATE_TEST_SUITE_P(Kinds, ApiOperations, ::testing::ValuesIn(kinds()),
                          [](const auto& info) { return name_of(info.param); });
 
 // Every kind of Kubernetes' API that is served is in the table.
+TEST(Readiness, FollowsTheStore) {
+  World w;
+  auto status = [&] {
+    auto call = w.begin("GET", "/readyz");
+    EXPECT_TRUE(w.api.world.run_until([&] { return call->over; }));
+    return call->status;
+  };
+  EXPECT_EQ(status(), 200);
+  w.api.crash();
+  EXPECT_EQ(status(), 503);
+  EXPECT_EQ(status(), 503);
+  w.api.start();
+  EXPECT_EQ(status(), 200);
+}
+
 TEST(ApiOperationsTable, IsComplete) {
   World w;
   std::set<std::string> tested;
