@@ -191,6 +191,9 @@ Status HttpServer::Impl::listen(const std::string& on) {
   if (acceptors.size() > 1) {
     int yes = 1;
     ::setsockopt(acceptor.native_handle(), IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes);
+    // Lets connections send after the address has moved to another machine. Their clients then
+    // notice that they have ended; an idle watch would wait in silence.
+    ::setsockopt(acceptor.native_handle(), IPPROTO_IP, IP_TRANSPARENT, &yes, sizeof yes);
   }
   if (acceptor.bind(endpoint, code)) return failed(shown);
   if (acceptor.listen(asio::socket_base::max_listen_connections, code)) return failed(shown);
