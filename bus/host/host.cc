@@ -16,6 +16,7 @@
 
 #include "bus/host/loop_clock.h"
 #include "bus/host/loop_socket.h"
+#include "bus/host/signs_of_life.h"
 #include "bus/host/thread_workers.h"
 #include "bus/metrics/metrics.h"
 #include "bus/nats/nats_bus.h"
@@ -158,6 +159,14 @@ struct Host::Impl {
     release_timer = clock.after(kReleaseInterval, [this] { release_memory(); });
   }
 
+  void show_life() {
+    const char* supervisor = std::getenv(kWatchedBy);
+    pid_t parent = ::getppid();
+    if (supervisor == nullptr || std::to_string(parent) != supervisor) return;
+    ::kill(parent, sign_of_life());
+    life_timer = clock.after(std::chrono::seconds(1), [this] { show_life(); });
+  }
+
   void wait_for_signal() {
     signals.async_wait([this](const boost::system::error_code& code, int) {
       if (code) return;
@@ -177,6 +186,7 @@ struct Host::Impl {
   ThreadWorkers workers;
   NatsBus bus;
   std::unique_ptr<Timer> release_timer = clock.after(kStart, [this] { release_memory(); });
+  std::unique_ptr<Timer> life_timer;
   std::unique_ptr<Subscription> scrapes;
   std::function<void()> terminate, update_metrics;
   int exit_code = 0;
@@ -203,6 +213,7 @@ void Host::post(std::function<void()> f) {
 }
 
 int Host::run() {
+  impl_->show_life();
   impl_->loop.restart();
   impl_->loop.run();
   return impl_->exit_code;

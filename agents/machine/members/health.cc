@@ -49,8 +49,9 @@ std::vector<Finding> member_problems(const Roster& roster) {
                      "run `kubus doctor` on its machine; if that is gone, `kubus node remove " +
                          member.name + " --lost`"});
     } else if (state == "impaired") {
-      out.push_back({"the member " + member.name + " can't write its tables, lacks a key or hangs",
-                     "run `kubus doctor` and read logs/store.log on its machine"});
+      out.push_back(
+          {"the member " + member.name + " is short of disk, lacks a key, hangs or has no API",
+           "run `kubus doctor` and read logs/store.log on its machine"});
     } else if (led && state != "leader" && state != "follower") {
       out.push_back({"the member " + member.name + " hasn't caught up with the leader",
                      "if that lasts, read logs/store.log on its machine"});

@@ -25,6 +25,13 @@ namespace {
 constexpr int kFirst = -5;
 // Real nodes have processors of their own: simulated ones must not take those of people's commands.
 constexpr int kSimulated = 10;
+// Until a component that hangs is restarted. A gateway has no state to lose, and people wait for
+// it.
+constexpr int kHangSeconds = 120, kGatewayHangSeconds = 15;
+
+std::string api_down_file(const Layout& layout) {
+  return layout.run() + "/api-down";
+}
 
 // The server's heap is small and its garbage grows with each message: collecting less often saves a
 // third of its CPU time under load. The users of thousands of simulated nodes make the heap large.
@@ -43,6 +50,8 @@ ChildSpec own(const std::string& name, const Layout& layout, const std::string& 
       .argv = {find_program("kubus-" + name), "--credentials", layout.credentials(actor)}};
   spec.argv.insert(spec.argv.end(), more.begin(), more.end());
   if (name != "gateway") spec.argv.emplace_back("--serve-metrics");
+  // The store can be busy for long before its loop runs.
+  if (name != "store") spec.hang_seconds = kHangSeconds;
   return spec;
 }
 
@@ -89,7 +98,9 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
            "--ca-file", layout.pki("ca.crt"), "--api-port", std::to_string(c.api_port),
            "--api-address", shared.empty() ? c.address : shared, "--service-account-key",
            layout.pki("sa.key"), "--secrets-keys", layout.pki("secrets.keys")});
-  if (plane) spec.argv.insert(spec.argv.end(), {"--member", plane->member});
+  if (plane)
+    spec.argv.insert(spec.argv.end(),
+                     {"--member", plane->member, "--api-down-file", api_down_file(layout)});
   // With a certificate for this address, a node could pose as this machine and serve programs.
   if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
@@ -245,6 +256,8 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
   ChildSpec spec = own("gateway", layout, "gateway", std::move(more));
   spec.niceness = kFirst;
   spec.batched = true;  // like the bus server
+  spec.hang_seconds = kGatewayHangSeconds;
+  spec.down_file = api_down_file(layout);
   return spec;
 }
 

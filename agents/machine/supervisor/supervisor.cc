@@ -25,6 +25,7 @@
 
 #include "agents/machine/supervisor/contained.h"
 #include "agents/machine/supervisor/title.h"
+#include "bus/host/signs_of_life.h"
 #include "services/common/os/files.h"
 
 namespace kubus::machine {
@@ -70,6 +71,7 @@ void set_niceness(int niceness) {
     for (const char* name : kProxyVariables) unsetenv(name);
   }
   for (const auto& [key, value] : spec.environment) setenv(key.c_str(), value.c_str(), 1);
+  if (spec.hang_seconds != 0) setenv(bus::kWatchedBy, std::to_string(parent).c_str(), 1);
   std::vector<char*> argv;
   for (const std::string& a : spec.argv) argv.push_back(const_cast<char*>(a.c_str()));
   argv.push_back(nullptr);
@@ -99,7 +101,7 @@ Supervisor::~Supervisor() {
 Status Supervisor::run(const std::vector<ChildSpec>& children) {
   sigset_t signals;
   sigemptyset(&signals);
-  for (int s : {SIGCHLD, SIGHUP, SIGTERM, SIGINT}) sigaddset(&signals, s);
+  for (int s : {SIGCHLD, SIGHUP, SIGTERM, SIGINT, bus::sign_of_life()}) sigaddset(&signals, s);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   signal_fd_ = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
   if (signal_fd_ < 0) return Error(Code::kInternal, std::string("signalfd: ") + strerror(errno));
@@ -115,6 +117,8 @@ Status Supervisor::run(const std::vector<ChildSpec>& children) {
     while (::read(signal_fd_, &info, sizeof info) == sizeof info) {
       if (info.ssi_signo == SIGHUP) {
         on_reload();
+      } else if (static_cast<int>(info.ssi_signo) == bus::sign_of_life()) {
+        on_sign_of_life(static_cast<pid_t>(info.ssi_pid));
       } else if (info.ssi_signo != SIGCHLD && !std::exchange(stopping_, true)) {
         write_status();
       }
@@ -125,6 +129,7 @@ Status Supervisor::run(const std::vector<ChildSpec>& children) {
     } else {
       start_due();
       run_daily();
+      watch_silence();
     }
   }
   return {};
@@ -144,6 +149,7 @@ void Supervisor::start(Child& child) {
     return;
   }
   child.pid = pid;
+  child.hung_seconds = 0;
 }
 
 void Supervisor::start_due() {
@@ -168,6 +174,28 @@ void Supervisor::run_daily() {
   if (now < daily_at_ms_ || !options_.daily) return;
   daily_at_ms_ = now + kDayMs;
   options_.daily();
+}
+
+void Supervisor::on_sign_of_life(pid_t pid) {
+  auto child = std::ranges::find(children_, pid, &Child::pid);
+  if (child == children_.end()) return;
+  child->silent_seconds = child->hung_seconds = 0;
+  if (!child->spec.down_file.empty()) ::unlink(child->spec.down_file.c_str());
+}
+
+// Counts its own turns instead of reading the clock: a machine that was paused has no hung child.
+void Supervisor::watch_silence() {
+  constexpr int kDownAfterSeconds = 4;
+  if (now_ms() < watch_at_ms_) return;
+  watch_at_ms_ = now_ms() + 1000;
+  for (Child& child : children_) {
+    if (child.spec.hang_seconds == 0) continue;
+    if (++child.silent_seconds == kDownAfterSeconds && !child.spec.down_file.empty())
+      (void)write_file(child.spec.down_file, "");
+    if (child.pid == 0 || ++child.hung_seconds <= child.spec.hang_seconds) continue;
+    std::fprintf(stderr, "%s hangs; killing it\n", child.spec.name.c_str());
+    ::kill(child.pid, SIGKILL);
+  }
 }
 
 void Supervisor::reap() {
@@ -251,6 +279,7 @@ int Supervisor::next_timeout_ms() const {
   int64_t wait = kIdle;
   for (const Child& child : children_) {
     if (!stopping_ && child.pid == 0) wait = std::min(wait, child.start_at_ms - now);
+    if (!stopping_ && child.spec.hang_seconds != 0) wait = std::min(wait, watch_at_ms_ - now);
     if (child.pid != 0 && child.kill_at_ms != 0) wait = std::min(wait, child.kill_at_ms - now);
   }
   return static_cast<int>(std::clamp<int64_t>(wait, 1, kIdle));

@@ -30,6 +30,9 @@ struct ChildSpec {
   bool batched = false;       // when woken, it waits for the running process: SCHED_BATCH
   bool uses_proxies = false;  // whether it gets http_proxy and the like; others connect directly
   std::string reload_key = {};  // if set, it gets its reload signal only when this has changed
+  // It is killed after this long without a sign of life (bus/host/signs_of_life.h); 0: never.
+  int hang_seconds = 0;
+  std::string down_file = {};  // exists while it has given no sign of life for a few seconds
 };
 
 struct SupervisorOptions {
@@ -67,12 +70,16 @@ class Supervisor {
     int64_t kill_at_ms = 0;   // stopping: when SIGKILL follows
     bool removed = false;     // stopped, and not started again
     bool replaced = false;    // stopped to get new arguments, which is no failure
+    int silent_seconds = 0;   // since its last sign of life
+    int hung_seconds = 0;     // the same, but at most since its start
     std::string last_end;     // "exit code 1", "signal 9"
   };
 
   void start(Child& child);
   void start_due();
   void run_daily();
+  void on_sign_of_life(pid_t pid);
+  void watch_silence();
   void reap();
   void on_end(Child& child, int wait_status);
   void on_reload();
@@ -86,7 +93,7 @@ class Supervisor {
   std::vector<Child> children_;
   int signal_fd_ = -1;
   bool stopping_ = false;
-  int64_t daily_at_ms_ = 0;
+  int64_t daily_at_ms_ = 0, watch_at_ms_ = 0;
 };
 
 struct ChildState {

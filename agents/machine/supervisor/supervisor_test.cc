@@ -84,6 +84,21 @@ bool runs(const boost::json::object& c) {
   return c.at("pid").as_int64() != 0;
 }
 
+TEST_F(SupervisorTest, RestartsAChildThatShowsNoLife) {
+  std::string alive = "while kill -RTMIN $KUBUS_WATCHED_BY; do sleep 0.1; done";
+  run({{.name = "hung", .argv = {"sleep", "600"}, .hang_seconds = 4, .down_file = dir + "/hung"},
+       {.name = "alive",
+        .argv = {"sh", "-c", alive},
+        .hang_seconds = 3,
+        .down_file = dir + "/alive"}});
+  auto all =
+      wait_for_all([](const boost::json::array& now) { return now.at(0).at("restarts") == 1; });
+  EXPECT_EQ(all.at(0).at("lastEnd"), "signal 9");
+  EXPECT_EQ(all.at(1).at("restarts"), 0);
+  EXPECT_TRUE(exists(dir + "/hung"));
+  EXPECT_FALSE(exists(dir + "/alive"));
+}
+
 TEST_F(SupervisorTest, ABatchedChildHasThatPolicy) {
   run({{.name = "a", .argv = {"sh", "-c", "echo begun; exec sleep 1000"}, .batched = true}});
   auto child = wait_for([&](auto& c) {

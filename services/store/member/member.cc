@@ -107,7 +107,8 @@ void Member::on_committed(const Delivery& delivery) {
 
 void Member::confirm() {
   Progress progress = journal_->take_progress();
-  progress.impaired = store_->state().is_impaired() || !ports_.store.bus.connected();
+  progress.impaired = store_->state().is_impaired() || !ports_.store.bus.connected() ||
+                      (ports_.api_is_down && ports_.api_is_down());
   ports_.to_replica([this, progress] { replica_->confirm(progress); });
 }
 

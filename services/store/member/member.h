@@ -24,6 +24,8 @@ struct MemberPorts {
   // The member must be destroyed. With a base: unless the log covers it by then, replace the tables
   // with the copy and call begin_after_copy(). Then open the member again.
   std::function<void(Result<LogBase>)> ended;
+  // Whether its machine can't serve the API, so that another should lead. May be null.
+  std::function<bool()> api_is_down;
 };
 
 struct MemberStats {

@@ -64,6 +64,7 @@ void declare_options(Options* options) {
   options->text("instance", "NAME", "Name of this store among several", usual.instance);
   options->text("member", "NAME",
                 "Run as this member of a replicated store; with an empty directory, join it");
+  options->text("api-down-file", "FILE", "While this file exists, the member lets another lead");
   declare_history(options);
   options->number("event-ttl-minutes", "N", "Lifetime of Events in minutes", 60)
       .range(1, INT32_MAX);
@@ -105,6 +106,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   auto number = [&](const char* name) { return static_cast<uint64_t>(given.number(name)); };
   ProgramOptions out;
   out.state_directory = given.text("state");
+  out.api_down_file = given.text("api-down-file");
   out.map_bytes = map_bytes(given);
   StoreOptions& store = out.store;
   store.cluster = ClusterName(program.credentials().cluster);

@@ -11,7 +11,7 @@ void declare_options(Options* options);
 uint64_t map_bytes(const OptionValues& given);
 
 struct ProgramOptions {
-  std::string state_directory;
+  std::string state_directory, api_down_file;
   uint64_t map_bytes = 0;
   StoreOptions store;
 };

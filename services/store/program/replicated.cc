@@ -98,6 +98,8 @@ Result<std::optional<LogBase>> serve(bus::HostOptions host_options, const Progra
     if (Status s = remove_tree(copy); !s) return s.error();
     return open_lmdb({.directory = copy, .map_size = options.map_bytes, .bulk = true});
   };
+  if (!options.api_down_file.empty())
+    ports.api_is_down = [&] { return ::access(options.api_down_file.c_str(), F_OK) == 0; };
   ports.ended = [&](const Result<LogBase>& why) {
     outcome = why ? decltype(outcome)(*why) : why.error();
     host.stop();

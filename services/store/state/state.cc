@@ -213,7 +213,7 @@ void State::follow() {
 }
 
 bool State::is_impaired() {
-  return !parts_->applier.can_write() || parts_->re_encrypter.lacks_key();
+  return room() != Room::kOk || parts_->re_encrypter.lacks_key();
 }
 
 TableWrites State::table_writes() const {

@@ -55,10 +55,23 @@ start_writes
 cut_cable "$cut" eth0 lan
 stop_writes
 eventually 20 "Warning" on "$cut" kubus get nodes
+expect 503 on "$cut" curl -sko /dev/null -w '%{http_code}' https://127.0.0.1:6443/readyz
 plug_cable "$cut" eth0 lan
 eventually 30 2 followers "$cut"
 
+step "the leader's gateway hangs"
+hung=$(leader "$alive")
+gateway=$(jq '.components[] | select(.name == "gateway").pid' "$work/$hung/run/status.json")
+kill -STOP "$gateway"
+eventually 20 impaired on "$hung" kubus member list
+eventually 20 ok as_user --request-timeout 2s get --raw /readyz
+eventually 40 2 followers "$hung"
+
 step "one machine after the other restarts"
+on user curl -sN --max-time 100 --cacert "$work/pki/ca.crt" --cert "$work/pki/admin.crt" --key "$work/pki/admin.key" \
+  "https://$api:6443/api/v1/namespaces?watch=1" >"$work/watch" &
+watch=$!
+eventually 20 ADDED cat "$work/watch"
 start_writes
 for host in a b c; do
   on $host kubus up --restart >/dev/null
@@ -66,6 +79,7 @@ for host in a b c; do
 done
 stop_writes
 check_writes a
+wait $watch # it has ended regularly
 refuse "" grep -ral battery-staple "$work"/[abc]/store
 expect consistent on b kubus store check
 as_user get events --field-selector involvedObject.name=n,reason=NodeNotReady 2>&1 | expect "No resources" cat
