@@ -86,6 +86,18 @@ eventually 60 "127.0.0.1:$closed/private/web:1" kubus get nodes -o json
 
 say "unused images are removed when their disk fills up, and imported ones stay"
 stored() { ctr -a "$(sed -n 's/^  address = "\(.*\)"/\1/p' "$KUBUS_STATE/containerd/config.toml" | head -n 1)" -n k8s.io images ls -q; }
+# As `docker save | gzip` writes a pulled image: its index also names a platform whose files are missing.
+mkdir "$work/saved"
+tar -C "$work/saved" -xf "$images/web.tar"
+index=$(jq -c '.mediaType = "application/vnd.oci.image.index.v1+json" | .manifests |= map(del(.annotations)) |
+  .manifests += [.manifests[0] | .digest = "sha256:" + "0" * 64 | .platform = {os: "linux", architecture: "s390x"}]' "$work/saved/index.json")
+digest=$(sha256sum <<<"$index" | cut -d ' ' -f 1)
+echo "$index" >"$work/saved/blobs/sha256/$digest"
+jq --arg digest "sha256:$digest" --argjson size $((${#index} + 1)) '.manifests = [{mediaType, $digest, $size,
+  annotations: {"io.containerd.image.name": "kubus.local/saved:1"}}]' <<<"$index" >"$work/saved/index.json"
+tar -C "$work/saved" -czf "$work/saved.tgz" .
+expect imported kubus image import "$work/saved.tgz"
+expect kubus.local/saved:1 kubus image list
 expect imported kubus image import "$images/web.tar"
 kubus delete pod always --wait >/dev/null
 kubus up --restart --kubelet-arg image-gc-high-threshold=1 --kubelet-arg image-gc-low-threshold=0 --kubelet-arg minimum-image-ttl-duration=0s >/dev/null

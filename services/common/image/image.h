@@ -36,9 +36,9 @@ struct NamedImage {
   std::string name, digest;
 };
 
-// Imports an archive (OCI layout or `docker save`) into the containerd at `socket`, where CRI finds
-// it. Blocks until it is there; returns the images that the archive contained. kBadRequest: the
-// archive is refused; kUnavailable: nobody listens.
+// Imports an archive (OCI layout or `docker save`, plain or compressed) into the containerd at
+// `socket`, where CRI finds it. Blocks until it is there; returns the images that the archive
+// contained. kBadRequest: the archive is refused; kUnavailable: nobody listens.
 Result<std::vector<NamedImage>> import_image(const std::string& socket,
                                              const std::string& archive_path);
 

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 
 #include "services/common/image/extract.h"
 #include "services/common/image/image.h"
@@ -12,15 +13,45 @@
 namespace kubus::agents {
 namespace {
 
-// Runs `ctr images …` in the namespace that CRI uses. Returns its output.
-Result<std::string> ctr_images(const std::string& socket, std::vector<std::string> words) {
+// Runs `ctr images …` in the namespace that CRI uses, as the arguments of `runner` if there is one.
+// Returns its output.
+Result<std::string> ctr_images(const std::string& socket, std::vector<std::string> words,
+                               const std::vector<std::string>& runner = {}) {
   if (::access(socket.c_str(), W_OK) != 0)
     return Error(Code::kUnavailable, "no containerd is listening at " + socket);
   words.insert(words.begin(), {"ctr", "--address", socket, "--namespace", "k8s.io", "images"});
+  words.insert(words.begin(), runner.begin(), runner.end());
   auto ended = run_program(words);
   if (!ended) return ended.error();
   if (!ended->succeeded()) return Error(Code::kBadRequest, ended->output);
   return std::move(ended->output);
+}
+
+// Returns the program that copies the archive's uncompressed bytes to its output.
+const char* reader_of(const std::string& archive) {
+  std::string start(3, '\0');
+  std::ifstream(archive).read(start.data(), std::ssize(start));
+  if (start.starts_with("\x1f\x8b")) return "zcat";
+  if (start == "\x28\xb5\x2f") return "zstdcat";
+  if (start == "\xfd\x37\x7a") return "xzcat";
+  return start == "BZh" ? "bzcat" : "cat";
+}
+
+Result<std::string> ctr_import(const std::string& socket, const std::string& archive) {
+  // A pipe can be read only once.
+  bool repeatable = std::filesystem::is_regular_file(archive);
+  std::vector<std::string> runner{"sh", "-c", R"("$0" <"$1" | { shift; "$@"; })",
+                                  repeatable ? reader_of(archive) : "cat", archive};
+  std::vector<std::string> words{"import", "--all-platforms", "-"};
+  // containerd 2 names the imported images only with this option, which 1.6 lacks.
+  auto help = ctr_images(socket, {"import", "--help"});
+  if (help && help->find("--local") != std::string::npos) words.insert(words.end() - 1, "--local");
+  auto output = ctr_images(socket, words, runner);
+  if (output || !repeatable || output.error().message.find("not found") == std::string::npos)
+    return output;
+  // `docker save` lists all platforms of a pulled image, but includes only one.
+  std::erase(words, "--all-platforms");
+  return ctr_images(socket, words, runner);
 }
 
 }  // namespace
@@ -29,7 +60,7 @@ Result<std::vector<NamedImage>> import_image(const std::string& socket,
                                              const std::string& archive_path) {
   if (::access(archive_path.c_str(), R_OK) != 0)
     return Error(Code::kBadRequest, "can't read " + archive_path + ": " + std::strerror(errno));
-  auto output = ctr_images(socket, {"import", "--all-platforms", archive_path});
+  auto output = ctr_import(socket, archive_path);
   if (output) return read_imported(*output);
   if (output.error().code != Code::kBadRequest) return output.error();
   return Error(Code::kBadRequest, archive_path + ": " + output.error().message);
