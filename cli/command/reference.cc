@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "agents/machine/state/settings.h"
 #include "cli/command/command_line.h"
 #include "cli/command/verb.h"
 #include "schemas/lib/options/program.h"
@@ -134,9 +135,10 @@ Page markdown_reference() {
     out << "## " << title << "\n\n";
     for (const Verb* v : verbs) add_section(*v, out);
   });
-  std::string text = out.str();
-  text.pop_back();
-  return {"cli.md", std::move(text)};
+  out << "## Settings\n\nThe options of `up` and `join` that a cluster "
+         "[keeps](configuration.md).\n\n"
+      << settings_as_markdown();
+  return {"cli.md", out.str()};
 }
 
 std::vector<Page> man_pages() {

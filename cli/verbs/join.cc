@@ -6,6 +6,7 @@
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
@@ -22,10 +23,7 @@ void declare(Options* options) {
       .require();
   options->flag("control-plane", "Also run the control plane here; needs a token for that");
   options->text("key", "KEY", "Key that `kubus token create --control-plane` printed");
-  options->text("address", "ADDRESS",
-                "IPv4 address at which the other machines reach this one (default: the one from "
-                "which it reaches the cluster)");
-  declare_node_options(options);
+  declare_settings(options, true);
   declare_wait_option(options);
 }
 
@@ -74,16 +72,15 @@ bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
 
 Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& server) {
   ClusterConfig out;
-  out.node = call.options.text("node").empty() ? host_name() : call.options.text("node");
-  out.address = text_given(call, "address").value_or(address_towards(server.host));
+  out.node = host_name();
+  out.address = address_towards(server.host);
+  if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
   if (out.address.empty())
     return Error(Code::kUnavailable, "this machine has no route to " + server.host);
   if (free_port(out.address, 0) == 0) {
     return Error(Code::kBadRequest, "cannot listen on " + out.address +
                                         "; --address takes an IPv4 address of this machine");
   }
-  if (Status s = take_node_options(call, &out); !s) return s.error();
-  if (Status s = check_ingress(call, true); !s) return s.error();
   return out;
 }
 
@@ -104,9 +101,8 @@ Result<SharedFiles> shared_files(const Invocation& call, const JoinRequest& requ
 // Returns a warning, or "".
 Result<std::string> take_places(const SharedFiles& files, const Layout& layout,
                                 ClusterConfig* config, Claims* claims) {
-  constexpr uint16_t kBusPort = 4222;
   if (files.empty()) return keep_places({}, config, claims);
-  uint16_t nodes_port = std::exchange(config->bus_port, kBusPort);
+  uint16_t nodes_port = std::exchange(config->bus_port, ClusterConfig().bus_port);
   if (Status s = install_shared_files(files, layout, config); !s) return s.error();
   auto warning = keep_places({.bus_port = 0}, config, claims);
   if (!warning) return warning;

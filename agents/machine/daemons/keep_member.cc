@@ -9,18 +9,6 @@
 #include "services/common/os/files.h"
 
 namespace kubus::machine {
-namespace {
-
-// Those that `up` can change on one machine alone.
-std::string cluster_settings(const ClusterConfig& config, const Layout& layout) {
-  std::string out = config.schedulable ? "schedulable\n" : "";
-  for (const char* file : {"/cloud.json", "/keep.json"}) {
-    if (auto text = read_file(layout.dir + file)) out += *text;
-  }
-  return out;
-}
-
-}  // namespace
 
 Status keep_member(const Layout& layout) {
   auto config = read_config(layout);
@@ -43,7 +31,7 @@ Status keep_member(const Layout& layout) {
                              .plane = **plane,
                              .machines = *std::move(machines),
                              .status = {own_machine(*config, **plane), version(), *digest,
-                                        cluster_settings(*config, layout)},
+                                        comparable_settings(*config)},
                              .on_written = [&] { signal_supervisor(layout.lock(), SIGHUP); },
                              .on_removed = [&] { signal_supervisor(layout.lock(), SIGTERM); }});
   host.run();

@@ -6,6 +6,7 @@
 
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
+#include "agents/machine/state/settings.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
@@ -58,11 +59,10 @@ Result<SharedFiles> decrypt(const Buffer& stored, const std::string& key) {
 }
 
 // Reads the files in a directory of their own, because some need changes for this machine.
-Status take_settings(const Layout& received, const Layout& layout, ClusterConfig* config) {
+Status take_received(const Layout& received, const Layout& layout, ClusterConfig* config) {
   auto theirs = read_config(received);
   if (!theirs) return theirs.error();
-  config->node_grace_seconds = theirs->node_grace_seconds;
-  config->schedulable = theirs->schedulable;
+  if (Status s = take_settings(settings_as_json(*theirs, true), config); !s) return s;
   auto plane = read_control_plane(received);
   if (!plane) return plane.error();
   (*plane)->member = config->node;
@@ -73,9 +73,13 @@ Status take_settings(const Layout& received, const Layout& layout, ClusterConfig
 }  // namespace
 
 Result<std::string> add_shared_files(Session& session, json::object* secret) {
+  auto config = read_config(session.layout());
+  if (!config) return config.error();
+  SharedFiles settings = config_files(*config);
   json::object files;
   for (const char* path : kShared) {
-    auto content = read_file(session.layout().dir + "/" + path);
+    auto content = settings.contains(path) ? Result<std::string>(settings[path])
+                                           : read_file(session.layout().dir + "/" + path);
     if (!content) return content.error();
     files[path] = *content;
   }
@@ -106,12 +110,12 @@ Result<SharedFiles> fetch_shared_files(const JoinRequest& request, const std::st
 Status install_shared_files(const SharedFiles& files, const Layout& layout, ClusterConfig* config) {
   Layout received{layout.dir + "/pki/received"};
   for (const auto& [path, content] : files) {
-    bool adapted = path == "config.json" || path == "control-plane/settings.json";
+    bool adapted = path.ends_with(".json") && path != "control-plane/machines.json";
     std::filesystem::path to = (adapted ? received : layout).dir + "/" + path;
     if (Status s = make_directories(to.parent_path()); !s) return s;
     if (Status s = write_file(to, content, kSecretMode); !s) return s;
   }
-  Status taken = take_settings(received, layout, config);
+  Status taken = take_received(received, layout, config);
   std::error_code ignored;
   std::filesystem::remove_all(received.dir, ignored);
   // Its agents use the bus server on this machine.

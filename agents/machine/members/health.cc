@@ -1,5 +1,6 @@
 #include "agents/machine/members/health.h"
 
+#include "agents/machine/state/settings.h"
 #include "schemas/bus/members.h"
 
 #include <fmt/format.h>
@@ -76,8 +77,7 @@ std::vector<Finding> member_risks(const Roster& roster) {
     if (status->keys != first->keys)
       out.push_back({both + " have different keys of Secrets", "`kubus secrets rotate`"});
     if (status->settings != first->settings) {
-      out.push_back({both + " differ in --keep-…, --load-balancer-range, --cloud-provider or "
-                            "--schedulable",
+      out.push_back({both + " differ in one of " + option_names(changeable_settings(true)),
                      "run `kubus up --restart` with the same values on each"});
     }
   }

@@ -6,7 +6,6 @@
 
 #include "agents/machine/setup/memory_limit.h"
 #include "agents/machine/setup/queue_server.h"
-#include "agents/machine/state/cloud_settings.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/known_nodes.h"
 #include "agents/machine/state/known_users.h"
@@ -146,11 +145,9 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   for (const bus::ActorInfo& actor : bus::actors()) {
     if (actor.place == bus::Place::kControlPlane) users.push_back(bus::user_of(actor));
   }
-  auto cloud = read_cloud_settings(layout);
-  if (!cloud) return cloud.error();
   Needs needs = read_needs(layout);
   // In advance if the server has routes, which a reload can disturb.
-  if (cloud->any() || needs.any() || is_replicated(layout))
+  if (config.uses_cloud() || needs.any() || is_replicated(layout))
     users.push_back(bus::user_of(*bus::find_actor("cloud")));
   if (needs.queues) {
     auto password =

@@ -8,9 +8,7 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/queue_server.h"
-#include "agents/machine/state/cloud_settings.h"
 #include "agents/machine/state/control_plane.h"
-#include "agents/machine/state/history_limits.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
 #include "bus/nats/server_config.h"
@@ -90,8 +88,6 @@ ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std
 ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   std::optional<ControlPlane> plane = plane_of(layout);
   std::string shared = shared_api_address(layout);
-  auto read = read_history_limits(layout);
-  HistoryLimits kept = read ? *read : HistoryLimits();  // `up` has checked it
   ChildSpec spec =
       own("store", layout, "store",
           {"--state", layout.store(), "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr,
@@ -104,21 +100,20 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   // With a certificate for this address, a node could pose as this machine and serve programs.
   if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
-  if (auto cloud = read_cloud_settings(layout); cloud && !cloud->provider.empty())
-    spec.argv.emplace_back("--cloud-provider");
+  if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
   if (c.hollow == 0)
     spec.argv.insert(spec.argv.end(), {"--own-node", plane ? plane->first_node : c.node});
   // Administrators may keep the key elsewhere: then nobody signs certificates.
   if (exists(layout.pki("ca.key")))
     spec.argv.insert(spec.argv.end(), {"--ca-key-file", layout.pki("ca.key")});
-  auto keep = [&](const char* option, const std::optional<uint64_t>& n) {
+  auto keep = [&](const char* option, const std::optional<int64_t>& n) {
     if (n) spec.argv.insert(spec.argv.end(), {option, std::to_string(*n)});
   };
-  keep("--keep-hours", kept.hours);
-  keep("--keep-revisions", kept.revisions);
-  keep("--keep-mib", kept.mib);
+  keep("--keep-hours", c.keep_hours);
+  keep("--keep-revisions", c.keep_revisions);
+  keep("--keep-mib", c.keep_mib);
   spec.niceness = kFirst;
-  for (const auto& [kind, time] : kept.kinds)
+  for (const auto& [kind, time] : c.keep_kinds)
     spec.argv.insert(spec.argv.end(), {"--keep-kind", kind + "=" + time});
   return spec;
 }
@@ -190,18 +185,17 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
 
 // Also the server of Queues, if there are any and it can run.
 void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
-  auto settings = read_cloud_settings(layout);
   Needs needs = read_needs(layout);
-  if (!settings || (!settings->any() && !needs.any())) return;
+  if (!c.uses_cloud() && !needs.any()) return;
   // The messages of Queues are on one disk: that of the oldest machine.
   if (auto plane = plane_of(layout); plane && needs.queues) {
     std::vector<PlaneMachine> all = machines_of(layout).machines;
     if (!all.empty() && all.front().name != plane->member) return;
   }
   std::vector<std::string> more{"--load-balancer-range",
-                                settings->load_balancer_range,
+                                c.load_balancer_range,
                                 "--provider",
-                                settings->provider,
+                                c.cloud_provider,
                                 "--node",
                                 c.node};
   if (needs.queues) {

@@ -1,7 +1,10 @@
-// The settings of a cluster, chosen when it is created and kept in DIR/config.json.
+// The settings of a cluster, chosen when it is created and kept in DIR/config.json. Each has a
+// row in settings_table.cc.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,16 +20,16 @@ struct ClusterConfig {
   std::string name = "default";
   std::string listen = "127.0.0.1";  // bus and API
   std::string address;               // of this node, where the API listens too; "": not chosen yet
-  uint16_t bus_port = 0;
-  uint16_t api_port = 0;
+  uint16_t bus_port = 4222;
+  uint16_t api_port = 6443;
   std::string pod_cidr = "10.244.0.0/16";
   std::string service_cidr = "10.96.0.0/16";
-  int hollow = 0;                    // simulated nodes for scale tests: hollow-0, hollow-1, …
-  int hollow_windows = 0;            // the last of them are Windows nodes
-  std::string node;                  // name of this machine's node; "": it runs no Pods
-  bool schedulable = false;          // whether it takes Pods even if the cluster has other nodes
-  uint16_t node_grace_seconds = 40;  // without a heartbeat, until the node counts as lost
-  bool stream = false;               // whether events go to the optional JetStream stream
+  int hollow = 0;                 // simulated nodes for scale tests: hollow-0, hollow-1, …
+  int hollow_windows = 0;         // the last of them are Windows nodes
+  std::string node;               // name of this machine's node; "": it runs no Pods
+  bool schedulable = false;       // whether it takes Pods even if the cluster has other nodes
+  int node_grace_seconds = 40;    // without a heartbeat, until the node counts as lost
+  bool stream = false;            // whether events go to the optional JetStream stream
   uint64_t stream_max_bytes = 0;  // of that stream, which then drops its oldest events; 0: no limit
   std::string proxy_mode = "nftables";  // how the node forwards packets to Services
   // How Pods reach those of other machines: "auto", "vxlan", or "none" for a CNI plugin that the
@@ -51,16 +54,25 @@ struct ClusterConfig {
   // API of the cluster that this machine joined, "10.0.0.1:6443"; the ports above are the cluster's
   // then. "": the control plane runs here.
   std::string server;
+  std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
+  std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
+  // Limits of the history. One that isn't set has the store's default.
+  std::optional<int64_t> keep_hours, keep_revisions, keep_mib;
+  std::map<std::string, std::string> keep_kinds;  // how long to keep values of past versions: "6h"
 
   bool joined() const { return !server.empty(); }
+  bool uses_cloud() const { return !load_balancer_range.empty() || !cloud_provider.empty(); }
+  friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
 
-Status check_proxy_mode(const std::string& mode);
-Status check_network(const std::string& mode);
 // Whether this machine's Pods must reach those of other machines.
 bool connects_machines(const ClusterConfig& config);
 // kNotFound if there is no cluster in the directory; kBadRequest names a malformed field.
 Result<ClusterConfig> read_config(const Layout& layout);
 Status write_config(const Layout& layout, const ClusterConfig& config);
+// Returns the files that write_config() writes, by their names.
+std::map<std::string, std::string> config_files(const ClusterConfig& config);
+// Returns a text that is equal on machines of the control plane whose settings agree.
+std::string comparable_settings(const ClusterConfig& config);
 
 }  // namespace kubus::machine

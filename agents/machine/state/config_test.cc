@@ -70,6 +70,32 @@ TEST_F(Config, WhatIsMalformedIsNamed) {
   EXPECT_THAT(read_config(layout_).error().message, testing::HasSubstr("network must be"));
 }
 
+TEST_F(Config, TheFilesOfEarlierReleasesAreReadWrittenAndComparedAlike) {
+  std::string cloud = R"({"loadBalancerRange":"192.0.2.0/28","provider":"p"})"
+                      "\n";
+  std::string keep = R"({"hours":0,"mib":100,"kinds":{"pods":"6h"}})"
+                     "\n";
+  ASSERT_TRUE(write_file(layout_.config(), R"({"name":"a","busPort":1,"apiPort":2,"podCIDR":"a",)"
+                                           R"("serviceCIDR":"b","node":"n","schedulable":true})"));
+  ASSERT_TRUE(write_file(layout_.dir + "/cloud.json", cloud));
+  ASSERT_TRUE(write_file(layout_.dir + "/keep.json", keep));
+  auto read = read_config(layout_);
+  ASSERT_TRUE(read) << read.error().message;
+  EXPECT_EQ(read->keep_hours, 0);
+  EXPECT_EQ(read->keep_revisions, std::nullopt);
+  EXPECT_EQ(config_files(*read)["cloud.json"], cloud);
+  EXPECT_EQ(config_files(*read)["keep.json"], keep);
+  EXPECT_EQ(comparable_settings(*read), "schedulable\n" + cloud + keep);
+  for (const char* wrong : {R"({"mib": -1})", R"({"kinds": {"gnomes": "6h"}})"}) {
+    ASSERT_TRUE(write_file(layout_.dir + "/keep.json", wrong));
+    EXPECT_THAT(read_config(layout_).error().message, testing::HasSubstr("keep.json: keep"));
+  }
+  ASSERT_TRUE(write_config(layout_, *read));
+  for (const char* copy : {"/cloud.json", "/keep.json"})
+    std::filesystem::remove(layout_.dir + copy);
+  EXPECT_TRUE(*read_config(layout_) == *read) << "config.json has all settings";
+}
+
 TEST(Preflight, IpvsNeedsItsKernelModule) {
   ClusterConfig c;
   c.node = "n";

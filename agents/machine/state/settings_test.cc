@@ -1,24 +1,22 @@
-#include "cli/cluster/fixed_settings.h"
+#include "agents/machine/state/settings.h"
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-
-#include "cli/command/verb.h"
-
-namespace kubus::cli {
+namespace kubus::machine {
 namespace {
 
 // The error of `up` with these options for a cluster with a node and the default settings; "" :
 // none.
 std::string error_of(const std::vector<std::string>& arguments) {
-  const auto& all = all_verbs();
-  auto up = std::find_if(all.begin(), all.end(), [](const Verb* v) { return v->name == "up"; });
-  auto options = options_of(**up).parse(arguments);
+  Options declared;
+  declare_settings(&declared);
+  auto options = declared.parse(arguments);
   EXPECT_TRUE(options) << options.error().message;
   ClusterConfig config;
   config.node = "n1";
-  Status s = check_fixed_settings(*options, config);
+  ClusterConfig next = config;
+  auto changed = apply_options(*options, &next);
+  Status s = changed ? check_fixed_settings(*changed, config, next) : changed.error();
   return s ? "" : s.error().message;
 }
 
@@ -45,5 +43,12 @@ TEST(FixedSettings, AChangeIsRejected) {
   EXPECT_NE(error_of({"--stream-events"}).find("kubus stream enable"), std::string::npos);
 }
 
+TEST(Settings, AWrongValueIsNamed) {
+  EXPECT_EQ(error_of({"--ingress", "yes"}), "--ingress must be on or off, not \"yes\"");
+  for (const char* option : {"--keep-kind", "--load-balancer-range", "--cloud-provider",
+                             "--proxy-mode", "--ingress-trusted-proxies"})
+    EXPECT_TRUE(error_of({option, "?"}).starts_with(option)) << option;
+}
+
 }  // namespace
-}  // namespace kubus::cli
+}  // namespace kubus::machine

@@ -1,0 +1,234 @@
+// The rows of the table of settings, and the checks of their values.
+#include <algorithm>
+#include <boost/json.hpp>
+#include <filesystem>
+
+#include "agents/machine/state/ranges.h"
+#include "agents/machine/state/settings.h"
+#include "schemas/lib/base/range_list.h"
+#include "services/common/os/addresses.h"
+
+namespace kubus::machine {
+namespace settings_table {
+namespace {
+
+using C = ClusterConfig;
+using Type = Setting::Type;
+using enum Setting::Owner;
+using enum Setting::Change;
+
+template <class T>
+constexpr Type kTypeOf = Type::kNumber;
+template <>
+constexpr Type kTypeOf<bool> = Type::kFlag;
+template <>
+constexpr Type kTypeOf<uint16_t> = Type::kPort;
+template <>
+constexpr Type kTypeOf<std::string> = Type::kText;
+template <>
+constexpr Type kTypeOf<std::vector<std::string>> = Type::kList;
+template <>
+constexpr Type kTypeOf<std::map<std::string, std::string>> = Type::kTimesOfKinds;
+
+template <auto kMember>
+Setting::Field field() {
+  using T = std::remove_cvref_t<decltype(C().*kMember)>;
+  return {kTypeOf<T>, [](const C& c) { return boost::json::value_from(c.*kMember); },
+          [](const boost::json::value& from, C* c) {
+            auto value = boost::json::try_value_to<T>(from);
+            if (value) c->*kMember = *value;
+            return value.has_value();
+          }};
+}
+
+Status unless(bool wrong, const std::string& why) {
+  return wrong ? Error(Code::kBadRequest, why) : Status();
+}
+
+Status accept_name(C* c) {
+  return unless(c->name == "replay" || c->name.starts_with("replay."),
+                "\"replay\" is reserved for replays");
+}
+
+Status accept_node(C* c) {
+  if (c->node.empty()) c->node = host_name();
+  return {};
+}
+
+Status accept_no_node(C* c) {
+  c->node.clear();
+  return {};
+}
+
+Status accept_grace(C* c) {
+  c->node_grace_seconds = std::max(c->node_grace_seconds, 1);
+  return {};
+}
+
+Status accept_proxies(C* c) {
+  const std::string& text = c->ingress_trusted_proxies;
+  return unless(!text.empty() && (!ip::parse_range_list(text) || text.find('-') != text.npos),
+                "takes networks such as 10.0.0.0/8,192.0.2.1/32, not \"" + text + "\"");
+}
+
+// The setting can't be corrected once the cluster exists.
+Status accept_runtime(C* c) {
+  const std::string& endpoint = c->runtime_endpoint;
+  if (!endpoint.starts_with("unix:///"))
+    return unless(!endpoint.empty(), "takes unix:///path, not \"" + endpoint + "\"");
+  std::string path = endpoint.substr(std::string_view("unix://").size());
+  std::error_code code;
+  return unless(!std::filesystem::is_socket(path, code),
+                "is wrong: there is no socket " + path + "; start the runtime first");
+}
+
+Status accept_range(C* c) {
+  std::string& text = c->load_balancer_range;
+  if (text == "off") text.clear();
+  return unless(!text.empty() && !ip::parse_range_list(text),
+                "takes FIRST-LAST or a CIDR, such as 10.0.0.200-10.0.0.220, not \"" + text + "\"");
+}
+
+Status accept_provider(C* c) {
+  std::string& name = c->cloud_provider;
+  if (name == "off") name.clear();
+  if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != name.npos)
+    return Error(Code::kBadRequest, "takes lower case letters, digits and -");
+  return unless(name == "local" || name == "nfs", name + " is built in and needs no option");
+}
+
+Status accept_queues_server(C* c) {
+  if (!c->queues_server.empty()) c->queues_server = std::filesystem::absolute(c->queues_server);
+  return {};
+}
+
+// clang-format off
+std::vector<Setting> identity_and_places() { return {
+  {"name", "name", field<&C::name>(), kCluster, kNever, "NAME",
+   "Name of the cluster, part of every subject on the bus", 0, 0, {}, accept_name},
+  {"node", "node", field<&C::node>(), kNode, kNever, "NAME",
+   "Name of this machine's node (default: the host name)", 0, 0, {}, accept_node},
+  {"no-node", "", {}, kMachine, kNever, "",
+   "Start a control plane only: this machine runs no Pods", 0, 0, {}, accept_no_node},
+  {"schedulable", "schedulable", field<&C::schedulable>(), kCluster, kWithRestart, "",
+   "Let this machine's node take new Pods even when the cluster has other nodes"},
+  {"listen", "listen", field<&C::listen>(), kMachine, kNever, "ADDRESS",
+   "Address on which the API and the bus listen"},
+  {"address", "address", field<&C::address>(), kNode, kWithRestart, "ADDRESS",
+   "IPv4 address at which Pods and other machines reach this one, and its API (default: the "
+   "source address of the default route; for `join`, of the route to the cluster)"},
+  {"api-port", "apiPort", field<&C::api_port>(), kMachine, kWithRestart, "PORT",
+   "Port of the API. A new cluster takes the next free port if this one is in use; an existing "
+   "cluster keeps its port unless you give another"},
+  {"bus-port", "busPort", field<&C::bus_port>(), kMachine, kWithRestart, "PORT",
+   "Port of the bus, chosen in the same way"},
+  {"nodes-port", "nodesPort", field<&C::nodes_port>(), kMachine, kWithRestart, "PORT",
+   "Port on which other machines connect to the bus, with TLS (default: chosen by `kubus token "
+   "create`)", 1},
+  {"", "linkPort", field<&C::link_port>()},
+  {"", "queuesPort", field<&C::queues_port>()},
+  {"", "streamPort", field<&C::stream_port>()},
+  {"", "server", field<&C::server>()},
+  {"pod-cidr", "podCIDR", field<&C::pod_cidr>(), kCluster, kNever, "CIDR",
+   "Addresses for Pods, IPV4 or IPV4,IPV6; by default another range if this one is in use"},
+  {"service-cidr", "serviceCIDR", field<&C::service_cidr>(), kCluster, kNever, "CIDR",
+   "Addresses for Services, of the same families; by default another range if this one is in use"},
+};}
+
+std::vector<Setting> node() { return {
+  {"ingress", "ingress", field<&C::ingress>(), kNode, kWithRestart, "on|off",
+   "Whether this node serves Ingresses (default: if haproxy is installed and the ports are free "
+   "at first)", 0, 0, {"on", "off"}},
+  {"ingress-http-port", "ingressHTTPPort", field<&C::ingress_http_port>(), kNode, kWithRestart,
+   "PORT", "Port of the node for Ingresses over HTTP"},
+  {"ingress-https-port", "ingressHTTPSPort", field<&C::ingress_https_port>(), kNode, kWithRestart,
+   "PORT", "Port of the node for Ingresses over HTTPS"},
+  {"ingress-trusted-proxies", "ingressTrustedProxies", field<&C::ingress_trusted_proxies>(), kNode,
+   kWithRestart, "CIDR,…",
+   "Proxies in front of this node whose X-Forwarded headers name the client and its scheme "
+   "(default: none)", 0, 0, {}, accept_proxies},
+  {"proxy-mode", "proxyMode", field<&C::proxy_mode>(), kNode, kWithRestart, "MODE",
+   "How the node forwards packets to Services: nftables; iptables for kernels and tools that need "
+   "it; ipvs, which lacks some features", 0, 0, {"nftables", "iptables", "ipvs"}},
+  {"network", "network", field<&C::network>(), kNode, kUnlessNone, "MODE",
+   "How Pods reach those of other machines: auto (directly on one segment, else over VXLAN), "
+   "vxlan, or none to install a CNI plugin of your choice", 0, 0, {"auto", "vxlan", "none"}},
+  {"runtime-endpoint", "runtimeEndpoint", field<&C::runtime_endpoint>(), kNode, kNever, "ENDPOINT",
+   "CRI socket of an existing container runtime (default: a private containerd)", 0, 0, {},
+   accept_runtime},
+  {"kubelet-arg", "kubeletArgs", field<&C::kubelet_args>(), kNode, kWithRestart, "NAME=VALUE",
+   "Another option for this machine's kubelet, such as image-gc-high-threshold=90; can be "
+   "repeated. `kubus-kubelet --help` lists them"},
+};}
+
+std::vector<Setting> control_plane() { return {
+  {"load-balancer-range", "loadBalancerRange", field<&C::load_balancer_range>(), kCluster,
+   kWithRestart, "RANGE",
+   "Addresses of the local network for Services of type LoadBalancer, as FIRST-LAST or a CIDR; "
+   "several are separated by commas. off: none", 0, 0, {}, accept_range},
+  {"cloud-provider", "cloudProvider", field<&C::cloud_provider>(), kCluster, kWithRestart, "NAME",
+   "Name of the program on the bus that knows the machines of this cluster and creates load "
+   "balancers and volumes. off: none", 0, 0, {}, accept_provider},
+  {"hollow", "hollow", field<&C::hollow>(), kMachine, kNever, "N",
+   "Number of simulated nodes, hollow-0, hollow-1, …, for scale tests. This machine then runs no "
+   "Pods unless --node names it", 0, kMaxHollow},
+  {"hollow-windows", "hollowWindows", field<&C::hollow_windows>(), kMachine, kNever, "N",
+   "The last N of the simulated nodes are Windows nodes", 0, kMaxHollow},
+  {"node-grace-seconds", "nodeGraceSeconds", field<&C::node_grace_seconds>(), kCluster, kNever, "N",
+   "Seconds without a heartbeat after which a node counts as lost", 0, 3600, {}, accept_grace},
+  {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
+   "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
+   accept_queues_server},
+  {"stream-events", "streamEvents", field<&C::stream>(), kMachine, kWithStreamVerb, "",
+   "Keep a JetStream stream of all events for durable consumers; see `kubus stream`"},
+  {"stream-max-bytes", "streamMaxBytes", field<&C::stream_max_bytes>(), kMachine, kWithStreamVerb,
+   "N", "Maximum size of that stream, which then drops its oldest events; 0: no limit"},
+  {"keep-hours", "keepHours", field<&C::keep_hours>(), kCluster, kWithRestart, "N",
+   "Hours of history to keep (default 24)"},
+  {"keep-revisions", "keepRevisions", field<&C::keep_revisions>(), kCluster, kWithRestart, "N",
+   "Newest revisions to keep, whatever their age (default 1000000)"},
+  {"keep-mib", "keepMiB", field<&C::keep_mib>(), kCluster, kWithRestart, "N",
+   "Maximum size of the history in MiB, whatever its age (default 4096)"},
+  {"keep-kind", "keepKinds", field<&C::keep_kinds>(), kCluster, kWithRestart, "KIND=TIME",
+   "Shorter time for which to keep the values of one kind's past versions, such as pods=6h; can be "
+   "repeated. Who changed what and when is kept as long as the other history"},
+};}
+// clang-format on
+
+std::vector<Setting> rows() {
+  std::vector<Setting> out;
+  for (const auto& part : {identity_and_places(), node(), control_plane()})
+    out.insert(out.end(), part.begin(), part.end());
+  return out;
+}
+
+}  // namespace
+}  // namespace settings_table
+
+const std::vector<Setting>& all_settings() {
+  static const std::vector<Setting> kAll = settings_table::rows();
+  return kAll;
+}
+
+Status check_settings(const ClusterConfig& c) {
+  using settings_table::unless;
+  if (c.hollow_windows > c.hollow)
+    return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
+  if (c.ingress && c.node.empty())
+    return Error(Code::kBadRequest, "--ingress on needs a node, but this machine runs no Pods");
+  if (is_dual_stack(c.pod_cidr) && c.proxy_mode != "nftables")
+    return Error(Code::kBadRequest,
+                 "--proxy-mode " + c.proxy_mode + " doesn't support dual stack; use nftables");
+  auto ranges = ip::parse_range_list(c.load_balancer_range);
+  if (!ranges || ranges->empty()) return {};
+  for (const std::string& other : {c.pod_cidr, c.service_cidr}) {
+    if (overlap(c.load_balancer_range, other))
+      return Error(Code::kBadRequest, "--load-balancer-range " + c.load_balancer_range +
+                                          " overlaps " + other +
+                                          ", which this cluster uses for Pods or Services");
+  }
+  return unless(ranges->back().family() == ip::Family::kV6 && !is_dual_stack(c.service_cidr),
+                "--load-balancer-range has IPv6 addresses, which need a dual-stack cluster");
+}
+
+}  // namespace kubus::machine
