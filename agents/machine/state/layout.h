@@ -12,7 +12,8 @@ struct Layout {
   std::string kubeconfig() const { return dir + "/kubeconfig"; }
   std::string pki(const std::string& name) const { return dir + "/pki/" + name; }
   std::string credentials(const std::string& actor) const {
-    return dir + "/credentials/" + actor + ".json";
+    constexpr size_t kMaxStem = 200;  // a node's name can be longer than a file's
+    return dir + "/credentials/" + actor.substr(0, kMaxStem) + ".json";
   }
   std::string bus_config() const { return dir + "/bus/nats-server.conf"; }
   std::string bus_users() const { return dir + "/bus/users.json"; }
@@ -26,6 +27,8 @@ struct Layout {
   std::string backup_schedule() const { return dir + "/backups.json"; }
   std::string last_backup() const { return dir + "/run/last-backup.json"; }
   std::string store() const { return dir + "/store"; }
+  // The settings from a backup, between `restore` and the next `up`.
+  std::string restored_settings() const { return store() + "/settings.json"; }
   std::string kubelet() const { return dir + "/kubelet"; }
   std::string proxy() const { return dir + "/proxy"; }
   std::string dns() const { return dir + "/dns"; }
