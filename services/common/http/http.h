@@ -134,6 +134,8 @@ class HttpServer {
   ~HttpServer();
   // Starts to listen. Returns kUnavailable naming the address or file at fault.
   Status start();
+  // After start(): serves a connection that was accepted elsewhere, and owns its descriptor.
+  void adopt(int descriptor);
   uint16_t port() const;
   // Stops to listen, closes idle connections and lets running requests end, but no streams that may
   // pause. Calls `done` when that is over, after two seconds at the latest.

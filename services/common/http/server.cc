@@ -2,6 +2,7 @@
 #include <openssl/ssl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
@@ -35,6 +36,7 @@ struct HttpServer::Impl : std::enable_shared_from_this<HttpServer::Impl> {
   void renew_tls();
   Status listen(const std::string& address);
   void accept(Acceptor& acceptor);
+  void serve(Socket socket);
   void accept_later(Acceptor& acceptor, error_code why);
   void check_deadlines();
   void wait_until_answered(Connection::Clock::time_point end, std::function<void()> done);
@@ -91,16 +93,20 @@ void HttpServer::Impl::accept(Acceptor& acceptor) {
   acceptor.async_accept([self = shared_from_this(), &acceptor](error_code code, Socket socket) {
     if (code == asio::error::operation_aborted) return;
     if (code) return self->accept_later(acceptor, code);
-    if (self->shared->all.size() < self->shared->options.max_connections ||
-        Connection::evict_one(*self->shared)) {
-      socket.set_option(tcp::no_delay(true), code);
-      keep_alive(socket);
-      self->renew_tls();
-      std::make_shared<Connection>(std::move(socket), self->shared)->start();
-      if (!std::exchange(self->checking, true)) self->check_deadlines();
-    }
+    self->serve(std::move(socket));
     self->accept(acceptor);
   });
+}
+
+void HttpServer::Impl::serve(Socket socket) {
+  if (shared->all.size() >= shared->options.max_connections && !Connection::evict_one(*shared))
+    return;
+  error_code ignored;
+  socket.set_option(tcp::no_delay(true), ignored);
+  keep_alive(socket);
+  renew_tls();
+  std::make_shared<Connection>(std::move(socket), shared)->start();
+  if (!std::exchange(checking, true)) check_deadlines();
 }
 
 // Without a pause, a process without free descriptors would do nothing but fail to accept.
@@ -219,6 +225,17 @@ Status HttpServer::start() {
     if (Status s = impl_->listen(address); !s) return s;
   }
   return {};
+}
+
+void HttpServer::adopt(int descriptor) {
+  Socket socket(impl_->loop);
+  error_code code;
+  socket.assign(tcp::v4(), descriptor, code);  // the family matters only for opening sockets
+  if (code) {
+    ::close(descriptor);
+    return;
+  }
+  impl_->serve(std::move(socket));
 }
 
 void HttpServer::close(std::function<void()> done) {
