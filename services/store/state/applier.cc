@@ -308,11 +308,14 @@ bool Applier::can_write() const {
   return failure_.empty() && !is_full(context_.usage);
 }
 
-Room Applier::room() const {
+bool Applier::is_tight() const {
   const EngineUsage& usage = context_.usage;
+  return usage.percent() >= kMapDeletesOnly || usage.disk_free < kDiskDeletesOnly;
+}
+
+Room Applier::room() const {
   if (!context_.journal_failure.empty() || !can_write()) return Room::kNone;
-  bool tight = usage.percent() >= kMapDeletesOnly || usage.disk_free < kDiskDeletesOnly;
-  return tight ? Room::kDeletesOnly : Room::kOk;
+  return is_tight() ? Room::kDeletesOnly : Room::kOk;
 }
 
 void Applier::watch_room() {

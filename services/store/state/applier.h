@@ -56,6 +56,8 @@ class Applier {
   bool is_saturated(size_t percent);
   void on_relief(std::function<void()> f) { on_relief_ = std::move(f); }
 
+  // Whether there is room for deletes only.
+  bool is_tight() const;
   Room room() const;
   std::string room_reason() const;
   bool can_write() const;

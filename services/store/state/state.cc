@@ -213,7 +213,8 @@ void State::follow() {
 }
 
 bool State::is_impaired() {
-  return room() != Room::kOk || parts_->re_encrypter.lacks_key();
+  return !parts_->applier.can_write() || parts_->applier.is_tight() ||
+         parts_->re_encrypter.lacks_key();
 }
 
 TableWrites State::table_writes() const {
