@@ -1,8 +1,13 @@
 #include <pwd.h>
 
+#include <cstdlib>
+#include <iostream>
+
 #include "agents/proxy/balancer/announcer.h"
 #include "agents/proxy/balancer/lan.h"
 #include "agents/proxy/conntrack/flows.h"
+#include "agents/proxy/firewall/kernel.h"
+#include "agents/proxy/firewall/upkeep.h"
 #include "agents/proxy/health/server.h"
 #include "agents/proxy/host.h"
 #include "agents/proxy/kept.h"
@@ -45,6 +50,25 @@ proxy::IngressController ingress_controller(const ip::Range& pods) {
   return {user != nullptr ? user->pw_uid : kNobody, pods};
 }
 
+proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
+                                 const ip::ClusterRanges& pods, const ip::ClusterRanges& services) {
+  proxy::ClusterTraffic out{.pods = pods,
+                            .services = services,
+                            .bridge = given.flag("foreign-network") ? "" : given.text("id"),
+                            .ipvs = mode == proxy::Mode::kIpvs};
+  for (const std::string& port : given.list("open-port"))
+    out.ports.insert(static_cast<uint16_t>(std::strtoul(port.c_str(), nullptr, 10)));
+  out.ports.erase(0);
+  return out;
+}
+
+void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
+  run_aside(ports, "conntrack", [changed = std::move(changed)] {
+    auto ended = proxy::end_stale_flows(changed);
+    return ended ? Status() : Status(ended.error());
+  });
+}
+
 int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRanges& pods,
           const ip::ClusterRanges& services) {
   const OptionValues& given = program.values();
@@ -60,7 +84,10 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
   std::optional<proxy::RuleOptions> v6;
   if (pods.v6 && services.v6) v6 = {name, ip::cidr_of(*pods.v6), ip::cidr_of(*services.v6)};
   warn(proxy::prepare_host(v6.has_value()));
-  warn(proxy::restore(state, mode, name, proxy::table_name(credentials.cluster, "")));
+  auto restore = [&] {
+    warn(proxy::restore(state, mode, name, proxy::table_name(credentials.cluster, "")));
+  };
+  restore();
   warn(proxy::open_localnet(name));
   proxy::Adapter adapter = proxy::make_adapter(mode, ports, host.loop(), v4, v6);
   std::unique_ptr<proxy::Proxy> proxy;
@@ -83,12 +110,8 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
           .health = [&](const std::string& service,
                         const proxy::HealthCheck& check) { warn(health.set(service, check)); },
           .end_flows =
-              [=](std::vector<proxy::Frontend> changed) {
-                run_aside(ports, "conntrack", [changed = std::move(changed)] {
-                  auto ended = proxy::end_stale_flows(changed);
-                  return ended ? Status() : Status(ended.error());
-                });
-              }});
+              [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
+          .restore = restore});
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),
@@ -104,6 +127,12 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
       ports, lan,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .node = given.text("node")});
+  proxy::Upkeep upkeep(ports, {.name = name,
+                               .mode = mode,
+                               .traffic = traffic_of(given, mode, pods, services),
+                               .tunnel = given.text("tunnel"),
+                               .services_lost = [&] { proxy->on_rules_lost(); },
+                               .tables_lost = [&] { warn(lan.restore()); }});
   return host.run();
 }
 
@@ -117,10 +146,20 @@ int remove(const bus::HostProgram& program) {
   };
   for (proxy::Mode mode : proxy::kModes) add(proxy::remove_rules(mode, name));
   add(proxy::remove_policies(name));
+  add(proxy::remove_upkept_rules(name));
   add(proxy::hold_balancer_addresses(proxy::balancer_interface(given.text("id")), {},
                                      proxy::Nftables::run));
   add(proxy::remove_rules(proxy::Mode::kNftables, proxy::table_name(cluster, "")));
   return all ? 0 : program.fail(all.error());
+}
+
+int list_firewalls(const bus::HostProgram& program) {
+  const OptionValues& given = program.values();
+  auto lines =
+      proxy::describe_firewalls(proxy::table_name(given.text("firewalls"), given.text("id")));
+  if (!lines) return program.fail(lines.error());
+  std::cout << *lines;
+  return 0;
 }
 
 }  // namespace
@@ -143,9 +182,15 @@ int main(int argc, char** argv) {
   program.options.flag("foreign-network",
                        "Another plugin connects the Pods: NetworkPolicies can't recognize the "
                        "Ingress controller");
+  program.options.text("tunnel", "NAME", "VXLAN interface that leads to the other nodes", "");
+  program.options.list("open-port", "PORT",
+                       "TCP port of this node that its firewall opens for the node's Pods");
+  program.options.text("firewalls", "CLUSTER",
+                       "List the chains that can drop this cluster's packets, then exit");
   program.options.text("remove", "CLUSTER", "Remove the rules of this cluster, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().has("remove")) return remove(program);
+  if (program.values().has("firewalls")) return list_firewalls(program);
   for (const char* name : {"credentials", "node", "state"}) {
     if (!program.values().has(name))
       return program.fail(Error(Code::kBadRequest, std::string("--") + name + " is required"), 2);

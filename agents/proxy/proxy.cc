@@ -20,7 +20,8 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
                .commands = [this](bool whole) { return next_commands(whole); },
                .written = [this](bool whole) { on_written(whole); },
                .keep = options_.keep ? [this] { options_.keep(rules_.text()); }
-                                     : std::function<void()>()}) {
+                                     : std::function<void()>(),
+               .restore = options_.restore}) {
   services_.on_change([this](const std::string& service) { mark(service); });
   services_.on_synced([this] { writer_.arm(); });
   node_.on_change([this](const kit::Informer::Change& c) { on_node(c); });

@@ -34,6 +34,9 @@ struct ProxyOptions {
   // Called with the UDP frontends that lost an endpoint or got their first one, after the kernel
   // has the new rules. May be empty.
   std::function<void(std::vector<Frontend> changed)> end_flows;
+  // Called to write the kept rules if the kernel loses them before the Services are known. May be
+  // empty.
+  std::function<void()> restore = {};
 };
 
 class Proxy {
@@ -43,6 +46,8 @@ class Proxy {
   const RuleWriterStats& stats() const { return writer_.stats(); }
   // Whether the kernel has the rules of all Services.
   bool healthy() const { return writer_.known(); }
+  // Writes all rules again, because another program has removed some.
+  void on_rules_lost() { writer_.on_foreign_change(); }
 
  private:
   void mark(const std::string& service);

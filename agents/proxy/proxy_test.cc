@@ -276,6 +276,22 @@ TEST_F(ProxyTest, WhatAnotherProgramChangedIsRestored) {
   EXPECT_LE(kernel.transactions - transactions, 7) << "it must not be kept busy";
 }
 
+TEST_F(ProxyTest, TheKeptRulesReturnIfTheServicesAreUnknown) {
+  int restores = 0;
+  RuleWriter writer(ports, kernel,
+                    {.what = "rules",
+                     .commands = [](bool) { return std::string(); },
+                     .written = {},
+                     .keep = {},
+                     .restore = [&] { ++restores; }});
+  writer.arm();
+  c.world.settle();
+  EXPECT_EQ(restores, 0);
+  kernel.changed();
+  c.world.settle();
+  EXPECT_EQ(restores, 1);
+}
+
 TEST_F(ProxyTest, AClientMovesOnlyWhenItsEndpointIsRemoved) {
   service(
       "web",

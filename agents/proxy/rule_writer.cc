@@ -32,9 +32,12 @@ void RuleWriter::arm(bus::Duration delay) {
 
 void RuleWriter::on_turn() {
   timer_.reset();
-  bool whole = !known_;
+  bool lost = std::exchange(lost_, false), whole = !known_ || lost;
   std::string commands = options_.commands(whole);
-  if (commands.empty()) return;
+  if (commands.empty()) {
+    if (lost && options_.restore) options_.restore();
+    return;
+  }
   busy_ = true;
   ++stats_.transactions;
   dataplane_.apply(std::move(commands),
@@ -64,6 +67,7 @@ void RuleWriter::on_foreign_change() {
   ++stats_.foreign_changes;
   ports_.log.warn("another program changed " + options_.what + "; they are written again");
   known_ = false;
+  lost_ = true;
   bus::Duration since = ports_.clock.now() - restored_at_;
   arm(restored_at_ == bus::Instant() ? bus::Duration() : std::max(kRestorePause - since, {}));
   restored_at_ = ports_.clock.now();

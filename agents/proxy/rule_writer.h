@@ -20,6 +20,9 @@ struct RuleWriterOptions {
   std::function<void(bool whole)> written;
   // Called some seconds after the rules changed, to keep a copy. May be empty.
   std::function<void()> keep;
+  // Called to write that copy if the rules are lost while there are no commands, as after a start
+  // without a bus. May be empty.
+  std::function<void()> restore = {};
 };
 
 struct RuleWriterStats {
@@ -34,6 +37,8 @@ class RuleWriter {
   // Requests commands in the next loop turn, or after the current transaction: changes that come
   // together become one transaction.
   void arm(bus::Duration delay = {});
+  // Writes all rules again. The dataplane's reports lead here.
+  void on_foreign_change();
 
   // Whether the kernel has what the last transaction wrote.
   bool known() const { return known_; }
@@ -42,14 +47,13 @@ class RuleWriter {
  private:
   void on_turn();
   void on_applied(const Status& status, bool whole);
-  void on_foreign_change();
 
   bus::Ports ports_;
   Dataplane& dataplane_;
   RuleWriterOptions options_;
   std::unique_ptr<bus::Timer> timer_, keep_timer_;
   bus::Instant due_;  // of `timer_`
-  bool busy_ = false, again_ = false, known_ = false;
+  bool busy_ = false, again_ = false, known_ = false, lost_ = false;
   int failures_ = 0;          // in a row
   bus::Instant restored_at_;  // after the last foreign change
   RuleWriterStats stats_;

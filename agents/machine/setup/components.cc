@@ -134,6 +134,14 @@ ChildSpec images_of(const ClusterConfig& c, const Layout& layout) {
               layout.pki("node.crt"), "--key", layout.pki("node.key")});
 }
 
+// The ports of this machine that its Pods also use without a Service, for example to read metrics.
+std::vector<uint16_t> ports_for_pods(const ClusterConfig& c) {
+  std::vector<uint16_t> out{c.stream_port};
+  if (!c.joined()) out.push_back(c.api_port);
+  if (c.ingress) out.insert(out.end(), {c.ingress_http_port, c.ingress_https_port});
+  return out;
+}
+
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   std::string endpoint = c.runtime_endpoint;
   if (endpoint.empty()) {
@@ -165,6 +173,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
                       c.proxy_mode, "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr}));
   if (c.network == "none" || !c.runtime_endpoint.empty())
     out->back().argv.emplace_back("--foreign-network");
+  out->back().argv.insert(out->back().argv.end(), {"--tunnel", layout.vxlan_interface()});
+  for (uint16_t port : ports_for_pods(c))
+    out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
   if (connects_machines(c)) {

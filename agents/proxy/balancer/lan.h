@@ -33,6 +33,8 @@ class Lan final : public Segment {
   void probe(const std::string& address) override;
   std::set<std::string> take_conflicts(const std::set<std::string>& held) override;
   std::string networks() const override;
+  // Writes the rules for the held addresses again.
+  Status restore() { return held_.empty() ? Status() : hold(held_); }
 
  private:
   void send(const std::string& address, bool claims);

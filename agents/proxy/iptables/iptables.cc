@@ -22,28 +22,12 @@ Result<std::string> run_iptables(std::vector<std::string> argv) {
   return Error(Code::kInvalid, argv[0] + ": " + ended->output.substr(0, kMaxErrorBytes));
 }
 
-Status restore(const std::string& script) {
-  int fd = ::memfd_create("rules", MFD_CLOEXEC);
-  size_t written = 0;
-  for (ssize_t n = 1; written < script.size() && n > 0; written += static_cast<size_t>(n))
-    n = std::max<ssize_t>(::write(fd, script.data() + written, script.size() - written), 0);
-  Status out = Error(Code::kInternal, "no memory for the rules of iptables");
-  if (written == script.size()) {
-    std::string path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(fd);
-    // Other programs that change rules hold a lock: wait for it.
-    auto output = run_iptables({"iptables-restore", "--wait", "10", "--noflush", path});
-    out = output ? Status() : Status(output.error());
-  }
-  ::close(fd);
-  return out;
-}
-
 // Replaces all chains of that name.
 Status replace(const std::string& name, const std::string& whole) {
   auto saved = run_iptables({"iptables-save"});
   if (!saved) return saved.error();
   std::string script = replacement(chain_prefix(name), *saved, whole);
-  return script.empty() ? Status() : restore(script);
+  return script.empty() ? Status() : Iptables::restore("iptables", script);
 }
 
 }  // namespace
@@ -80,8 +64,28 @@ void Iptables::check_later() {
   });
 }
 
+Status Iptables::restore(const std::string& program, const std::string& script) {
+  int fd = ::memfd_create("rules", MFD_CLOEXEC);
+  size_t written = 0;
+  for (ssize_t n = 1; written < script.size() && n > 0; written += static_cast<size_t>(n))
+    n = std::max<ssize_t>(::write(fd, script.data() + written, script.size() - written), 0);
+  Status out = Error(Code::kInternal, "no memory for the rules of iptables");
+  if (written == script.size()) {
+    std::string path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(fd);
+    // Other programs that change rules hold a lock: wait for it.
+    auto output = run_iptables({program + "-restore", "--wait", "10", "--noflush", path});
+    out = output ? Status() : Status(output.error());
+  }
+  ::close(fd);
+  return out;
+}
+
+Result<std::string> Iptables::save_filter(const std::string& program) {
+  return run_iptables({program + "-save", "-t", "filter"});
+}
+
 Status Iptables::run(const std::string& name, const std::string& commands) {
-  return commands.starts_with(kWhole) ? replace(name, commands) : restore(commands);
+  return commands.starts_with(kWhole) ? replace(name, commands) : restore("iptables", commands);
 }
 
 Status Iptables::remove(const std::string& name) {
@@ -90,7 +94,7 @@ Status Iptables::remove(const std::string& name) {
 }
 
 bool Iptables::present(const std::string& name) {
-  return bool(restore(link_check(chain_prefix(name))));
+  return bool(restore("iptables", link_check(chain_prefix(name))));
 }
 
 }  // namespace kubus::proxy

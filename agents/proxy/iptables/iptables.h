@@ -23,6 +23,9 @@ class Iptables : public Dataplane {
   static Status remove(const std::string& name);
   // Whether the kernel uses the chains of that name.
   static bool present(const std::string& name);
+  // With a certain program, such as "ip6tables-legacy". kUnavailable: it isn't installed.
+  static Result<std::string> save_filter(const std::string& program);
+  static Status restore(const std::string& program, const std::string& script);
 
  private:
   void check_later();

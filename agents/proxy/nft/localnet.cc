@@ -1,5 +1,7 @@
 #include "agents/proxy/nft/localnet.h"
 
+#include <atomic>
+
 #include "agents/proxy/host.h"
 #include "agents/proxy/nft/nftables.h"
 
@@ -26,11 +28,20 @@ Status open_localnet(const std::string& user) {
   for (const char* end : {"saddr", "daddr"})
     commands += "add rule ip " + table + " guard iif != \"lo\" ip " + end + " 127.0.0.0/8 drop\n";
   commands += "add " + chain(user);
-  if (!is_set(kSetting)) commands += "add " + chain(kChanged);
+  // A firewall that removes the table also removes the note.
+  static std::atomic<bool> changed = false;
+  if (!is_set(kSetting) || Nftables::run("list " + chain(kChanged))) changed = true;
+  if (changed) commands += "add " + chain(kChanged);
   if (Status s = Nftables::run(commands); !s) return s;
   if (change_setting(kSetting, "1")) return {};
   return Error(Code::kUnavailable,
                std::string(kSetting) + " can't be set to 1: NodePorts don't work on 127.0.0.1");
+}
+
+bool is_localnet_guarded(const std::string& user) {
+  std::string listed = Nftables::list("list table ip " + std::string(kTable) + "\n");
+  return listed.find(" drop\n") != std::string::npos &&
+         listed.find("chain " + user + " ") != std::string::npos;
 }
 
 Status close_localnet(const std::string& user) {

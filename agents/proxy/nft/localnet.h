@@ -13,6 +13,8 @@ namespace kubus::proxy {
 // Writes these rules, then changes the setting. `user`: the name of a cluster's table. May be
 // repeated. kUnavailable: the setting can't be changed.
 Status open_localnet(const std::string& user);
+// Whether the kernel has the rules.
+bool is_localnet_guarded(const std::string& user);
 // Without other users, restores the setting and removes the rules.
 Status close_localnet(const std::string& user);
 

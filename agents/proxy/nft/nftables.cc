@@ -28,6 +28,11 @@ struct Nftables::Context {
     return Error(Code::kInvalid,
                  "nftables: " + std::string(text ? text : "refused").substr(0, kMaxErrorBytes));
   }
+
+  std::string list(const std::string& commands) {
+    const char* text = run(commands) ? nft_ctx_get_output_buffer(nft) : nullptr;
+    return text ? text : "";
+  }
 };
 
 struct Nftables::Watch {
@@ -107,10 +112,13 @@ Status Nftables::run(const std::string& commands) {
 }
 
 std::string Nftables::list(const std::string& commands) {
+  return Context().list(commands);
+}
+
+std::string Nftables::list_json(const std::string& commands) {
   Context context;
-  if (!context.run(commands)) return "";
-  const char* text = nft_ctx_get_output_buffer(context.nft);
-  return text ? text : "";
+  nft_ctx_output_set_flags(context.nft, NFT_CTX_OUTPUT_JSON | NFT_CTX_OUTPUT_TERSE);
+  return context.list(commands);
 }
 
 bool Nftables::present(const std::string& table) {

@@ -27,6 +27,8 @@ class Nftables : public Dataplane {
   static Status run(const std::string& commands);
   // Returns what commands print; "" if one fails.
   static std::string list(const std::string& commands);
+  // The same in JSON, without the elements of sets.
+  static std::string list_json(const std::string& commands);
   // Whether the kernel has that table.
   static bool present(const std::string& table);
 

@@ -48,7 +48,8 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
                .written = {},
-               .keep = options_.keep ? [this] { keep(); } : std::function<void()>()}) {
+               .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
+               .restore = options_.restore}) {
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
   policies_.on_synced([this] { arm_changed(); });
   policies_.start();

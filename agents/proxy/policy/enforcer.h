@@ -26,6 +26,9 @@ struct EnforcerOptions {
   // Called with the whole table some seconds after it changed, to keep it for a start without a
   // bus; "" : there is no table. May be empty.
   std::function<void(std::string whole)> keep;
+  // Called to write that copy if the kernel loses the table before the policies are known. May be
+  // empty.
+  std::function<void()> restore = {};
 };
 
 class Enforcer {

@@ -35,7 +35,10 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
     : nftables_(host.ports().workers) {
   std::string table = policy_table(options.services_table), file = options.state + "/policy.nft";
   bus::Ports ports = host.ports();
-  if (Status s = restore_policies(file, table); !s) ports.log.warn(s.error().message);
+  auto restore = [=] {
+    if (Status s = restore_policies(file, table); !s) ports.log.warn(s.error().message);
+  };
+  restore();
   if (Status s = nftables_.watch(host.loop(), table); !s) ports.log.warn(s.error().message);
   enforcer_ = std::make_unique<Enforcer>(
       ports, nftables_,
@@ -48,7 +51,8 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
           .ipv6_pods = options.ipv6_pods,
           .services = options.services,
           .ingress = options.ingress,
-          .keep = [=](std::string whole) { keep_policies(ports, file, std::move(whole)); }});
+          .keep = [=](std::string whole) { keep_policies(ports, file, std::move(whole)); },
+          .restore = restore});
 }
 
 Status remove_policies(const std::string& services_table) {

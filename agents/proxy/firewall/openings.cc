@@ -1,0 +1,92 @@
+#include "agents/proxy/firewall/openings.h"
+
+#include <fmt/format.h>
+
+#include "agents/proxy/nft/family.h"
+
+namespace kubus::proxy {
+namespace {
+
+constexpr int kVxlanPort = 8472;
+
+struct Condition {
+  std::string iptables, nftables;
+  Condition operator+(const Condition& other) const {
+    return {iptables + other.iptables, nftables + other.nftables};
+  }
+};
+
+Condition from(const std::string& range) {
+  return {fmt::format("-s {} ", range),
+          fmt::format("{} saddr {} ", nft_family(ip::family_of(range)), range)};
+}
+
+Condition to(const std::string& range) {
+  return {fmt::format("-d {} ", range),
+          fmt::format("{} daddr {} ", nft_family(ip::family_of(range)), range)};
+}
+
+Condition to_ports(const char* protocol, int first, int last) {
+  return {fmt::format("-p {} --dport {}:{} ", protocol, first, last),
+          fmt::format("{} dport {}-{} ", protocol, first, last)};
+}
+
+Condition to_port(const char* protocol, int port) {
+  return {fmt::format("-p {} --dport {} ", protocol, port),
+          fmt::format("{} dport {} ", protocol, port)};
+}
+
+std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::Range& pod_range,
+                                  const ip::Range& service_range) {
+  const std::string pods = ip::cidr_of(pod_range);
+  const Condition known{"-m conntrack --ctstate RELATED,ESTABLISHED ",
+                        "ct state established,related "};
+  const Condition translated{"-m conntrack --ctstate DNAT ", "ct status dnat "};
+  // The rules of Services mark what they masquerade: its endpoint may be on a node's own network.
+  const Condition marked{"-m mark --mark 0x4000/0x4000 ", "meta mark and 0x4000 != 0 "};
+  Condition bridge;
+  if (!t.bridge.empty())
+    bridge = {fmt::format("-i {} ", t.bridge), fmt::format("iifname \"{}\" ", t.bridge)};
+  const Condition own_pods = bridge + from(pods);
+  std::vector<Condition> out{from(pods) + known, translated + marked};
+  if (hook == Hook::kForward) {
+    out.insert(out.end(), {own_pods, to(pods) + known, from(pods) + to(pods), to(pods) + translated,
+                           translated + known});
+    // Neighbour discovery between Pods uses link-local and multicast addresses.
+    if (pod_range.family() == ip::Family::kV6 && !t.bridge.empty()) {
+      out.push_back(bridge + Condition{fmt::format("-o {} ", t.bridge),
+                                       fmt::format("oifname \"{}\" ", t.bridge)});
+    }
+    for (const ip::Address& peer : t.peers) {
+      if (peer.family == pod_range.family()) out.push_back(from(ip::text_of(peer)) + to(pods));
+    }
+    return out;
+  }
+  // Pods reach the node through Services, and its components. Its other programs stay closed.
+  out.insert(out.end(), {own_pods + to(ip::cidr_of(service_range)), own_pods + translated});
+  for (uint16_t port : t.ports) out.push_back(own_pods + to_port("tcp", port));
+  if (pod_range.family() == ip::Family::kV6) return out;
+  if (t.ipvs) {
+    for (const char* protocol : {"tcp", "udp"}) out.push_back(to_ports(protocol, 30000, 32767));
+  }
+  for (const ip::Address& peer : t.peers) {
+    if (peer.family == ip::Family::kV4)
+      out.push_back(from(ip::text_of(peer)) + to_port("udp", kVxlanPort));
+  }
+  return out;
+}
+
+}  // namespace
+
+std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook) {
+  std::vector<Opening> out;
+  auto add = [&](const ip::Range& pods, const ip::Range& services) {
+    for (const Condition& c : conditions(traffic, hook, pods, services))
+      out.push_back({pods.family(), c.iptables, c.nftables});
+  };
+  add(traffic.pods.v4, traffic.services.v4);
+  if (traffic.pods.v6 && traffic.services.v6) add(*traffic.pods.v6, *traffic.services.v6);
+  return out;
+}
+
+}  // namespace kubus::proxy

@@ -1,0 +1,31 @@
+// The packets of a cluster that the machine's own firewall must accept. Pure.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "schemas/lib/base/range_list.h"
+
+namespace kubus::proxy {
+
+enum class Hook : uint8_t { kInput, kForward };
+
+struct ClusterTraffic {
+  ip::ClusterRanges pods, services;
+  std::string bridge = {};           // of this node's Pods; "": another plugin connects them
+  std::set<uint16_t> ports = {};     // TCP ports of the node's components that Pods may use
+  bool ipvs = false;                 // NodePorts pass the hook "input" before they are translated
+  std::set<ip::Address> peers = {};  // the other nodes
+};
+
+// One rule's conditions, in both languages.
+struct Opening {
+  ip::Family family;
+  std::string iptables, nftables;
+};
+
+std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook);
+
+}  // namespace kubus::proxy

@@ -1,0 +1,93 @@
+#include "agents/proxy/firewall/pod_nat.h"
+
+#include <fmt/format.h>
+
+#include "agents/proxy/firewall/json_parts.h"
+#include "agents/proxy/nft/family.h"
+#include "schemas/lib/base/strings.h"
+
+namespace kubus::proxy {
+namespace {
+
+// 0: it isn't a port.
+uint16_t port_at(const boost::json::value& mapping, std::string_view pointer) {
+  const boost::json::value* part = part_at(mapping, pointer);
+  int64_t n = part && part->is_int64() ? part->get_int64() : 0;
+  return n > 0 && n <= UINT16_MAX ? static_cast<uint16_t>(n) : uint16_t{0};
+}
+
+std::string host_port_rules(const HostPort& p) {
+  std::string family = nft_family(p.pod.family), pod = ip::text_of(p.pod);
+  std::string match = fmt::format("{} dport {}", p.protocol, p.port);
+  if (p.address) match += fmt::format(" {} daddr {}", family, ip::text_of(*p.address));
+  // The rules of Services masquerade marked packets: replies to these must pass the node.
+  return fmt::format(
+      "  {0} {1} saddr {{ {2}{3} }} meta mark set meta mark or 0x4000\n  {0} dnat to {4}\n", match,
+      family, pod, p.pod.family == ip::Family::kV4 ? ", 127.0.0.0/8" : "",
+      ip::with_port(pod, p.pod_port));
+}
+
+std::string pod_nat_table(const std::string& table, const std::string& bridge,
+                          const ip::Range& pods, const std::vector<HostPort>& ports) {
+  bool v6 = pods.family() == ip::Family::kV6;
+  std::string rules;
+  for (const HostPort& p : ports) {
+    if (pods.contains(p.pod)) rules += host_port_rules(p);
+  }
+  return fmt::format(R"(table {ip} {table} {{
+ chain host_ports {{
+{rules} }}
+ chain prerouting {{
+  type nat hook prerouting priority -99;
+  fib daddr type local goto host_ports
+ }}
+ chain output {{
+  type nat hook output priority -99;
+  {routable}fib daddr type local goto host_ports
+ }}
+ chain postrouting {{
+  type nat hook postrouting priority 101;
+  {ip} saddr {pods} {ip} daddr != {pods} {ip} daddr != {multicast} oifname != "{bridge}" masquerade
+ }}
+}}
+)",
+                     fmt::arg("ip", nft_family(pods.family())), fmt::arg("table", table),
+                     fmt::arg("rules", rules), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
+                     fmt::arg("pods", ip::cidr_of(pods)), fmt::arg("bridge", bridge),
+                     fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
+}
+
+}  // namespace
+
+std::vector<HostPort> parse_host_ports(const std::string& cached) {
+  boost::system::error_code code;
+  boost::json::value all = boost::json::parse(cached, code);
+  std::vector<HostPort> out;
+  for (const boost::json::value& mapping : items_at(all, "/capabilityArgs/portMappings")) {
+    std::string host = word_at(mapping, "/HostIP");
+    HostPort p{to_lower(word_at(mapping, "/Protocol")), ip::parse_address(host),
+               port_at(mapping, "/HostPort"), ip::Address(), port_at(mapping, "/ContainerPort")};
+    if (p.protocol != "tcp" && p.protocol != "udp" && p.protocol != "sctp") continue;
+    if (p.port == 0 || p.pod_port == 0 || (!host.empty() && !p.address)) continue;
+    for (const boost::json::value& interface : items_at(all, "/result/interfaces"))
+      p.sandbox += word_at(interface, "/sandbox");
+    for (const boost::json::value& given : items_at(all, "/result/ips")) {
+      std::string cidr = word_at(given, "/address");
+      auto pod = ip::parse_address(cidr.substr(0, cidr.find('/')));
+      if (!pod || (p.address && p.address->family != pod->family)) continue;
+      out.push_back(p);
+      out.back().pod = *pod;
+      if (p.address && p.address->number == 0) out.back().address.reset();
+    }
+  }
+  return out;
+}
+
+std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
+                             const std::vector<HostPort>& ports) {
+  std::string out = removal(table) + pod_nat_table(table, traffic.bridge, traffic.pods.v4, ports);
+  if (traffic.pods.v6) out += pod_nat_table(table, traffic.bridge, *traffic.pods.v6, ports);
+  return out;
+}
+
+}  // namespace kubus::proxy

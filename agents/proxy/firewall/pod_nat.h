@@ -1,0 +1,31 @@
+// The address translation of Pods on the node's bridge: masquerading, and hostPorts.
+//
+// The CNI plugins write such rules only when a Pod starts. These come after theirs, and take over
+// when a firewall has removed those.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agents/proxy/firewall/openings.h"
+
+namespace kubus::proxy {
+
+struct HostPort {
+  std::string protocol;                // "tcp", "udp" or "sctp"
+  std::optional<ip::Address> address;  // not set: all addresses of the node
+  uint16_t port = 0;
+  ip::Address pod;
+  uint16_t pod_port = 0;
+  std::string sandbox = {};  // the path of the Pod's network namespace
+};
+
+// Returns the hostPorts in a file of the CNI library's cache of results. Skips what is malformed.
+std::vector<HostPort> parse_host_ports(const std::string& cached);
+
+// Returns the nftables commands that replace the tables of that name.
+std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
+                             const std::vector<HostPort>& ports);
+
+}  // namespace kubus::proxy
