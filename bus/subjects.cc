@@ -2,22 +2,10 @@
 
 #include <array>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus::bus {
 namespace {
-
-constexpr char kHex[] = "0123456789ABCDEF";
-
-void append_hex(unsigned char c, std::string* out) {
-  *out += '%';
-  *out += kHex[c >> 4];
-  *out += kHex[c & 15];
-}
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 bool forbidden_in_token(unsigned char c) {
   return c <= 0x20 || c == 0x7F || c == '*' || c == '>' || c == '%' || c == '/';
@@ -64,7 +52,7 @@ std::string escape_token(std::string_view text) {
     if (c == '.') {
       out += '/';
     } else if (forbidden_in_token(c)) {
-      append_hex(c, &out);
+      append_hex("%", c, &out, HexCase::kUpper);
     } else {
       out += raw;
     }
@@ -84,8 +72,8 @@ std::optional<std::string> unescape_token(std::string_view token) {
         return std::nullopt;
       out += token[i];
     } else {
-      int high = i + 2 < token.size() ? hex_digit(token[i + 1]) : -1;
-      int low = i + 2 < token.size() ? hex_digit(token[i + 2]) : -1;
+      int high = i + 2 < token.size() ? hex_value(token[i + 1], HexCase::kUpper) : -1;
+      int low = i + 2 < token.size() ? hex_value(token[i + 2], HexCase::kUpper) : -1;
       if (high < 0 || low < 0) return std::nullopt;
       out += static_cast<char>(high * 16 + low);
       i += 2;
@@ -102,7 +90,7 @@ std::string escape_actor(std::string_view actor) {
     if (plain_in_actor(c)) {
       out += raw;
     } else {
-      append_hex(c, &out);
+      append_hex("%", c, &out, HexCase::kUpper);
     }
   }
   return out;

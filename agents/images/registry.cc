@@ -1,12 +1,11 @@
 #include "agents/images/registry.h"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 
 #include "agents/images/file_answer.h"
 #include "agents/images/relay.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/os/files.h"
 
 namespace kubus::images {
 namespace {
@@ -77,8 +76,7 @@ void Registry::send_file(const std::shared_ptr<http::Exchange>& exchange, const 
   if (!wanted.manifest)
     return answer_with_file(exchange, path, read_range(exchange->request().header("range")),
                             headers_of(wanted.reference));
-  std::ifstream in(path, std::ios::binary);
-  std::string text(std::istreambuf_iterator<char>(in), {});
+  std::string text = read_or_empty(path);
   std::string type = agents::manifest_type(text);
   exchange->respond(200, type, std::move(text), headers_of(wanted.reference));
 }

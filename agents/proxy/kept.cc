@@ -1,21 +1,15 @@
 #include "agents/proxy/kept.h"
 
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
 #include "agents/proxy/nft/table.h"
+#include "services/common/os/files.h"
 
 namespace kubus::proxy {
 namespace {
 
 std::string file_in(const std::string& state_dir, Mode mode) {
   return state_dir + "/rules." + (mode == Mode::kNftables ? "nft" : std::string(name_of(mode)));
-}
-
-std::string read(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
 }
 
 // The name of the table that these commands write; "" if they aren't a copy of one.
@@ -30,13 +24,7 @@ std::string table_in(const std::string& rules) {
 Status keep(const std::string& state_dir, Mode mode, const std::string& rules) {
   std::error_code code;
   std::filesystem::create_directories(state_dir, code);
-  std::string path = file_in(state_dir, mode), fresh = path + ".new";
-  std::ofstream out(fresh, std::ios::binary | std::ios::trunc);
-  out << rules;
-  out.close();
-  if (!out) return Error(Code::kInternal, "can't write " + fresh);
-  std::filesystem::rename(fresh, path, code);
-  if (code) return Error(Code::kInternal, "can't replace " + path + ": " + code.message());
+  if (Status s = write_atomically(file_in(state_dir, mode), rules); !s) return s;
   for (Mode other : kModes) {
     if (other != mode) std::filesystem::remove(file_in(state_dir, other), code);
   }
@@ -45,7 +33,7 @@ Status keep(const std::string& state_dir, Mode mode, const std::string& rules) {
 
 Status restore(const std::string& state_dir, Mode mode, const std::string& name,
                const std::string& former) {
-  std::string rules = read(file_in(state_dir, mode));
+  std::string rules = read_or_empty(file_in(state_dir, mode));
   if (mode == Mode::kNftables) {
     std::string kept = table_in(rules);
     rules = kept.empty() ? "" : renamed(rules, kept, name);

@@ -5,16 +5,12 @@
 #include <iterator>
 
 #include "bus/host/host.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::bus {
 namespace {
 
 namespace json = boost::json;
-
-std::string text(const json::object& o, const char* field) {
-  const json::value* v = o.if_contains(field);
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
 
 }  // namespace
 
@@ -28,19 +24,17 @@ Result<Credentials> read_credentials(const std::string& path) {
   json::value v = json::parse(content, code);
   if (code || !v.is_object()) return Error(Code::kBadRequest, path + " is not a JSON object");
   const json::object& o = v.as_object();
-  Credentials c{.cluster = text(o, "cluster"),
-                .actor = text(o, "actor"),
+  Credentials c{.cluster = string_in(o, "cluster"),
+                .actor = string_in(o, "actor"),
                 .servers = {},
-                .user = text(o, "user"),
-                .password = text(o, "password"),
-                .ca_file = text(o, "ca"),
-                .cert_file = text(o, "cert"),
-                .key_file = text(o, "key"),
+                .user = string_in(o, "user"),
+                .password = string_in(o, "password"),
+                .ca_file = string_in(o, "ca"),
+                .cert_file = string_in(o, "cert"),
+                .key_file = string_in(o, "key"),
                 .file = path};
-  if (const json::value* servers = o.if_contains("servers"); servers && servers->is_array()) {
-    for (const json::value& s : servers->as_array()) {
-      if (s.is_string()) c.servers.emplace_back(s.as_string());
-    }
+  for (const json::value& s : array_in(o, "servers")) {
+    if (s.is_string()) c.servers.emplace_back(s.as_string());
   }
   if (c.cluster.empty() || c.actor.empty() || c.servers.empty()) {
     return Error(Code::kBadRequest, path + ": cluster, actor and servers are required");

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 #include <charconv>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::bus {
@@ -22,17 +23,6 @@ uint64_t number(const json::object& o, const char* field) {
   return v->is_int64() && v->get_int64() > 0 ? static_cast<uint64_t>(v->get_int64()) : 0;
 }
 
-const json::object& object(const json::object& o, const char* field) {
-  static const json::object kNone;
-  const json::value* v = o.if_contains(field);
-  return v != nullptr && v->is_object() ? v->get_object() : kNone;
-}
-
-std::string text(const json::object& o, const char* field) {
-  const json::value* v = o.if_contains(field);
-  return v != nullptr && v->is_string() ? std::string(v->get_string()) : "";
-}
-
 // Every reply is an object; failures have an `error` field.
 Result<json::object> read_answer(const Payload& payload) {
   if (payload.size() == 0)
@@ -45,14 +35,14 @@ Result<json::object> read_answer(const Payload& payload) {
     return Error(Code::kInternal, "JetStream's answer is not a JSON object");
   json::object& o = v.get_object();
   if (!o.contains("error")) return std::move(o);
-  const json::object& error = object(o, "error");
-  std::string what = "JetStream: " + text(error, "description");
+  const json::object& error = object_in(o, "error");
+  std::string what = "JetStream: " + string_in(error, "description");
   if (number(error, "err_code") == kWrongLast) return Error(Code::kConflict, what);
   return Error(number(error, "code") == kNotFound ? Code::kNotFound : Code::kUnavailable, what);
 }
 
 LogPlace place_of(const json::object& info) {
-  const json::object& state = object(info, "state");
+  const json::object& state = object_in(info, "state");
   LogPlace p;
   p.first = number(state, "first_seq");
   p.last = number(state, "last_seq");
@@ -147,7 +137,7 @@ void JetStream::fetch_last(LogPlace place, Looked done) {
         if (!got && got.error().code != Code::kNotFound) return done(got.error());
         LogPlace out = place;
         if (got) {
-          auto bytes = codec::from_base64(text(object(*got, "message"), "data"));
+          auto bytes = codec::from_base64(string_in(object_in(*got, "message"), "data"));
           if (bytes) out.message = Payload(*std::move(bytes));
         }
         done(std::move(out));
@@ -158,7 +148,7 @@ void JetStream::open(Looked done) {
   ask(subjects_.api("STREAM.INFO"), {}, [this, done](Result<json::object> info) {
     bool absent = !info && info.error().code == Code::kNotFound;
     if (!info && !absent) return done(info.error());
-    bool as_wanted = info && number(object(*info, "config"), "max_bytes") == options_.max_bytes;
+    bool as_wanted = info && number(object_in(*info, "config"), "max_bytes") == options_.max_bytes;
     auto then = [this, done](Result<json::object> answer) {
       if (!answer) return done(answer.error());
       look([this, done](Result<LogPlace> place) {

@@ -8,8 +8,8 @@
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/image/name.h"
-#include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -17,14 +17,14 @@ namespace {
 // A docker client without an engine is installed, but doesn't work.
 std::string find_builder() {
   for (const char* program : {"docker", "podman", "buildah"}) {
-    auto ended = agents::run_program({program, "info"});
+    auto ended = run_program({program, "info"});
     if (ended && ended->succeeded()) return program;
   }
   return "";
 }
 
 Status run_builder(const std::vector<std::string>& command, const Build& build) {
-  auto ended = agents::run_program(command);
+  auto ended = run_program(command);
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   std::fputs(ended->output.c_str(), stderr);

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <fstream>
 #include <sstream>
 
 #include "cli/command/session.h"
@@ -15,6 +14,7 @@
 #include "schemas/lib/validation/validation.h"
 #include "services/common/node/pod_options.h"
 #include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -392,8 +392,8 @@ bool is_bound_here(const PublishedPort& port) {
   std::string number = fmt::format(":{:04X}", port.number);
   const char* waiting = port.protocol == "TCP" ? "0A" : "07";  // listening; not connected
   for (const char* family : {"", "6"}) {
-    std::ifstream table(fmt::format("/proc/net/{}{}", to_lower(port.protocol), family));
-    for (std::string line; std::getline(table, line);) {
+    for (const std::string& line :
+         read_lines(fmt::format("/proc/net/{}{}", to_lower(port.protocol), family))) {
       std::string slot, local, remote, state;
       std::istringstream(line) >> slot >> local >> remote >> state;
       if (state != waiting || !local.ends_with(number)) continue;

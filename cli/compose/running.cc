@@ -13,6 +13,7 @@
 #include "cli/objects/applying.h"
 #include "cli/objects/resources.h"
 #include "cli/objects/rollouts.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -40,19 +41,14 @@ std::string selector_of(const Place& place, const std::string& service = "") {
 }
 
 int64_t number_at(const json::object& object, std::string_view part, std::string_view field) {
-  const json::value* parent = object.if_contains(part);
-  const json::value* value =
-      parent && parent->is_object() ? parent->get_object().if_contains(field) : nullptr;
-  return value && value->is_int64() ? value->get_int64() : 0;
+  return kubus::number_in(value_in(object, part), field);
 }
 
 bool has_condition(const json::object& object, std::string_view type) {
-  const json::value* status = object.if_contains("status");
-  const json::value* list = status ? status->as_object().if_contains("conditions") : nullptr;
-  if (!list) return false;
-  return std::any_of(list->as_array().begin(), list->as_array().end(), [&](const json::value& c) {
-    return c.at("type") == json::string_view(type) && c.at("status") == "True";
-  });
+  return std::ranges::any_of(array_in(value_in(object, "status"), "conditions"),
+                             [&](const json::value& c) {
+                               return text_in(c, "type") == type && text_in(c, "status") == "True";
+                             });
 }
 
 struct State {

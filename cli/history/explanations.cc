@@ -4,6 +4,7 @@
 
 #include "cli/history/events.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/member.h"
 
 namespace kubus::cli {
@@ -11,16 +12,6 @@ namespace {
 
 namespace json = boost::json;
 using codec::member;
-
-std::string text(const json::value* v, std::string_view key) {
-  const json::value* found = member(v, key);
-  return found && found->is_string() ? std::string(found->as_string()) : "";
-}
-const json::array& items(const json::value* v, std::string_view key) {
-  static const json::array kNone;
-  const json::value* found = member(v, key);
-  return found && found->is_array() ? found->as_array() : kNone;
-}
 
 // "terminated, exit code 1, Error: no such file"
 std::string state_text(const json::value& state) {
@@ -34,18 +25,18 @@ std::string state_text(const json::value& state) {
     out += ", exit code 0";
   if (const json::value* signal = member(body, "signal"))
     out += ", signal " + json::serialize(*signal);
-  std::string reason = text(body, "reason"), message = text(body, "message");
+  std::string reason = string_in(body, "reason"), message = string_in(body, "message");
   if (!reason.empty()) out += ", " + reason;
   if (!message.empty()) out += ": " + message;
   return out;
 }
 
 void add_containers(const json::value* status, const char* list, std::vector<std::string>* out) {
-  for (const json::value& c : items(status, list)) {
+  for (const json::value& c : array_in(status, list)) {
     const json::value* state = member(&c, "state");
     std::string now = state ? state_text(*state) : "";
     if (now.empty()) continue;
-    std::string line = "container " + text(&c, "name") + ": " + now;
+    std::string line = "container " + string_in(&c, "name") + ": " + now;
     const json::value* last = member(&c, "lastState");
     if (std::string before = last ? state_text(*last) : ""; !before.empty())
       line += "; before that " + before;
@@ -56,10 +47,11 @@ void add_containers(const json::value* status, const char* list, std::vector<std
 // Describes the conditions that have this status.
 void add_conditions(const json::value* status, std::string_view type, std::string_view with,
                     std::vector<std::string>* out) {
-  for (const json::value& c : items(status, "conditions")) {
-    if (text(&c, "type") != type || text(&c, "status") != with) continue;
-    std::string line = std::string(type) + " is " + std::string(with) + ": " + text(&c, "reason");
-    std::string message = text(&c, "message");
+  for (const json::value& c : array_in(status, "conditions")) {
+    if (string_in(&c, "type") != type || string_in(&c, "status") != with) continue;
+    std::string line =
+        std::string(type) + " is " + std::string(with) + ": " + string_in(&c, "reason");
+    std::string message = string_in(&c, "message");
     out->push_back(message.empty() ? line : line + ": " + message);
   }
 }
@@ -67,9 +59,9 @@ void add_conditions(const json::value* status, std::string_view type, std::strin
 std::vector<std::string> of_pod(const json::value& object) {
   std::vector<std::string> out;
   const json::value* status = member(&object, "status");
-  std::string reason = text(status, "reason"), message = text(status, "message");
+  std::string reason = string_in(status, "reason"), message = string_in(status, "message");
   if (!reason.empty())
-    out.push_back("the Pod " + text(status, "phase") + ", " + reason + ": " + message);
+    out.push_back("the Pod " + string_in(status, "phase") + ", " + reason + ": " + message);
   add_conditions(status, "PodScheduled", "False", &out);
   add_containers(status, "initContainerStatuses", &out);
   add_containers(status, "containerStatuses", &out);
@@ -83,7 +75,7 @@ std::vector<std::string> explanations_of(std::string_view resource, const json::
   std::vector<std::string> out;
   const json::value* status = member(&object, "status");
   if (resource == "events") {
-    out.push_back(text(&object, "reason") + ": " + text(&object, "message"));
+    out.push_back(string_in(&object, "reason") + ": " + string_in(&object, "message"));
   } else if (resource == "deployments") {
     add_conditions(status, "Available", "False", &out);
     add_conditions(status, "Progressing", "False", &out);

@@ -1,10 +1,6 @@
 #include "cli/history/store_program.h"
 
-#include <unistd.h>
-
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 
 #include "agents/machine/supervisor/supervisor.h"
 #include "services/common/os/files.h"
@@ -25,12 +21,7 @@ Status exec_store(const Layout& layout, const std::vector<std::string>& options)
   std::string keys = layout.pki("secrets.keys");
   if (exists(keys)) words.insert(words.end(), {"--secrets-keys", keys});
   words.insert(words.end(), options.begin(), options.end());
-  std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  std::fflush(stdout);
-  ::execv(argv[0], argv.data());
-  return Error(Code::kInternal, "kubus-store: " + std::string(std::strerror(errno)));
+  return exec_program(words);
 }
 
 }  // namespace kubus::cli

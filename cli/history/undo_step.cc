@@ -8,6 +8,7 @@
 #include "cli/history/events.h"
 #include "cli/history/revert.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/member.h"
 
@@ -17,13 +18,8 @@ namespace {
 namespace json = boost::json;
 using codec::member;
 
-std::string string_member(const json::value* object, std::string_view key) {
-  const json::value* found = member(object, key);
-  return found && found->is_string() ? std::string(found->as_string()) : "";
-}
-
 std::string metadata_text(const json::value& v, std::string_view key) {
-  return string_member(member(&v, "metadata"), key);
+  return string_in(member(&v, "metadata"), key);
 }
 
 // Removes the members `keys` of the object at `path`, if there is one.
@@ -36,13 +32,8 @@ void erase_members(json::value* v, std::initializer_list<std::string_view> path,
 }
 
 bool has_controller(const json::value& object) {
-  const json::value* owners = member(member(&object, "metadata"), "ownerReferences");
-  if (owners == nullptr || !owners->is_array()) return false;
-  for (const json::value& owner : owners->as_array()) {
-    const json::value* controls = member(&owner, "controller");
-    if (controls != nullptr && controls->is_bool() && controls->as_bool()) return true;
-  }
-  return false;
+  return std::ranges::any_of(array_in(value_in(object, "metadata"), "ownerReferences"),
+                             [](const json::value& owner) { return flag_in(owner, "controller"); });
 }
 
 bool begins(std::string_view path, std::string_view with) {
@@ -171,14 +162,14 @@ UndoStep plan_step(const ChangedObject& t) {
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {
   const json::value* status = member(&object, "status");
-  std::string phase = string_member(status, "phase");
+  std::string phase = string_in(status, "phase");
   if (kind.resource == "pods") return phase == "Succeeded" || phase == "Failed";
   const json::value* conditions = member(status, "conditions");
   if (kind.resource != "jobs" || conditions == nullptr) return false;
   return std::any_of(
       conditions->as_array().begin(), conditions->as_array().end(), [](const json::value& c) {
-        std::string type = string_member(&c, "type");
-        return (type == "Complete" || type == "Failed") && string_member(&c, "status") == "True";
+        std::string type = string_in(&c, "type");
+        return (type == "Complete" || type == "Failed") && string_in(&c, "status") == "True";
       });
 }
 
@@ -195,11 +186,11 @@ UndoStep plan_binding(const ObjectKey& key, const json::value& volume, UndoStep*
   step.key = key;
   const json::value* spec = member(&volume, "spec");
   const json::value* holder = member(spec, "claimRef");
-  bool taken = holder != nullptr && (string_member(holder, "namespace") != claim->key.ns ||
-                                     string_member(holder, "name") != claim->key.name);
+  bool taken = holder != nullptr && (string_in(holder, "namespace") != claim->key.ns ||
+                                     string_in(holder, "name") != claim->key.name);
   bool deleted =
       volume.is_null() || !metadata_text(volume, "deletionTimestamp").empty() ||
-      (holder != nullptr && string_member(spec, "persistentVolumeReclaimPolicy") == "Delete");
+      (holder != nullptr && string_in(spec, "persistentVolumeReclaimPolicy") == "Delete");
   erase_members(&claim->body, {"metadata", "annotations"},
                 {"pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
                  "volume.kubernetes.io/selected-node"});
@@ -214,7 +205,7 @@ UndoStep plan_binding(const ObjectKey& key, const json::value& volume, UndoStep*
   step.action = UndoStep::Action::kPatch;
   step.uid = metadata_text(volume, "uid");
   step.body = json::parse(R"({"spec":{"claimRef":{"uid":null,"resourceVersion":null}}})");
-  step.changes = {{"spec.claimRef.uid", json::value(string_member(holder, "uid")), std::nullopt}};
+  step.changes = {{"spec.claimRef.uid", json::value(string_in(holder, "uid")), std::nullopt}};
   return step;
 }
 

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iostream>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
@@ -59,12 +60,6 @@ Result<std::string> content_of(const std::string& file) {
   return out;
 }
 
-std::string member_text(const json::value* object, std::string_view name) {
-  const json::value* v =
-      object && object->is_object() ? object->as_object().if_contains(name) : nullptr;
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
 std::string unknown_kind(const std::string& api_version, const std::string& kind,
                          const schema::Registry& kinds) {
   std::string out = "no matches for kind \"" + kind + "\" in version \"" + api_version + "\"";
@@ -107,7 +102,7 @@ class Reader {
 
   void add(json::value value, const std::string& where) {
     if (!value.is_object()) return problem(where, "a manifest must be a mapping");
-    std::string api_version = member_text(&value, "apiVersion"), kind = member_text(&value, "kind");
+    std::string api_version = string_in(&value, "apiVersion"), kind = string_in(&value, "kind");
     if (api_version.empty() || kind.empty())
       return problem(where, "apiVersion and kind are required");
     const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
@@ -118,9 +113,9 @@ class Reader {
       return problem(where, "the object is too large; the limit is 3 MiB");
     if (!info->stored) info = to_storage_version(*info, &value.as_object());
     const json::value* metadata = value.as_object().if_contains("metadata");
-    std::string name = member_text(metadata, "name"), ns = member_text(metadata, "namespace");
+    std::string name = string_in(metadata, "name"), ns = string_in(metadata, "namespace");
     if (name.empty()) {
-      bool generated = !member_text(metadata, "generateName").empty();
+      bool generated = !string_in(metadata, "generateName").empty();
       if (!generated) return problem(where, "metadata.name is required");
       if (names_ == Names::kRequired)
         return problem(where, "metadata.name is required; only `kubus create` generates names");

@@ -5,6 +5,7 @@
 #include <boost/json/value_to.hpp>
 #include <charconv>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::cli {
@@ -38,13 +39,9 @@ std::string text(const json::object& o, std::initializer_list<std::string_view> 
 }
 
 bool deadline_passed(const json::object& deployment) {
-  const json::value* conditions = at(deployment, {"status", "conditions"});
-  if (!conditions || !conditions->is_array()) return false;
-  for (const json::value& c : conditions->get_array()) {
-    if (c.is_object() && text(c.get_object(), {"reason"}) == "ProgressDeadlineExceeded")
-      return true;
-  }
-  return false;
+  return std::ranges::any_of(
+      array_in(value_in(deployment, "status"), "conditions"),
+      [](const json::value& c) { return text_in(c, "reason") == "ProgressDeadlineExceeded"; });
 }
 
 bool is_owned(const json::object& object, std::string_view uid) {

@@ -10,6 +10,7 @@
 #include "cli/output/request_json.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -280,18 +281,8 @@ Result<Buffer> bytes_of(std::string_view text, std::string_view encoding) {
     return Error(Code::kBadRequest, "standard input isn't valid base64");
   }
   if (packed.starts_with("0x")) packed.erase(0, 2);
-  auto digit = [](char c) {
-    int lower = std::tolower(static_cast<unsigned char>(c));
-    return std::isdigit(lower) ? lower - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-  };
-  Buffer out;
-  for (size_t i = 0; i < packed.size(); i += 2) {
-    int high = digit(packed[i]), low = i + 1 < packed.size() ? digit(packed[i + 1]) : -1;
-    if (high < 0 || low < 0)
-      return Error(Code::kBadRequest, "standard input isn't valid hexadecimal");
-    out.push_back(static_cast<uint8_t>(high * 16 + low));
-  }
-  return out;
+  if (Buffer out; from_hex(packed, &out)) return out;
+  return Error(Code::kBadRequest, "standard input isn't valid hexadecimal");
 }
 
 }  // namespace kubus::cli

@@ -2,25 +2,15 @@
 
 #include <unistd.h>
 
-#include <cerrno>
 #include <ext/stdio_sync_filebuf.h>
 #include <iostream>
 #include <utility>
 
 #include "schemas/lib/base/printable.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli {
 namespace {
-
-bool write_fully(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    ssize_t n = ::write(descriptor, bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0) return false;
-    bytes.remove_prefix(static_cast<size_t>(n));
-  }
-  return true;
-}
 
 struct EscapingStream {
   int descriptor;
@@ -29,7 +19,7 @@ struct EscapingStream {
 
 ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
   auto* stream = static_cast<EscapingStream*>(cookie);
-  bool written = write_fully(stream->descriptor, stream->lines.add({bytes, size}));
+  bool written = write_all(stream->descriptor, stream->lines.add({bytes, size}));
   return written ? static_cast<ssize_t>(size) : 0;
 }
 
@@ -57,7 +47,7 @@ void escape_standard_output() {
 void write_unescaped(std::FILE* to, std::string_view bytes) {
   std::fflush(to);
   // A second failure sets ferror(), as callers expect of a stream.
-  if (write_fully(to == stderr ? STDERR_FILENO : STDOUT_FILENO, bytes)) return;
+  if (write_all(to == stderr ? STDERR_FILENO : STDOUT_FILENO, bytes)) return;
   std::fputc('\n', to);
   std::fflush(to);
 }

@@ -1,7 +1,4 @@
-#include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
 
 #include "agents/machine/state/config.h"
 #include "cli/command/verb.h"
@@ -27,11 +24,7 @@ Status run(const Invocation& call) {
     words.insert(words.end(), {"--credentials", layout.credentials("bridge"), "--state",
                                layout.dir + "/bridge"});
   }
-  std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  ::execv(program.c_str(), argv.data());
-  return Error(Code::kInternal, "cannot start " + program + ": " + std::strerror(errno));
+  return exec_program(words);
 }
 
 }  // namespace

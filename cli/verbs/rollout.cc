@@ -10,6 +10,7 @@
 #include "cli/objects/changes.h"
 #include "cli/objects/rollouts.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -115,12 +116,9 @@ Status status(Session& session, const ObjectKey& key, const Invocation& call) {
 }
 
 std::string cause_of(const json::object& version) {
-  const json::value* meta = version.if_contains("metadata");
-  const json::value* notes = meta ? meta->as_object().if_contains("annotations") : nullptr;
-  const json::value* cause = notes && notes->is_object()
-                                 ? notes->get_object().if_contains("kubernetes.io/change-cause")
-                                 : nullptr;
-  return cause && cause->is_string() ? std::string(cause->get_string()) : "<none>";
+  const json::value& cause = value_in(value_in(value_in(version, "metadata"), "annotations"),
+                                      "kubernetes.io/change-cause");
+  return cause.is_string() ? std::string(cause.get_string()) : "<none>";
 }
 
 Result<Rollouts> all_rollouts(Session& session, const ObjectKey& key) {

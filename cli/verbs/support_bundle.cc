@@ -10,9 +10,9 @@
 #include "cli/history/points.h"
 #include "cli/history/redaction.h"
 #include "schemas/lib/options/program.h"
-#include "services/common/image/run_program.h"
 #include "services/common/os/child_process.h"
 #include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::cli::verb_support_bundle {
 namespace {
@@ -79,7 +79,7 @@ Status add_history(const Invocation& call, const fs::path& to) {
 Status pack(const fs::path& scratch, const fs::path& file) {
   fs::path archive = scratch / "archive";
   if (Status s = write_file(archive, "", kSecretMode); !s) return s;
-  auto tar = agents::run_program({"tar", "-czf", archive, "-C", scratch, kFolder});
+  auto tar = run_program({"tar", "-czf", archive, "-C", scratch, kFolder});
   if (!tar) return tar.error();
   if (!tar->succeeded()) return Error(Code::kInternal, tar->output);
   std::error_code code;

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "cli/objects/changes.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::cli::verb_taint {
@@ -33,14 +34,9 @@ std::optional<TaintChange> parse(std::string word) {
   return out.key.empty() ? std::nullopt : std::optional(out);
 }
 
-std::string text(const json::object& o, const char* key) {
-  const json::value* v = o.if_contains(key);
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
 bool same(const json::value& taint, const TaintChange& c) {
   const json::object& o = taint.as_object();
-  return text(o, "key") == c.key && (c.effect.empty() || text(o, "effect") == c.effect);
+  return text_in(o, "key") == c.key && (c.effect.empty() || text_in(o, "effect") == c.effect);
 }
 
 Status change(json::array& taints, const TaintChange& c, bool overwrite) {
@@ -59,7 +55,7 @@ Status change(json::array& taints, const TaintChange& c, bool overwrite) {
   if (!c.value.empty()) fresh["value"] = c.value;
   if (at == taints.end()) {
     taints.push_back(std::move(fresh));
-  } else if (text(at->as_object(), "value") != c.value) {
+  } else if (text_in(at->as_object(), "value") != c.value) {
     if (!overwrite)
       return Error(Code::kInvalid, "the taint " + c.key + ":" + c.effect +
                                        " has another value; --overwrite replaces it");

@@ -7,6 +7,7 @@
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
 
@@ -24,17 +25,6 @@ void declare(Options* options) {
   options->flag("containers", "Show each container of Pods");
 }
 
-const json::array& list(const json::value& v, const char* name) {
-  static const json::array kNone;
-  const json::value* l = v.is_object() ? v.as_object().if_contains(name) : nullptr;
-  return l && l->is_array() ? l->as_array() : kNone;
-}
-
-std::string text(const json::value& v, const char* name) {
-  const json::value* t = v.is_object() ? v.as_object().if_contains(name) : nullptr;
-  return t && t->is_string() ? std::string(t->as_string()) : "";
-}
-
 std::string rounded(double value, const char* unit) {
   char buffer[32];
   std::snprintf(buffer, sizeof buffer, "%.0f%s", value, unit);
@@ -44,10 +34,8 @@ std::string rounded(double value, const char* unit) {
 // Returns what a node offers to Pods; 0: unknown.
 double allocatable(const Object& node, const char* resource) {
   json::value whole = codec::to_value(node.kind(), node.bytes());
-  const json::value* status = whole.as_object().if_contains("status");
-  const json::value* room = status ? status->as_object().if_contains("allocatable") : nullptr;
-  std::string amount = room ? text(*room, resource) : "";
-  auto quantity = Quantity::parse(amount);
+  auto quantity =
+      Quantity::parse(text_in(value_in(value_in(whole, "status"), "allocatable"), resource));
   return quantity ? static_cast<double>(quantity->milli()) / 1000.0 : 0;
 }
 
@@ -90,14 +78,14 @@ struct PodRows {
   }
   void add(const json::value& pod) {
     double cpu = 0, memory = 0;
-    for (const json::value& c : list(pod, "containers")) {
+    for (const json::value& c : array_in(pod, "containers")) {
       cpu += usage::number_in(c, "cpuMilli");
       memory += usage::number_in(c, "memoryBytes");
       if (containers)
-        add(text(pod, "namespace"), text(pod, "name"), text(c, "name"),
+        add(string_in(pod, "namespace"), string_in(pod, "name"), string_in(c, "name"),
             usage::number_in(c, "cpuMilli"), usage::number_in(c, "memoryBytes"));
     }
-    if (!containers) add(text(pod, "namespace"), text(pod, "name"), "", cpu, memory);
+    if (!containers) add(string_in(pod, "namespace"), string_in(pod, "name"), "", cpu, memory);
   }
 };
 
@@ -107,8 +95,8 @@ Status print_pods(Session& session, const Invocation& call, const Selection& s,
   if (!page) return page.error();
   PodRows out{call.options.flag("all-namespaces"), call.options.flag("containers"), {}};
   for (const auto& [node, answer] : answers) {
-    for (const json::value& pod : list(answer, "pods")) {
-      std::string ns = text(pod, "namespace"), name = text(pod, "name");
+    for (const json::value& pod : array_in(answer, "pods")) {
+      std::string ns = string_in(pod, "namespace"), name = string_in(pod, "name");
       bool wanted = std::any_of(page->items.begin(), page->items.end(),
                                 [&](const Object& o) { return o.ns() == ns && o.name() == name; });
       bool named =

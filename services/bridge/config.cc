@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cctype>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 #include <functional>
-#include <iterator>
 #include <set>
 
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/os/files.h"
 
 namespace kubus::bridge {
 namespace {
@@ -310,10 +307,9 @@ Result<Config> parse_config(std::string_view text, const schema::Registry& kinds
 }
 
 Result<Config> read_config(const std::string& path, const schema::Registry& kinds) {
-  std::ifstream in(path);
-  if (!in) return Error(Code::kNotFound, "cannot read " + path + ": " + std::strerror(errno));
-  std::string text(std::istreambuf_iterator<char>(in), {});
-  auto config = parse_config(text, kinds);
+  auto text = kubus::read_file(path, Code::kNotFound);
+  if (!text) return text.error();
+  auto config = parse_config(*text, kinds);
   if (!config) return Error(config.error().code, path + ": " + config.error().message);
   return config;
 }

@@ -1,49 +1,22 @@
 #include "services/bridge/positions.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <boost/json.hpp>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <memory>
+
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/os/files.h"
 
 namespace kubus::bridge {
 namespace {
 
 namespace json = boost::json;
 
-Error position_error(const std::string& what, const std::string& path) {
-  return Error(Code::kUnavailable, what + " " + path + ": " + std::strerror(errno));
-}
-
-Status write_synced(const std::string& path, const std::string& text) {
-  int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-  if (fd < 0) return position_error("opening", path);
-  bool good = ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-              ::fdatasync(fd) == 0;
-  Error error = position_error("writing", path);
-  ::close(fd);
-  return good ? Status() : Status(error);
-}
-
-Status sync_directory(const std::string& path) {
-  int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return position_error("opening", path);
-  bool good = ::fsync(fd) == 0;
-  Error error = position_error("syncing", path);
-  ::close(fd);
-  return good ? Status() : Status(error);
-}
-
 Status replace(const std::string& directory, const std::string& path, const std::string& text) {
-  if (Status s = write_synced(path + ".new", text); !s) return s;
-  if (::rename((path + ".new").c_str(), path.c_str()) != 0)
-    return position_error("replacing", path);
-  return sync_directory(directory);
+  Status written = write_atomically(path, text, {.mode = 0644, .sync = true});
+  return written ? sync_directory(directory) : Error(Code::kUnavailable, written.error().message);
 }
 
 }  // namespace
@@ -59,13 +32,12 @@ Result<std::optional<Revision>> FilePositions::read(const std::string& route) {
   std::error_code code;
   std::filesystem::create_directories(directory_, code);
   if (code) return Error(Code::kUnavailable, "making " + directory_ + ": " + code.message());
-  std::ifstream in(path(route));
-  if (!in && !std::filesystem::exists(path(route), code)) return std::optional<Revision>();
-  std::string text(std::istreambuf_iterator<char>(in), {});
+  auto text = kubus::read_file(path(route));
+  if (!text && !std::filesystem::exists(path(route), code)) return std::optional<Revision>();
   boost::system::error_code bad;
-  json::value v = json::parse(text, bad);
-  const json::value* revision = v.is_object() ? v.as_object().if_contains("revision") : nullptr;
-  const json::value* cluster = v.is_object() ? v.as_object().if_contains("cluster") : nullptr;
+  json::value v = json::parse(text ? *text : std::string(), bad);
+  const json::value* revision = JsonFields(v).find("revision");
+  const json::value* cluster = JsonFields(v).find("cluster");
   if (bad || !revision || !cluster || !cluster->is_string() ||
       !(revision->is_int64() || revision->is_uint64()))
     return Error(Code::kBadRequest,

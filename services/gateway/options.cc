@@ -1,8 +1,8 @@
 #include "services/gateway/options.h"
 
 #include <charconv>
-#include <fstream>
-#include <iterator>
+
+#include "services/common/os/files.h"
 
 namespace kubus::gateway {
 namespace {
@@ -46,8 +46,7 @@ Result<GatewayOptions> read_options(const OptionValues& given) {
   }
   if (!given.has("service-account-key")) return out;
   const std::string& key = given.text("service-account-key");
-  std::ifstream in(key, std::ios::binary);
-  out.token_key.assign(std::istreambuf_iterator<char>(in), {});
+  out.token_key = read_or_empty(key);
   if (out.token_key.empty()) return Error(Code::kBadRequest, "cannot read " + key);
   return out;
 }

@@ -1,4 +1,3 @@
-add_subdirectory(files)
 add_subdirectory(engine)
 add_subdirectory(journal)
 add_subdirectory(state)

@@ -9,12 +9,11 @@
 #include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
-#include <fstream>
-#include <iterator>
 #include <memory>
 
 #include "agents/dns/zone/message.h"
 #include "services/common/node/resolv_conf.h"
+#include "services/common/os/files.h"
 
 namespace kubus::dns {
 namespace {
@@ -139,8 +138,7 @@ void SocketUpstream::ask(Exchange exchange, std::function<void(Result<std::strin
 
 std::vector<std::string> SocketUpstream::servers() {
   if (std::string version = version_of(path_); version != version_) {
-    std::ifstream in(path_, std::ios::binary);
-    std::string text(std::istreambuf_iterator<char>(in), {});
+    std::string text = read_or_empty(path_);
     servers_ = agents::parse_resolv_conf(text).servers;
     std::erase_if(servers_, [](const std::string& s) {
       error_code malformed;

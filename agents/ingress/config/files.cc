@@ -7,6 +7,7 @@
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "schemas/lib/base/bytes.h"
+#include "schemas/lib/base/hex.h"
 #include "services/common/secrets/sha256.h"
 
 namespace kubus::ingress {
@@ -56,13 +57,7 @@ std::string encode_host(const std::string& host) {
 }
 
 std::string digest_of(std::string_view text) {
-  std::string out;
-  for (uint8_t byte : secrets::sha256(as_bytes(text))) {
-    constexpr std::string_view kDigits = "0123456789ABCDEF";
-    out += kDigits[byte >> 4];
-    out += kDigits[byte & 15];
-  }
-  return out;
+  return to_hex(secrets::sha256(as_bytes(text)), HexCase::kUpper);
 }
 
 struct Frontend {

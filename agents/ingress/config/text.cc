@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus::ingress {
 namespace {
 
@@ -15,17 +17,13 @@ bool is_alphanumeric(char c) {
 }  // namespace
 
 std::string encode(std::string_view text, std::string_view others, std::string_view mark) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
   std::string out;
   for (char c : text) {
     if (is_alphanumeric(c) || others.find(c) != others.npos) {
       out += c;
-      continue;
+    } else {
+      append_hex(mark, static_cast<uint8_t>(c), &out, HexCase::kUpper);
     }
-    auto byte = static_cast<unsigned char>(c);
-    out += mark;
-    out += kDigits[byte >> 4];
-    out += kDigits[byte & 15];
   }
   return out;
 }

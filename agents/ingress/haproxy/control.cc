@@ -1,6 +1,5 @@
 #include "agents/ingress/haproxy/control.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -8,14 +7,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 
 #include "agents/ingress/haproxy/socket.h"
-#include "services/common/image/run_program.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 #include "services/common/pki/pki.h"
 
 namespace kubus::ingress {
@@ -48,7 +46,7 @@ std::string alerts_of(const std::string& output) {
 
 Status run_haproxy(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), kProgram);
-  auto ended = agents::run_program(arguments);
+  auto ended = run_program(arguments);
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   return Error(Code::kInternal, "haproxy: " + alerts_of(ended->output));
@@ -66,9 +64,7 @@ Result<std::string> make_default_certificate(int64_t now) {
 }
 
 bool runs(int process) {
-  std::ifstream file("/proc/" + std::to_string(process) + "/stat");
-  std::string text;
-  std::getline(file, text);
+  std::string text = read_or_empty("/proc/" + std::to_string(process) + "/stat");
   size_t name_end = text.rfind(") ");
   return name_end != text.npos && text[name_end + 2] != 'Z';
 }
@@ -154,20 +150,7 @@ Status Control::prepare() const {
 }
 
 Status Control::write(const std::string& name, const std::string& text) const {
-  std::string file = path(name);
-  int fd = ::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  for (size_t written = 0; fd >= 0 && written < text.size();) {
-    ssize_t n = ::write(fd, text.data() + written, text.size() - written);
-    if (n < 0 && errno != EINTR) {
-      int error = errno;
-      ::close(fd);
-      return Error(Code::kInternal, file + ": " + std::strerror(error));
-    }
-    written += n > 0 ? static_cast<size_t>(n) : 0;
-  }
-  if (fd < 0) return Error(Code::kInternal, file + ": " + std::strerror(errno));
-  ::close(fd);
-  return {};
+  return write_in_place(path(name), text, {.mode = kSecretMode});
 }
 
 Status Control::start() const {

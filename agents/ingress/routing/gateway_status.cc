@@ -4,6 +4,7 @@
 
 #include "agents/ingress/routing/ingresses.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -33,19 +34,13 @@ constexpr const char* kFeatures[] = {"Gateway",
                                      "HTTPRouteSchemeRedirect",
                                      "ReferenceGrant"};
 
-const json::value& member(const json::value& object, std::string_view name) {
-  static const json::value kNone;
-  const json::value* found = object.is_object() ? object.get_object().if_contains(name) : nullptr;
-  return found ? *found : kNone;
-}
-
 // Returns the element of a list with that value, or null.
 const json::value& element(const json::value& list, std::string_view key,
                            const json::value& value) {
   static const json::value kNone;
   if (!list.is_array()) return kNone;
   for (const json::value& e : list.get_array()) {
-    if (member(e, key) == value) return e;
+    if (value_in(e, key) == value) return e;
   }
   return kNone;
 }
@@ -58,7 +53,7 @@ class StatusWriter {
         now_(codec::format_time(now)) {}
 
   const json::value& object() const { return object_; }
-  const json::value& status() const { return member(object_, "status"); }
+  const json::value& status() const { return value_in(object_, "status"); }
 
   // Conditions keep the time of their last change.
   json::array conditions(const std::vector<Finding>& findings, const json::value& before) const {
@@ -71,8 +66,8 @@ class StatusWriter {
                      {"reason", f.reason},
                      {"message", f.message}};
       const json::value& old = element(before, "type", c["type"]);
-      if (member(old, "status") == c["status"])
-        c["lastTransitionTime"] = member(old, "lastTransitionTime");
+      if (value_in(old, "status") == c["status"])
+        c["lastTransitionTime"] = value_in(old, "lastTransitionTime");
       out.push_back(std::move(c));
     }
     return out;
@@ -80,7 +75,7 @@ class StatusWriter {
 
   std::string patch(json::object wanted) const {
     bool same = true;
-    for (const auto& [name, value] : wanted) same &= member(status(), name) == value;
+    for (const auto& [name, value] : wanted) same &= value_in(status(), name) == value;
     return same ? "" : json::serialize(json::object{{"status", std::move(wanted)}});
   }
 
@@ -108,7 +103,7 @@ std::string class_status(const Object& gateway_class, int64_t now) {
   json::array features;
   for (const char* feature : kFeatures) features.push_back(json::object{{"name", feature}});
   return writer.patch(
-      {{"conditions", writer.conditions({accepted}, member(writer.status(), "conditions"))},
+      {{"conditions", writer.conditions({accepted}, value_in(writer.status(), "conditions"))},
        {"supportedFeatures", std::move(features)}});
 }
 
@@ -131,15 +126,15 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
     if (l.takes_http_routes)
       kinds.push_back(json::object{{"group", gateway.kind().group}, {"kind", "HTTPRoute"}});
     const json::value& before =
-        element(member(writer.status(), "listeners"), "name", json::value(l.name));
+        element(value_in(writer.status(), "listeners"), "name", json::value(l.name));
     listeners.push_back(json::object{
         {"name", l.name},
         {"supportedKinds", std::move(kinds)},
         {"attachedRoutes", l.attached_routes},
-        {"conditions", writer.conditions(l.conditions, member(before, "conditions"))}});
+        {"conditions", writer.conditions(l.conditions, value_in(before, "conditions"))}});
   }
   status["conditions"] =
-      writer.conditions(findings.conditions, member(writer.status(), "conditions"));
+      writer.conditions(findings.conditions, value_in(writer.status(), "conditions"));
   status["listeners"] = std::move(listeners);
   return writer.patch(std::move(status));
 }
@@ -147,16 +142,16 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
 std::string route_status(const Object& route, const std::vector<ParentFindings>& parents,
                          int64_t now) {
   StatusWriter writer(route, now);
-  const json::value& before = member(writer.status(), "parents");
+  const json::value& before = value_in(writer.status(), "parents");
   json::array out;
   json::value own = json::array();
   for (size_t i = 0; before.is_array() && i < before.get_array().size(); ++i) {
     const json::value& parent = before.get_array()[i];
-    bool is_own = member(parent, "controllerName") == json::value(kController);
+    bool is_own = value_in(parent, "controllerName") == json::value(kController);
     (is_own ? own.get_array() : out).push_back(parent);
   }
   if (parents.empty() && own.get_array().empty()) return "";
-  const json::value& refs = member(member(writer.object(), "spec"), "parentRefs");
+  const json::value& refs = value_in(value_in(writer.object(), "spec"), "parentRefs");
   for (const ParentFindings& p : parents) {
     // The route may have changed since.
     if (!refs.is_array() || p.parent >= refs.get_array().size()) continue;
@@ -165,7 +160,7 @@ std::string route_status(const Object& route, const std::vector<ParentFindings>&
     out.push_back(
         json::object{{"parentRef", ref},
                      {"controllerName", kController},
-                     {"conditions", writer.conditions(p.conditions, member(old, "conditions"))}});
+                     {"conditions", writer.conditions(p.conditions, value_in(old, "conditions"))}});
   }
   return writer.patch({{"parents", std::move(out)}});
 }

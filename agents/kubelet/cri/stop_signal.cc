@@ -9,9 +9,9 @@
 #include <charconv>
 #include <csignal>
 #include <cstring>
-#include <fstream>
-#include <iterator>
 #include <memory>
+
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -36,8 +36,7 @@ int real_time_signal(std::string_view name) {
 }
 
 bool belongs_to(int pid, const std::string& container) {
-  std::ifstream in("/proc/" + std::to_string(pid) + "/cgroup");
-  std::string text(std::istreambuf_iterator<char>(in), {});
+  std::string text = read_or_empty("/proc/" + std::to_string(pid) + "/cgroup");
   return text.find(container) != std::string::npos;
 }
 

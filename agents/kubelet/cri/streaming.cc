@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 
+#include "schemas/lib/base/json_fields.h"
 #include "services/common/bytestream/spdy.h"
 
 namespace kubus::kubelet {
@@ -385,15 +386,9 @@ void Connection::deliver_done() {
 }
 
 int exit_code_of(const json::object& status) {
-  const json::value* details = status.if_contains("details");
-  const json::value* causes =
-      details && details->is_object() ? details->as_object().if_contains("causes") : nullptr;
-  for (const json::value& v : causes && causes->is_array() ? causes->as_array() : json::array()) {
-    const json::object* cause = v.if_object();
-    const json::value* reason = cause ? cause->if_contains("reason") : nullptr;
-    const json::value* message = cause ? cause->if_contains("message") : nullptr;
-    if (!reason || !message || !message->is_string() || *reason != "ExitCode") continue;
-    std::string_view text = message->as_string();
+  for (const json::value& cause : array_in(value_in(status, "details"), "causes")) {
+    if (text_in(cause, "reason") != "ExitCode") continue;
+    std::string_view text = text_in(cause, "message");
     int code = 0;
     if (std::from_chars(text.data(), text.data() + text.size(), code).ec == std::errc())
       return code;

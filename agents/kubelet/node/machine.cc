@@ -6,22 +6,16 @@
 
 #include <algorithm>
 #include <cctype>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 
 #include "schemas/lib/base/strings.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
 
-std::string read_all(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
-
 std::string read_word(const std::string& path) {
-  std::istringstream words(read_all(path));
+  std::istringstream words(read_or_empty(path));
   std::string out;
   words >> out;
   return out;
@@ -65,7 +59,7 @@ Machine read_machine(const std::string& state_dir) {
     out.kernel = system.release;
     out.architecture = architecture_of(system.machine);
   }
-  out.os_image = os_release_value(read_all("/etc/os-release"), "PRETTY_NAME");
+  out.os_image = os_release_value(read_or_empty("/etc/os-release"), "PRETTY_NAME");
   out.machine_id = read_word("/etc/machine-id");
   out.boot_id = read_word("/proc/sys/kernel/random/boot_id");
   out.system_uuid = read_word("/sys/class/dmi/id/product_uuid");

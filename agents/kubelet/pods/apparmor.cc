@@ -4,6 +4,8 @@
 
 #include <fstream>
 
+#include "services/common/os/files.h"
+
 namespace kubus::kubelet {
 
 Status check_apparmor(const std::string& type, const std::string& profile, const std::string& sys,
@@ -21,8 +23,7 @@ Status check_apparmor(const std::string& type, const std::string& profile, const
                                      "; run `apt-get install apparmor`, then `kubus up --restart`");
   if (type != "Localhost") return {};
   // Each line is "NAME (MODE)".
-  std::ifstream loaded(sys + "/kernel/security/apparmor/profiles");
-  for (std::string line; std::getline(loaded, line);) {
+  for (const std::string& line : read_lines(sys + "/kernel/security/apparmor/profiles")) {
     if (line.substr(0, line.rfind(" (")) == profile) return {};
   }
   return Error(Code::kInvalid, "appArmorProfile: the profile \"" + profile +

@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/pods/sources.h"
 #include "schemas/core/v1/config_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -60,18 +61,13 @@ bool matches(const std::string& key, const ImageName& image) {
   return path.empty() || image.repository == path || image.repository.rfind(path + "/", 0) == 0;
 }
 
-std::string text(const json::object& from, std::string_view name) {
-  const json::value* v = from.if_contains(name);
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
 Credentials read_entry(const json::object& entry) {
   Credentials out;
-  out.user = text(entry, "username");
-  out.password = text(entry, "password");
-  out.identity_token = text(entry, "identitytoken");
-  out.registry_token = text(entry, "registrytoken");
-  auto both = codec::from_base64(text(entry, "auth"));
+  out.user = string_in(entry, "username");
+  out.password = string_in(entry, "password");
+  out.identity_token = string_in(entry, "identitytoken");
+  out.registry_token = string_in(entry, "registrytoken");
+  auto both = codec::from_base64(string_in(entry, "auth"));
   if (!out.user.empty() || !both) return out;
   std::string pair(both->begin(), both->end());
   size_t colon = pair.find(':');
@@ -91,8 +87,7 @@ json::object entries_of(const Object& secret) {
   json::value v = json::parse(at->second, code);
   if (code || !v.is_object()) return {};
   if (!whole) return std::move(v.as_object());
-  const json::value* auths = v.as_object().if_contains("auths");
-  return auths && auths->is_object() ? auths->as_object() : json::object();
+  return object_in(v, "auths");
 }
 
 bool says(const std::string& words, std::initializer_list<const char*> any) {

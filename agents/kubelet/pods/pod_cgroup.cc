@@ -3,7 +3,8 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <fstream>
+
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -18,10 +19,9 @@ bool is_unified(const std::string& root) {
 }
 
 Status write(const std::string& path, const std::string& value) {
-  std::ofstream out(path);
-  out << value;
-  out.close();
-  return out ? Status() : Status(Error(Code::kInternal, "can't write " + value + " to " + path));
+  return write_in_place(path, value)
+             ? Status()
+             : Status(Error(Code::kInternal, "can't write " + value + " to " + path));
 }
 
 Status make(const std::string& path) {

@@ -10,6 +10,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/node/v1/node_generated.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -60,8 +61,7 @@ void save_links(const std::string& path, const Environment& links) {
 
 Environment read_links(const std::string& path) {
   Environment out;
-  std::ifstream in(path);
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines(path)) {
     size_t equals = line.find('=');
     if (equals != std::string::npos)
       out.emplace_back(line.substr(0, equals), line.substr(equals + 1));

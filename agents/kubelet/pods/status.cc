@@ -9,6 +9,7 @@
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -49,14 +50,11 @@ class StatusBuilder {
   // Handles containers that were reported as running and are missing in the runtime (the node lost
   // power, or somebody removed them): their run has ended, with an unknown exit code.
   void remember(json::object& container, const char* list) {
-    const json::value* before = status_.if_contains(list);
-    if (!before || !before->is_array()) return;
-    for (const json::value& old : before->get_array()) {
+    for (const json::value& old : array_in(status_, list)) {
       if (!old.is_object() || !old.get_object().contains("state") ||
           old.at("name") != container.at("name"))
         continue;
-      const json::value* told = old.get_object().if_contains("restartCount");
-      int64_t restarts = told && told->is_int64() ? told->get_int64() : 0;
+      int64_t restarts = kubus::number_in(old, "restartCount");
       bool lost =
           !container.contains("containerID") && old.at("state").get_object().contains("running");
       if (lost) {
@@ -155,8 +153,7 @@ class StatusBuilder {
     } else if (!all_ran_ || !initialized_) {
       phase = "Pending";
     }
-    const json::value* before = status_.if_contains("phase");
-    bool ran_before = before && before->is_string() && before->get_string() == "Running";
+    bool ran_before = text_in(status_, "phase") == "Running";
     if (phase == "Pending" && ran_before) phase = "Running";  // phases never go back
     if (pod_.finished) phase = status_["phase"].as_string().c_str();
     status_["phase"] = phase;

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "agents/kubelet/volumes/disk_use.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -98,8 +99,7 @@ std::unique_ptr<Gauges> make_gauges(const std::string& state_dir) {
 
 Gauge read_memory() {
   Gauge out;
-  std::ifstream in("/proc/meminfo");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines("/proc/meminfo")) {
     std::istringstream words(line);
     std::string name;
     int64_t kib = 0;

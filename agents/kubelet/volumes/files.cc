@@ -5,11 +5,11 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <set>
 
 #include "agents/kubelet/volumes/ownership.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -35,8 +35,7 @@ bool is_current(const fs::path& path, const VolumeFile& file, std::optional<int6
       (info.st_mode & 07777) != mode_of(file, group) ||
       static_cast<int64_t>(info.st_gid) != group.value_or(info.st_gid))
     return false;
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {}) == file.content;
+  return read_or_empty(path) == file.content;
 }
 
 bool all_current(const fs::path& data, const VolumeFiles& files, std::optional<int64_t> group) {
@@ -55,10 +54,7 @@ bool all_current(const fs::path& data, const VolumeFiles& files, std::optional<i
 Status write_file(const fs::path& path, const VolumeFile& file, std::optional<int64_t> group) {
   std::error_code code;
   fs::create_directories(path.parent_path(), code);
-  std::ofstream out(path, std::ios::binary | std::ios::trunc);
-  ::chmod(path.c_str(), 0600);
-  out << file.content;
-  out.close();
+  Status out = write_in_place(path, file.content, {.mode = kSecretMode, .exact = true});
   bool given = !group && file.owner == 0;
   bool done = out && (given || ::chown(path.c_str(), static_cast<uid_t>(file.owner),
                                        static_cast<gid_t>(group.value_or(0))) == 0);

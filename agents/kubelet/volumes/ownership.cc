@@ -7,13 +7,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <sstream>
 #include <tuple>
 #include <utility>
 #include <vector>
+
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -21,10 +21,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr mode_t kFile = 0660, kDirectory = 02770;
-
-Error ownership_error(const std::string& what) {
-  return Error(Code::kInternal, what + ": " + std::strerror(errno));
-}
 
 bool give(const fs::path& path, int64_t group) {
   struct stat info {};
@@ -51,8 +47,7 @@ std::string unescaped(const std::string& text) {
 
 std::vector<std::string> mounts_below(const std::string& dir) {
   std::vector<std::string> out;
-  std::ifstream in("/proc/self/mountinfo");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines("/proc/self/mountinfo")) {
     std::istringstream words(line);
     std::string skipped, place;
     words >> skipped >> skipped >> skipped >> skipped >> place;
@@ -80,7 +75,7 @@ int open_or_create(int dir, const char* name, bool file, const struct stat& mode
 
 Status create_inside(const std::string& root, const std::string& inside, bool file) {
   struct stat model {};
-  if (::stat(root.c_str(), &model) != 0) return ownership_error(root);
+  if (::stat(root.c_str(), &model) != 0) return errno_error(root);
   int at = ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   fs::path path(inside);
   for (auto part = path.begin(); at >= 0 && part != path.end(); ++part) {
@@ -88,7 +83,7 @@ Status create_inside(const std::string& root, const std::string& inside, bool fi
     int next = open_or_create(at, part->c_str(), file && std::next(part) == path.end(), model);
     ::close(std::exchange(at, next));
   }
-  if (at < 0) return ownership_error("can't create " + root + "/" + inside);
+  if (at < 0) return errno_error("can't create " + root + "/" + inside);
   ::close(at);
   return {};
 }
@@ -103,7 +98,7 @@ Status create_directory(const std::string& path, int mode) {
 
 Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_differs) {
   struct stat info {};
-  if (::stat(dir.c_str(), &info) != 0) return ownership_error(dir);
+  if (::stat(dir.c_str(), &info) != 0) return errno_error(dir);
   bool right =
       static_cast<int64_t>(info.st_gid) == group && (info.st_mode & kDirectory) == kDirectory;
   if (right && only_if_root_differs) return {};
@@ -111,10 +106,10 @@ Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_di
   for (fs::recursive_directory_iterator at(dir, code), end; !code && at != end;
        at.increment(code)) {
     if (!give(at->path(), group))
-      return ownership_error("can't change the group of " + at->path().string());
+      return errno_error("can't change the group of " + at->path().string());
   }
   // The root is last: its group means that everything below is done.
-  if (!give(dir, group)) return ownership_error("can't change the group of " + dir);
+  if (!give(dir, group)) return errno_error("can't change the group of " + dir);
   return {};
 }
 
@@ -128,7 +123,7 @@ Status mount_memory(const std::string& dir, int64_t bytes) {
   std::string options = "mode=0777";
   if (bytes > 0) options += ",size=" + std::to_string(bytes);
   if (::mount("tmpfs", dir.c_str(), "tmpfs", MS_NOSUID | MS_NODEV, options.c_str()) == 0) return {};
-  return ownership_error("can't mount a tmpfs at " + dir);
+  return errno_error("can't mount a tmpfs at " + dir);
 }
 
 Status create_in_memory(const std::string& dir) {
@@ -145,7 +140,7 @@ Status mount_huge_pages(const std::string& dir, const std::string& page_size) {
   std::string options = "mode=0777,pagesize=" + page_size.substr(0, page_size.size() - 1);
   if (::mount("hugetlbfs", dir.c_str(), "hugetlbfs", MS_NOSUID | MS_NODEV, options.c_str()) == 0)
     return {};
-  return ownership_error("can't mount huge pages of " + page_size + " at " + dir);
+  return errno_error("can't mount huge pages of " + page_size + " at " + dir);
 }
 
 void unmount_below(const std::string& dir) {

@@ -12,7 +12,7 @@
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/run_program.h"
+#include "services/common/os/programs.h"
 #include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
 
@@ -53,8 +53,8 @@ Status mount_nfs(const PersistentSource& source) {
   fs::create_directories(source.path, code);
   std::string options = source.read_only ? "ro" : "rw";
   if (!source.options.empty()) options += "," + source.options;
-  auto ended = agents::run_program(
-      {"mount", "-t", "nfs", "-o", options, "--", source.exported, source.path});
+  auto ended =
+      run_program({"mount", "-t", "nfs", "-o", options, "--", source.exported, source.path});
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   std::string advice = ::access("/sbin/mount.nfs", X_OK) == 0 ? "" : "; install nfs-common";

@@ -1,13 +1,14 @@
 #include "agents/machine/containerd/containerd.h"
 
-#include <openssl/evp.h>
 #include <sys/stat.h>
 
 #include <net/if.h>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <string_view>
+
+#include "services/common/image/sha256.h"
+#include "services/common/os/files.h"
 
 namespace kubus::agents {
 namespace {
@@ -18,23 +19,7 @@ namespace fs = std::filesystem;
 constexpr size_t kMaxSocketPath = 100;
 
 std::string short_hash(const std::string& text) {
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned size = 0;
-  EVP_Digest(text.data(), text.size(), digest, &size, EVP_sha256(), nullptr);
-  static const char* kHex = "0123456789abcdef";
-  std::string out;
-  for (int i = 0; i < 4; ++i) {
-    out += kHex[digest[i] >> 4];
-    out += kHex[digest[i] & 15];
-  }
-  return out;
-}
-
-Status write(const std::string& path, const std::string& content) {
-  std::ofstream out(path, std::ios::trunc);
-  out << content;
-  out.flush();
-  return out ? Status() : Status(Error(Code::kInternal, "can't write " + path));
+  return agents::sha256(text).substr(0, 8);
 }
 
 // The path that the names and settings of this containerd derive from. Earlier versions didn't
@@ -42,8 +27,7 @@ Status write(const std::string& path, const std::string& content) {
 // leads to it.
 std::string path_of(const std::string& dir) {
   constexpr std::string_view kStart = "root = \"", kEnd = "/root\"";
-  std::ifstream in(dir + "/config.toml");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines(dir + "/config.toml")) {
     if (!line.starts_with(kStart) || !line.ends_with(kEnd)) continue;
     std::string path = line.substr(kStart.size(), line.size() - kStart.size() - kEnd.size());
     std::error_code code;
@@ -139,8 +123,7 @@ std::string mtu_setting(int mtu) {
 void drop_network_with_other_mtu(const std::string& dir, int mtu) {
   if (::if_nametoindex(bridge_name(dir).c_str()) != 0) return;
   std::string path = dir + "/cni/10-containerd-net.conflist";
-  std::ifstream in(path);
-  std::string rendered(std::istreambuf_iterator<char>(in), {});
+  std::string rendered = read_or_empty(path);
   std::error_code code;
   if (rendered.find(mtu_setting(mtu)) == std::string::npos) fs::remove(path, code);
 }
@@ -198,9 +181,9 @@ Status prepare_containerd(const std::string& dir, bool network, int mtu) {
   }
   std::string path = path_of(dir);
   drop_network_with_other_mtu(dir, mtu);
-  Status ready =
-      network ? write(dir + "/network.template", network_template(path, mtu)) : link_plugins();
-  return ready ? write(dir + "/config.toml", config_text(path, network)) : ready;
+  Status ready = network ? write_in_place(dir + "/network.template", network_template(path, mtu))
+                         : link_plugins();
+  return ready ? write_in_place(dir + "/config.toml", config_text(path, network)) : ready;
 }
 
 }  // namespace kubus::agents

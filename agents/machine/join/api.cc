@@ -11,6 +11,8 @@
 
 #include "agents/machine/join/https.h"
 #include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::machine {
 namespace {
@@ -28,19 +30,7 @@ std::string hash_of(X509* certificate) {
   unsigned length = 0;
   EVP_Digest(der, static_cast<size_t>(size), digest, &length, EVP_sha256(), nullptr);
   OPENSSL_free(der);
-  std::string out = "sha256:";
-  for (unsigned i = 0; i < length; ++i) {
-    constexpr const char* kHex = "0123456789abcdef";
-    out += kHex[digest[i] >> 4];
-    out += kHex[digest[i] & 15];
-  }
-  return out;
-}
-
-std::string text_in(const json::value& object, const char* field) {
-  const json::object* o = object.if_object();
-  const json::value* v = o ? o->if_contains(field) : nullptr;
-  return v && v->is_string() ? std::string(v->get_string()) : "";
+  return "sha256:" + to_hex({digest, length});
 }
 
 }  // namespace
@@ -92,8 +82,8 @@ Result<FirstAnswer> request_first(const ClusterAddress& server, const std::strin
   error_code code;
   json::value value = json::parse(answer->body, code);
   if (answer->status >= kFirstFailure) {
-    std::string why = code ? "" : text_in(value, "message");
-    Code reason = code_of_reason(code ? "" : text_in(value, "reason"));
+    std::string why = code ? "" : string_in(value, "message");
+    Code reason = code_of_reason(code ? "" : string_in(value, "reason"));
     return Error(reason, why.empty()
                              ? "the API answered with status " + std::to_string(answer->status)
                              : why);

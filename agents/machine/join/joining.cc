@@ -8,6 +8,7 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/nats/server_config.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/os/files.h"
@@ -26,16 +27,6 @@ struct Access {
   pki::KeyPair request;
   json::array bus;
 };
-
-std::string text_field(const json::object& from, const char* field) {
-  const json::value* v = from.if_contains(field);
-  return v && v->is_string() ? std::string(v->get_string()) : "";
-}
-
-json::object object_field(const json::object& from, const char* field) {
-  const json::value* v = from.if_contains(field);
-  return v && v->is_object() ? v->get_object() : json::object();
-}
 
 json::object credential(const ClusterConfig& config, const std::string& hash,
                         const std::string& request) {
@@ -60,8 +51,8 @@ Error explain(const Error& error, const ClusterConfig& config) {
 }
 
 Status take_facts(const json::object& status, ClusterConfig* config, Access* access) {
-  json::object facts = object_field(status, "cluster");
-  access->certificate = text_field(status, "certificate");
+  json::object facts = object_in(status, "cluster");
+  access->certificate = string_in(status, "certificate");
   const json::value* bus = facts.if_contains("bus");
   if (access->certificate.empty() || !bus || !bus->is_array() || bus->get_array().empty()) {
     return Error(Code::kInternal,
@@ -69,9 +60,9 @@ Status take_facts(const json::object& status, ClusterConfig* config, Access* acc
                  "`kubus token create` there");
   }
   access->bus = bus->get_array();
-  config->name = text_field(facts, "name");
-  config->pod_cidr = text_field(facts, "podCIDR");
-  config->service_cidr = text_field(facts, "serviceCIDR");
+  config->name = string_in(facts, "name");
+  config->pod_cidr = string_in(facts, "podCIDR");
+  config->service_cidr = string_in(facts, "serviceCIDR");
   std::string first(access->bus[0].as_string());
   size_t colon = first.rfind(':');
   std::from_chars(first.data() + colon + 1, first.data() + first.size(), config->bus_port);
@@ -131,7 +122,7 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
                               credential(*config, *hash, access.request.certificate_pem));
   if (!answer) return explain(answer.error(), *config);
-  if (Status s = take_facts(object_field(answer->object, "status"), config, &access); !s) return s;
+  if (Status s = take_facts(object_in(answer->object, "status"), config, &access); !s) return s;
   config->server = request.server.str();
   config->api_port = request.server.port;
   if (Status s = leave_control_plane(layout); !s) return s;

@@ -6,7 +6,6 @@
 #include <filesystem>
 
 #include "agents/machine/state/control_plane.h"
-#include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
@@ -36,8 +35,8 @@ Status check_recent(const std::string& request, int64_t now) {
 
 Status found_store(const Layout& layout, const std::string& member) {
   auto ended =
-      agents::run_program({find_program("kubus-store"), "--state", layout.store(), "--member",
-                           member, "--found", "--secrets-keys", layout.pki("secrets.keys")});
+      kubus::run_program({find_program("kubus-store"), "--state", layout.store(), "--member",
+                          member, "--found", "--secrets-keys", layout.pki("secrets.keys")});
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   return Error(Code::kInternal, "cannot make this store the only member: " + ended->output);

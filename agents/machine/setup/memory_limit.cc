@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "services/common/os/files.h"
+
 namespace kubus::machine {
 namespace {
 
@@ -25,8 +27,7 @@ uint64_t memory_limit(const std::string& root) {
   auto lowest = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                 static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
   const std::string top = root + "/sys/fs/cgroup";
-  std::ifstream in(root + "/proc/self/cgroup");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines(root + "/proc/self/cgroup")) {
     std::string cgroup = line.substr(std::min(line.find('/'), line.size()));
     if (line.starts_with("0::")) lowest = std::min(lowest, lowest_limit(top, cgroup, "memory.max"));
     if (line.find(":memory:") != line.npos)

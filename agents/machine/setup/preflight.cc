@@ -7,7 +7,6 @@
 #include <fstream>
 
 #include "agents/machine/state/ranges.h"
-#include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
@@ -69,7 +68,7 @@ void check_dual_stack(const ClusterConfig& config, std::vector<Finding>* out) {
 void load_kernel_modules(const ClusterConfig& config) {
   std::string modprobe = find_program("modprobe");
   if (config.node.empty() || geteuid() != 0 || modprobe.empty()) return;
-  auto load = [&](const char* name) { (void)agents::run_program({modprobe, name}); };
+  auto load = [&](const char* name) { (void)kubus::run_program({modprobe, name}); };
   if (config.runtime_endpoint.empty() && !kernel_has_filesystem("overlay")) load("overlay");
   if (!exists("/proc/sys/net/bridge/bridge-nf-call-iptables")) load("br_netfilter");
   if (config.proxy_mode == "ipvs" && !exists("/proc/net/ip_vs")) load("ip_vs");

@@ -3,7 +3,6 @@
 #include <cstdio>
 
 #include "bus/nats/queue_config.h"
-#include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
@@ -38,7 +37,7 @@ std::string queue_server_program(const ClusterConfig& config) {
 std::string queue_server_problem(const ClusterConfig& config) {
   std::string program = queue_server_program(config);
   std::string remedy = "; `kubus up --restart --queues-server FILE` uses another nats-server";
-  auto ended = agents::run_program({program, "--version"});
+  auto ended = kubus::run_program({program, "--version"});
   if (!ended) return ended.error().message + remedy;
   int major = 0, minor = 0;
   size_t number = ended->output.find(" v");

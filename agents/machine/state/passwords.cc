@@ -3,18 +3,14 @@
 #include <crypt.h>
 #include <openssl/rand.h>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus::machine {
 
 std::string random_password() {
   unsigned char bytes[24];
   RAND_bytes(bytes, sizeof bytes);
-  static const char* kHex = "0123456789abcdef";
-  std::string out;
-  for (unsigned char b : bytes) {
-    out += kHex[b >> 4];
-    out += kHex[b & 15];
-  }
-  return out;
+  return to_hex(bytes);
 }
 
 Result<std::string> bcrypt_hash(const std::string& password) {

@@ -4,9 +4,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
 #include <utility>
+
+#include "services/common/os/files.h"
 
 namespace kubus::machine {
 
@@ -44,12 +45,7 @@ bool LogFile::open() {
 }
 
 void LogFile::append(std::string_view bytes) {
-  while (!bytes.empty()) {
-    ssize_t n = ::write(fd_, bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0) return;
-    bytes.remove_prefix(static_cast<size_t>(n));
-  }
+  write_all(fd_, bytes);
 }
 
 void print_to(const std::string& path) {

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/hex.h"
 
 namespace kubus::machine {
 
@@ -12,9 +13,7 @@ Result<UpgradeOrder> parse_upgrade_order(std::string_view text) {
   UpgradeOrder out;
   std::from_chars(text.data(), text.data() + text.size(), out.port);
   out.digest = text.substr(text.find('/') + 1);
-  if (out.str() == text && out.digest.size() == kHexDigits &&
-      out.digest.find_first_not_of("0123456789abcdef") == std::string::npos)
-    return out;
+  if (out.str() == text && is_hex(out.digest, kHexDigits)) return out;
   return Error(Code::kBadRequest, std::string(kUpgradeOrder) + " must have the form PORT/DIGEST");
 }
 

@@ -9,8 +9,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "services/common/image/run_program.h"
 #include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::machine {
 namespace {
@@ -44,7 +44,7 @@ std::string own_installation() {
 }
 
 Result<std::string> output_of_program(const std::vector<std::string>& argv) {
-  auto ended = agents::run_program(argv);
+  auto ended = run_program(argv);
   if (!ended) return ended.error();
   if (ended->succeeded()) return ended->output;
   return Error(Code::kInternal, ended->output.empty() ? argv[0] + " failed" : ended->output);

@@ -16,7 +16,7 @@
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/nft/nftables.h"
-#include "services/common/image/run_program.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::proxy {
 namespace {
@@ -41,7 +41,7 @@ Status run_line(const std::string& line) {
   std::istringstream words(line);
   std::vector<std::string> argv;
   for (std::string word; words >> word;) argv.push_back(word);
-  auto ended = agents::run_program(argv);
+  auto ended = run_program(argv);
   if (!ended) return ended.error();
   return ended->succeeded() ? Status() : Error(Code::kInvalid, line + ": " + ended->output);
 }

@@ -2,15 +2,12 @@
 
 #include <boost/locale/utf.hpp>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus {
 namespace {
 
 namespace utf = boost::locale::utf;
-
-void append_hex(std::string_view prefix, unsigned byte, std::string* out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  out->append(prefix).append(1, kDigits[byte >> 4]).append(1, kDigits[byte & 15]);
-}
 
 // Returns the number of bytes read. With `lines`, stops before a character that is cut off.
 size_t append_printable(std::string_view text, bool lines, std::string* out) {
@@ -27,7 +24,7 @@ size_t append_printable(std::string_view text, bool lines, std::string* out) {
     } else if (c == '\n' || c == '\r' || c == '\t') {
       out->append(c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t");
     } else {
-      append_hex("\\u00", c, out);
+      append_hex("\\u00", static_cast<uint8_t>(c), out);
     }
   }
   return text.size();

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus {
 namespace {
 
@@ -22,7 +24,6 @@ bool any_needs_escape(const char* eight) {
 }
 
 void append_escape(char c, std::string* out) {
-  static constexpr char kHex[] = "0123456789abcdef";
   switch (c) {
     case '"':
     case '\\':
@@ -39,9 +40,7 @@ void append_escape(char c, std::string* out) {
       *out += "\\t";
       return;
     default:
-      *out += "\\u00";
-      *out += kHex[c >> 4];
-      *out += kHex[c & 15];
+      append_hex("\\u00", static_cast<uint8_t>(c), out);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <boost/json/object.hpp>
 #include <tuple>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/patch/managers.h"
 
@@ -18,27 +19,22 @@ Error bad_entry(size_t index, std::string_view field, std::string_view what) {
                {{"FieldValueInvalid", std::string(what), path}});
 }
 
-std::string text_of(const json::object& object, std::string_view key) {
-  const json::value* v = object.if_contains(key);
-  return v != nullptr && v->is_string() ? std::string(v->get_string()) : std::string();
-}
-
 Result<Manager> read_manager(const json::value& entry, size_t index) {
   const json::object* object = entry.if_object();
   if (object == nullptr) return bad_entry(index, "manager", "an object is expected");
   Manager m;
-  m.name = text_of(*object, "manager");
-  m.api_version = text_of(*object, "apiVersion");
-  m.subresource = text_of(*object, "subresource");
-  std::string operation = text_of(*object, "operation");
+  m.name = string_in(*object, "manager");
+  m.api_version = string_in(*object, "apiVersion");
+  m.subresource = string_in(*object, "subresource");
+  std::string operation = string_in(*object, "operation");
   if (operation != "Apply" && operation != "Update") {
     return bad_entry(index, "operation", "must be Apply or Update");
   }
   m.apply = operation == "Apply";
-  std::string type = text_of(*object, "fieldsType");
+  std::string type = string_in(*object, "fieldsType");
   if (!type.empty() && type != "FieldsV1")
     return bad_entry(index, "fieldsType", "must be FieldsV1");
-  if (std::string time = text_of(*object, "time"); !time.empty()) {
+  if (std::string time = string_in(*object, "time"); !time.empty()) {
     std::optional<int64_t> seconds = codec::parse_time(time);
     if (!seconds) return bad_entry(index, "time", "must be an RFC 3339 time");
     m.time = *seconds;
@@ -102,13 +98,7 @@ void tidy_managers(std::vector<Manager>* managers) {
 
 Result<std::vector<Manager>> managers_of(const json::value& object) {
   std::vector<Manager> out;
-  const json::object* o = object.if_object();
-  const json::value* meta = o == nullptr ? nullptr : o->if_contains("metadata");
-  const json::value* list = meta == nullptr || !meta->is_object()
-                                ? nullptr
-                                : meta->get_object().if_contains("managedFields");
-  if (list == nullptr || !list->is_array()) return out;
-  for (const json::value& entry : list->get_array()) {
+  for (const json::value& entry : array_in(value_in(object, "metadata"), "managedFields")) {
     Result<Manager> m = read_manager(entry, out.size());
     if (!m) return std::move(m).error();
     out.push_back(*std::move(m));

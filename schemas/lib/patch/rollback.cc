@@ -6,6 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/patch/managers.h"
 
 namespace kubus::patch {
@@ -66,11 +67,6 @@ FieldSet template_part(const FieldSet& all) {
   return out;
 }
 
-std::string_view text_at(const json::object& object, std::string_view key) {
-  const json::value* v = object.if_contains(key);
-  return v == nullptr || !v->is_string() ? std::string_view() : std::string_view(v->get_string());
-}
-
 json::value* annotation_in(json::value* object, std::string_view key) {
   for (std::string_view step :
        {std::string_view("metadata"), std::string_view("annotations"), key}) {
@@ -86,8 +82,8 @@ bool is_rollback(const json::value& json_patch) {
   const json::array* steps = json_patch.if_array();
   return steps != nullptr && std::any_of(steps->begin(), steps->end(), [](const json::value& v) {
            const json::object* step = v.if_object();
-           return step != nullptr && text_at(*step, "op") == "replace" &&
-                  text_at(*step, "path") == kTemplate;
+           return step != nullptr && text_in(*step, "op") == "replace" &&
+                  text_in(*step, "path") == kTemplate;
          });
 }
 

@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/token.h"
@@ -12,17 +13,6 @@ namespace kubus::token {
 namespace {
 
 namespace json = boost::json;
-
-std::string text_field(const json::object& from, std::string_view name) {
-  const json::value* v = from.if_contains(name);
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
-const json::object& object_field(const json::object& from, std::string_view name) {
-  static const json::object kNone;
-  const json::value* v = from.if_contains(name);
-  return v && v->is_object() ? v->as_object() : kNone;
-}
 
 std::vector<std::string> audiences_in(const json::object& claims) {
   std::vector<std::string> out;
@@ -44,26 +34,26 @@ bool AccountToken::is_for(const std::string& audience) const {
 bool AccountToken::is_held_by(const Object& found, std::string_view text) const {
   json::value value = codec::to_value(found.kind(), found.bytes());
   return found.uid() == secret_uid && !found.terminating() &&
-         text_field(object_field(value.as_object(), "data"), "token") ==
+         string_in(kubus::object_in(value.as_object(), "data"), "token") ==
              codec::base64(as_bytes(text));
 }
 
 Result<AccountToken> read_account(const json::object& claims) {
-  const json::object& about = object_field(claims, "kubernetes.io");
-  const json::object &account = object_field(about, "serviceaccount"),
-                     &pod = object_field(about, "pod");
+  const json::object& about = kubus::object_in(claims, "kubernetes.io");
+  const json::object &account = kubus::object_in(about, "serviceaccount"),
+                     &pod = kubus::object_in(about, "pod");
   AccountToken out;
-  out.ns = text_field(about, "namespace");
-  out.account = text_field(account, "name");
-  if (text_field(claims, "iss") != kIssuer)
+  out.ns = string_in(about, "namespace");
+  out.account = string_in(account, "name");
+  if (string_in(claims, "iss") != kIssuer)
     return Error(Code::kUnauthorized, "the bearer token has another issuer");
   if (out.ns.empty() || out.account.empty())
     return Error(Code::kUnauthorized, "the bearer token has no service account");
-  out.account_uid = text_field(account, "uid");
-  out.pod = text_field(pod, "name");
-  out.pod_uid = text_field(pod, "uid");
-  out.secret = text_field(object_field(about, "secret"), "name");
-  out.secret_uid = text_field(object_field(about, "secret"), "uid");
+  out.account_uid = string_in(account, "uid");
+  out.pod = string_in(pod, "name");
+  out.pod_uid = string_in(pod, "uid");
+  out.secret = string_in(kubus::object_in(about, "secret"), "name");
+  out.secret_uid = string_in(kubus::object_in(about, "secret"), "uid");
   out.audiences = audiences_in(claims);
   const json::value* expires = claims.if_contains("exp");
   if (expires && expires->is_int64()) out.expires = expires->as_int64();
@@ -72,9 +62,9 @@ Result<AccountToken> read_account(const json::object& claims) {
   auto note = [&](const char* key, const std::string& value) {
     if (!value.empty()) out.extra["authentication.kubernetes.io/" + std::string(key)] = {value};
   };
-  note("credential-id", "JTI=" + text_field(claims, "jti"));
-  note("node-name", text_field(object_field(about, "node"), "name"));
-  note("node-uid", text_field(object_field(about, "node"), "uid"));
+  note("credential-id", "JTI=" + string_in(claims, "jti"));
+  note("node-name", string_in(kubus::object_in(about, "node"), "name"));
+  note("node-uid", string_in(kubus::object_in(about, "node"), "uid"));
   note("pod-name", out.pod);
   note("pod-uid", out.pod_uid);
   return out;

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <sstream>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -25,9 +26,7 @@ bool plain(std::string_view text, size_t length) {
 
 // The text of a key in the Secret's data; "" if it is absent.
 std::string entry(const json::object& secret, std::string_view key) {
-  const json::value* data = secret.if_contains("data");
-  const json::value* v = data && data->is_object() ? data->get_object().if_contains(key) : nullptr;
-  auto bytes = v && v->is_string() ? codec::from_base64(v->get_string()) : std::nullopt;
+  auto bytes = codec::from_base64(text_in(value_in(secret, "data"), key));
   return bytes ? std::string(as_text(*bytes)) : "";
 }
 

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "schemas/lib/base/json_fields.h"
+
 namespace kubus::versions {
 namespace {
 
@@ -61,11 +63,6 @@ std::span<const Field> fields_of(std::string_view source, bool status) {
 json::object* object_at(json::object* o, std::string_view key) {
   json::value* v = o == nullptr ? nullptr : o->if_contains(key);
   return v == nullptr ? nullptr : v->if_object();
-}
-
-json::object& make_object(json::object& o, std::string_view key) {
-  json::value& v = o[key];
-  return v.is_object() ? v.get_object() : v.emplace_object();
 }
 
 // Calls f(source, fields) for each struct of a metric, and replaces it by the result.

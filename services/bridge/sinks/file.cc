@@ -10,6 +10,8 @@
 #include <cstring>
 #include <utility>
 
+#include "services/common/os/files.h"
+
 namespace kubus::bridge {
 namespace {
 
@@ -127,15 +129,8 @@ class File::Writer {
     if (fd_ < 0) {
       if (Status s = open(); !s) return s;
     }
-    size_t done = 0;
-    while (done < lines.size()) {
-      ssize_t n = ::write(fd_, lines.data() + done, lines.size() - done);
-      if (n < 0 && errno == EINTR) continue;
-      if (n < 0) break;
-      done += static_cast<size_t>(n);
-    }
-    if (done == lines.size() && ::fdatasync(fd_) == 0) {
-      size_ += static_cast<off_t>(done);
+    if (write_all(fd_, lines) && ::fdatasync(fd_) == 0) {
+      size_ += static_cast<off_t>(lines.size());
       return {};
     }
     Error error = failed("writing", options_.path);

@@ -4,6 +4,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/storage/storage.h"
@@ -35,12 +36,7 @@ Need need_of(const Object& service, const BalancerClass& own) {
 
 bool has_ingress(const Object& service, const json::array& ingress) {
   json::value status = codec::part_to_value(service.kind(), service.bytes(), "status");
-  const json::object* balancer = status.is_object() && status.get_object().contains("loadBalancer")
-                                     ? status.get_object().at("loadBalancer").if_object()
-                                     : nullptr;
-  const json::value* now = balancer ? balancer->if_contains("ingress") : nullptr;
-  json::array present = now && now->is_array() ? now->get_array() : json::array();
-  return canonical(std::move(present)) == canonical(ingress);
+  return canonical(array_in(value_in(status, "loadBalancer"), "ingress")) == canonical(ingress);
 }
 
 std::string ingress_patch(json::array ingress) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/cloud/provider/nodes_json.h"
 
@@ -26,14 +27,8 @@ json::object part_of(const Object& node, const char* part) {
   return v.is_object() ? std::move(v.get_object()) : json::object();
 }
 
-json::array array_in(const json::object& o, const char* key) {
-  const json::value* v = o.if_contains(key);
-  return v && v->is_array() ? v->get_array() : json::array();
-}
-
 bool is_taint(const json::value& taint, std::string_view key) {
-  const json::value* found = taint.is_object() ? taint.get_object().if_contains("key") : nullptr;
-  return found && found->is_string() && std::string_view(found->get_string()) == key;
+  return text_in(taint, "key") == key;
 }
 
 // The kubelet reports these.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -24,9 +25,7 @@ json::object part_of(const Object& object, const char* part) {
 }
 
 json::object data_of(const Object& secret) {
-  json::value v = codec::to_value(secret.kind(), secret.bytes());
-  const json::value* data = v.get_object().if_contains("data");
-  return data && data->is_object() ? data->get_object() : json::object();
+  return object_in(codec::to_value(secret.kind(), secret.bytes()), "data");
 }
 
 // It becomes part of the server's configuration, which would take some texts for hashes.
@@ -70,10 +69,7 @@ std::string user_of(const Object& queue) {
 }
 
 std::string password_in(const Object& secret) {
-  json::object data = data_of(secret);
-  const json::value* encoded = data.if_contains(kPassword);
-  auto bytes = codec::from_base64(
-      encoded && encoded->is_string() ? std::string_view(encoded->get_string()) : "");
+  auto bytes = codec::from_base64(text_in(data_of(secret), kPassword));
   std::string password(bytes ? as_text(*bytes) : std::string_view());
   return is_usable(password) ? password : "";
 }
@@ -109,11 +105,9 @@ std::string repair_of(const Object& secret, const json::object& wanted) {
 
 bool belongs_to(const Object& secret, const Object& queue) {
   json::object metadata = part_of(secret, "metadata");
-  const json::value* owners = metadata.if_contains("ownerReferences");
-  return owners && owners->is_array() &&
-         std::ranges::any_of(owners->get_array(), [&](const json::value& owner) {
-           return owner.at("uid") == json::value(queue.uid());
-         });
+  return std::ranges::any_of(array_in(metadata, "ownerReferences"), [&](const json::value& owner) {
+    return owner.at("uid") == json::value(queue.uid());
+  });
 }
 
 std::string status_patch(const Object& queue, const Readiness& readiness, int64_t now) {

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "bus/nats/queue_config.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::cloud {
 namespace {
@@ -12,10 +13,6 @@ namespace json = boost::json;
 constexpr auto kAnswerWithin = std::chrono::seconds(5);
 // JetStream's numbers of errors.
 constexpr int kStreamNotFound = 10059, kOtherSettings = 10058;
-
-const json::value* in(const json::value& object, const char* field) {
-  return object.is_object() ? object.get_object().if_contains(field) : nullptr;
-}
 
 Result<json::object> read_answer(const std::string* text) {
   if (!text || text->empty())
@@ -30,15 +27,13 @@ Result<json::object> read_answer(const std::string* text) {
 
 // The server reports failures in a field of the answer.
 int error_number(const json::object& answer) {
-  const json::value* error = answer.if_contains("error");
-  const json::value* number = error ? in(*error, "err_code") : nullptr;
-  return number && number->is_int64() ? static_cast<int>(number->get_int64()) : 0;
+  return static_cast<int>(number_in(value_in(answer, "error"), "err_code"));
 }
 Status status_of(const Result<json::object>& answer) {
   if (!answer) return answer.error();
   const json::value* error = answer->if_contains("error");
   if (!error) return {};
-  const json::value* text = in(*error, "description");
+  const json::value* text = JsonFields(error).find("description");
   return Error(Code::kInternal, "the server of queues: " + (text && text->is_string()
                                                                 ? std::string(text->get_string())
                                                                 : json::serialize(*error)));

@@ -3,17 +3,11 @@
 
 #include "services/common/http/http.h"
 
+#include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::http {
 namespace {
-
-int hex(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 bool decode(std::string_view text, bool plus_is_space, std::string* out) {
   out->clear();
@@ -24,7 +18,7 @@ bool decode(std::string_view text, bool plus_is_space, std::string* out) {
       *out += text[i];
     } else {
       if (i + 2 >= text.size()) return false;
-      int high = hex(text[i + 1]), low = hex(text[i + 2]);
+      int high = hex_value(text[i + 1]), low = hex_value(text[i + 2]);
       if (high < 0 || low < 0) return false;
       *out += static_cast<char>(high * 16 + low);
       i += 2;

@@ -1,1 +1,1 @@
-component(image SEPARATE DEPS kubus_base OpenSSL::Crypto Boost::json kubus_options)
+component(image SEPARATE DEPS kubus_os kubus_base OpenSSL::Crypto Boost::json kubus_options)

@@ -4,14 +4,13 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <cstdio>
-#include <fstream>
-#include <iterator>
 #include <map>
 #include <optional>
 
 #include "services/common/image/image.h"
 #include "services/common/image/sha256.h"
 #include "services/common/image/tar.h"
+#include "services/common/os/files.h"
 
 namespace kubus::agents {
 namespace {
@@ -33,10 +32,8 @@ constexpr const char* kArchitecture = "arm64";
 std::optional<std::string> content_of(const std::string& path) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0 || !S_ISREG(info.st_mode)) return std::nullopt;
-  std::ifstream in(path, std::ios::binary);
-  std::string out((std::istreambuf_iterator<char>(in)), {});
-  if (!in.good() && !in.eof()) return std::nullopt;
-  return out;
+  auto out = read_file(path);
+  return out ? std::optional(*std::move(out)) : std::nullopt;
 }
 
 int mode_of(const std::string& path) {
@@ -166,13 +163,7 @@ Result<std::string> build_image(const ImageRecipe& recipe) {
 Status write_image(const ImageRecipe& recipe, const std::string& out_path) {
   auto bytes = build_image(recipe);
   if (!bytes) return bytes.error();
-  std::string part = out_path + ".new";
-  std::ofstream out(part, std::ios::binary | std::ios::trunc);
-  out << *bytes;
-  out.close();
-  if (!out || std::rename(part.c_str(), out_path.c_str()) != 0)
-    return Error(Code::kInternal, "can't write " + out_path);
-  return {};
+  return write_atomically(out_path, *bytes);
 }
 
 }  // namespace kubus::agents

@@ -2,9 +2,11 @@
 
 #include <boost/json.hpp>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <string_view>
+
+#include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/os/files.h"
 
 namespace kubus::agents {
 namespace {
@@ -22,25 +24,15 @@ json::object parsed(const std::string& text) {
   return !code && v.is_object() ? std::move(v.as_object()) : json::object();
 }
 
-std::string text_in(const json::value& object, std::string_view key) {
-  const json::value* v = object.is_object() ? object.as_object().if_contains(key) : nullptr;
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
-json::array array_in(const json::object& object, std::string_view key) {
-  const json::value* v = object.if_contains(key);
-  return v && v->is_array() ? v->as_array() : json::array();
-}
-
 }  // namespace
 
 ContentStore::ContentStore(const std::string& root)
     : dir_(root + "/io.containerd.content.v1.content/blobs/sha256/") {}
 
 std::string ContentStore::find(const std::string& digest) const {
-  if (!digest.starts_with(kAlgorithm) || digest.size() != kAlgorithm.size() + kHexDigits) return "";
+  if (!digest.starts_with(kAlgorithm)) return "";
   std::string hex = digest.substr(kAlgorithm.size());
-  if (hex.find_first_not_of("0123456789abcdef") != std::string::npos) return "";
+  if (!is_hex(hex, kHexDigits)) return "";
   std::error_code code;
   return fs::is_regular_file(dir_ + hex, code) ? dir_ + hex : "";
 }
@@ -51,13 +43,12 @@ ContentStore::Contents ContentStore::contents_of(const std::string& digest) cons
   std::error_code code;
   uintmax_t size = path.empty() ? 0 : fs::file_size(path, code);
   if (path.empty() || code || size > kMaxManifest) return out;
-  std::ifstream in(path, std::ios::binary);
-  json::object manifest = parsed({std::istreambuf_iterator<char>(in), {}});
+  json::object manifest = parsed(read_or_empty(path));
   out.digests.insert(digest);
   out.bytes = static_cast<int64_t>(size);
   // Of an index, a machine has the images for its own platform only.
   for (const json::value& entry : array_in(manifest, "manifests")) {
-    Contents part = contents_of(text_in(entry, "digest"));
+    Contents part = contents_of(string_in(entry, "digest"));
     out.complete |= part.complete;
     out.bytes += part.bytes;
     out.digests.merge(part.digests);
@@ -68,7 +59,7 @@ ContentStore::Contents ContentStore::contents_of(const std::string& digest) cons
   parts.push_back(*config);
   out.complete = true;
   for (const json::value& entry : parts) {
-    std::string part = text_in(entry, "digest"), file = find(part);
+    std::string part = string_in(entry, "digest"), file = find(part);
     out.complete &= !file.empty();
     if (file.empty() || !out.digests.insert(part).second) continue;
     size = fs::file_size(file, code);
@@ -79,7 +70,7 @@ ContentStore::Contents ContentStore::contents_of(const std::string& digest) cons
 
 std::string manifest_type(const std::string& text) {
   json::object manifest = parsed(text);
-  std::string type = text_in(manifest, "mediaType");
+  std::string type = string_in(manifest, "mediaType");
   if (!type.empty()) return type;
   return manifest.if_contains("manifests") ? "application/vnd.oci.image.index.v1+json"
                                            : "application/vnd.oci.image.manifest.v1+json";

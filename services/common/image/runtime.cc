@@ -8,7 +8,7 @@
 #include "services/common/image/extract.h"
 #include "services/common/image/image.h"
 #include "services/common/image/output.h"
-#include "services/common/image/run_program.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::agents {
 namespace {

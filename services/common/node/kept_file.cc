@@ -1,13 +1,9 @@
 #include "services/common/node/kept_file.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
+
+#include "services/common/os/files.h"
 
 namespace kubus::agents {
 namespace {
@@ -24,30 +20,12 @@ uint64_t checksum(std::string_view bytes) {
   return out;
 }
 
-Status write_all(int file, std::string_view text) {
-  while (!text.empty()) {
-    ssize_t n = ::write(file, text.data(), text.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return Error(Code::kInternal, std::strerror(errno));
-    text.remove_prefix(static_cast<size_t>(n));
-  }
-  return {};
-}
-
 }  // namespace
 
 Status replace_file(const std::string& path, std::string_view content) {
   std::error_code code;
   fs::create_directories(fs::path(path).parent_path(), code);
-  std::string fresh = path + "~";
-  int file = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (file < 0) return Error(Code::kInternal, path + ": " + std::strerror(errno));
-  Status written = write_all(file, content);
-  ::close(file);
-  if (written && ::rename(fresh.c_str(), path.c_str()) != 0)
-    written = Error(Code::kInternal, std::strerror(errno));
-  if (!written) return Error(Code::kInternal, path + ": " + written.error().message);
-  return {};
+  return write_atomically(path, content, {.mode = kSecretMode}, "~");
 }
 
 Status write_kept_file(const std::string& path, std::string_view content) {
@@ -61,8 +39,7 @@ std::optional<std::string> read_kept_file(const std::string& path, uintmax_t max
   std::error_code code;
   uintmax_t size = fs::file_size(path, code);
   if (code || size < kHeader || size > kHeader + max_bytes) return std::nullopt;
-  std::ifstream in(path, std::ios::binary);
-  std::string text(std::istreambuf_iterator<char>(in), {});
+  std::string text = read_or_empty(path);
   if (text.size() < kHeader || !text.starts_with(kMagic)) return std::nullopt;
   uint64_t sum = 0;
   std::memcpy(&sum, text.data() + kMagic.size(), sizeof(sum));

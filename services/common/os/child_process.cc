@@ -8,25 +8,14 @@
 
 #include <cerrno>
 #include <csignal>
-#include <cstring>
-#include <fstream>
+
+#include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
 namespace kubus {
 namespace {
 
 constexpr int kStopTimeoutMs = 3000, kPollMs = 20;
-
-std::vector<char*> pointers(const std::vector<std::string>& argv) {
-  std::vector<char*> out;
-  for (const std::string& a : argv) out.push_back(const_cast<char*>(a.c_str()));
-  out.push_back(nullptr);
-  return out;
-}
-
-Error system_error(const char* what) {
-  return Error(Code::kUnavailable, std::string(what) + ": " + std::strerror(errno));
-}
 
 // kUnavailable: it ended before the line did; kTimeout: interrupted.
 Result<std::string> read_line(int from) {
@@ -63,10 +52,10 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
     return Error(Code::kUnavailable,
                  "a program of Kubus is missing; reinstall or build all programs");
   int output[2];
-  if (::pipe2(output, O_CLOEXEC) != 0) return system_error("pipe");
+  if (::pipe2(output, O_CLOEXEC) != 0) return errno_error("pipe", Code::kUnavailable);
   int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   int err = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  std::vector<char*> args = pointers(argv);
+  std::vector<char*> args = argument_pointers(argv);
   pid_t parent = ::getpid(), pid = ::fork();
   if (pid == 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -76,7 +65,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   for (int fd : {nothing, err, output[1]}) ::close(fd);
   if (pid < 0) {
     ::close(output[0]);
-    return system_error("fork");
+    return errno_error("fork", Code::kUnavailable);
   }
   return std::unique_ptr<ChildProcess>(new ChildProcess(std::move(name), log, pid, output[0]));
 }
@@ -112,9 +101,8 @@ Result<std::string> ChildProcess::line() {
 }
 
 std::string ChildProcess::last_error() const {
-  std::ifstream in(log_);
   std::string last, prefix = name_ + ": ", said;
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines(log_)) {
     if (!line.empty()) last = line;
     if (line.starts_with(prefix)) said = line.substr(prefix.size());
   }
@@ -126,17 +114,17 @@ Result<std::unique_ptr<TemporaryDirectory>> TemporaryDirectory::create(const std
   std::vector<std::string> argv{find_program("kubus-replay"), "--sweep", path};
   if (argv[0].empty()) return Error(Code::kUnavailable, "the program kubus-replay is missing");
   int alive[2], ready[2];
-  if (::pipe2(alive, O_CLOEXEC) != 0) return system_error("pipe");
+  if (::pipe2(alive, O_CLOEXEC) != 0) return errno_error("pipe", Code::kUnavailable);
   if (::pipe2(ready, O_CLOEXEC) != 0) {
     for (int fd : alive) ::close(fd);
-    return system_error("pipe");
+    return errno_error("pipe", Code::kUnavailable);
   }
   int nothing = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
-  std::vector<char*> args = pointers(argv);
+  std::vector<char*> args = argument_pointers(argv);
   pid_t pid = ::fork();
   if (pid == 0) become(args.data(), alive[0], ready[1], nothing);
   for (int fd : {alive[0], ready[1], nothing}) ::close(fd);
-  auto created = pid < 0 ? system_error("fork") : read_line(ready[0]);
+  auto created = pid < 0 ? errno_error("fork", Code::kUnavailable) : read_line(ready[0]);
   ::close(ready[0]);
   if (pid < 0) ::close(alive[1]);
   if (pid < 0) return created.error();

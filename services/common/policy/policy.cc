@@ -4,6 +4,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/secrets/sha256.h"
 
@@ -15,46 +17,28 @@ using selectors::LabelSelector;
 
 constexpr uint16_t kMaxPort = 65535;
 
-const json::value& member(const json::value& of, std::string_view key) {
-  static const json::value kNull;
-  const json::object* o = of.if_object();
-  const json::value* found = o ? o->if_contains(key) : nullptr;
-  return found ? *found : kNull;
-}
-
-const json::array& list(const json::value& of, std::string_view key) {
-  static const json::array kEmpty;
-  const json::array* found = member(of, key).if_array();
-  return found ? *found : kEmpty;
-}
-
-std::string text(const json::value& of, std::string_view key) {
-  const json::string* found = member(of, key).if_string();
-  return found ? std::string(*found) : "";
-}
-
 uint16_t port_number(const json::value& v) {
   const int64_t* n = v.if_int64();
   return n ? static_cast<uint16_t>(std::clamp<int64_t>(*n, 0, kMaxPort)) : 0;
 }
 
 Port read_port(const json::value& v) {
-  Port out{.protocol = text(v, "protocol"), .name = text(v, "port")};
+  Port out{.protocol = string_in(v, "protocol"), .name = string_in(v, "port")};
   if (out.protocol.empty()) out.protocol = "TCP";
-  out.first = port_number(member(v, "port"));
-  out.last = std::max(out.first, port_number(member(v, "endPort")));
+  out.first = port_number(value_in(v, "port"));
+  out.last = std::max(out.first, port_number(value_in(v, "endPort")));
   return out;
 }
 
 // Adds a peer of the rule.
 Status read_peer(const json::value& v, Rule* rule) {
-  const json::value &block = member(v, "ipBlock"), &pods = member(v, "podSelector"),
-                    &namespaces = member(v, "namespaceSelector");
+  const json::value &block = value_in(v, "ipBlock"), &pods = value_in(v, "podSelector"),
+                    &namespaces = value_in(v, "namespaceSelector");
   if (block.is_object()) {
-    auto whole = ip::parse_range(text(block, "cidr"));
+    auto whole = ip::parse_range(string_in(block, "cidr"));
     if (!whole) return {};
     std::vector<ip::Range> except;
-    for (const json::value& part : list(block, "except")) {
+    for (const json::value& part : array_in(block, "except")) {
       if (auto range = ip::parse_range(std::string_view(part.as_string())))
         except.push_back(*range);
     }
@@ -78,9 +62,9 @@ Status read_peer(const json::value& v, Rule* rule) {
 
 Result<Rule> read_rule(const json::value& v, const char* peers) {
   Rule rule;
-  for (const json::value& port : list(v, "ports")) rule.ports.push_back(read_port(port));
-  rule.anyone = list(v, peers).empty();
-  for (const json::value& peer : list(v, peers)) {
+  for (const json::value& port : array_in(v, "ports")) rule.ports.push_back(read_port(port));
+  rule.anyone = array_in(v, peers).empty();
+  for (const json::value& peer : array_in(v, peers)) {
     if (Status s = read_peer(peer, &rule); !s) return s.error();
   }
   return rule;
@@ -124,29 +108,22 @@ std::string part_name(const std::string& name, size_t part) {
 }
 
 std::string name_of(std::string_view text) {
-  constexpr size_t kBytes = 10;
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  secrets::Digest digest = secrets::sha256(as_bytes(text));
-  std::string out;
-  for (size_t i = 0; i < kBytes; ++i) {
-    out += kDigits[digest[i] >> 4];
-    out += kDigits[digest[i] & 15];
-  }
-  return out;
+  constexpr size_t kDigits = 20;
+  return to_hex(secrets::sha256(as_bytes(text))).substr(0, kDigits);
 }
 
 Result<Policy> read_policy(const Object& policy) {
   json::value whole = codec::to_value(policy.kind(), policy.bytes());
-  const json::value& spec = member(whole, "spec");
-  const json::array &types = list(spec, "policyTypes"), &ingress = list(spec, "ingress"),
-                    &egress = list(spec, "egress");
+  const json::value& spec = value_in(whole, "spec");
+  const json::array &types = array_in(spec, "policyTypes"), &ingress = array_in(spec, "ingress"),
+                    &egress = array_in(spec, "egress");
   auto restricts = [&](std::string_view type, bool otherwise) {
     return types.empty() ? otherwise
                          : std::any_of(types.begin(), types.end(),
                                        [&](const json::value& t) { return t.as_string() == type; });
   };
   Policy out;
-  const json::value& pods = member(spec, "podSelector");
+  const json::value& pods = value_in(spec, "podSelector");
   auto selector = LabelSelector::from_value(pods.is_null() ? json::object() : pods);
   if (!selector) return selector.error();
   out.pods = *std::move(selector);

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <sstream>
 
+#include "schemas/lib/base/hex.h"
 #include "services/common/secrets/sha256.h"
 
 namespace kubus::secrets {
@@ -16,22 +17,6 @@ constexpr std::string_view kHead =
     "# Encryption keys of this cluster's Secrets, the newest first. Without them, Secrets can't "
     "be\n"
     "# read, not even from backups: keep a copy on another machine.\n";
-
-int digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return -1;
-}
-
-bool from_hex(std::string_view text, uint8_t* out, size_t size) {
-  if (text.size() != 2 * size) return false;
-  for (size_t i = 0; i < size; ++i) {
-    int high = digit(text[2 * i]), low = digit(text[2 * i + 1]);
-    if (high < 0 || low < 0) return false;
-    out[i] = static_cast<uint8_t>(high << 4 | low);
-  }
-  return true;
-}
 
 }  // namespace
 
@@ -69,8 +54,10 @@ Result<KeyRing> KeyRing::parse(std::string_view text) {
       return Error(Code::kBadRequest, "line " + std::to_string(number) + ": " + what);
     };
     KeyBytes bytes;
-    if (!from_hex(key, bytes.data(), bytes.size()))
+    Buffer decoded;
+    if (!is_hex(key, 2 * bytes.size()) || !from_hex(key, &decoded))
       return wrong("expected the key's id, the key as 64 hex digits, and when it was created");
+    std::copy(decoded.begin(), decoded.end(), bytes.begin());
     Key parsed = key_of(bytes, made);
     if (id != id_text(parsed.id)) return wrong("the key doesn't match its id " + id.substr(0, 16));
     if (ring.find(parsed.id) != nullptr) return wrong("duplicate key");
@@ -82,8 +69,7 @@ Result<KeyRing> KeyRing::parse(std::string_view text) {
 std::string KeyRing::render() const {
   std::string out(kHead);
   for (const Key& key : keys_) {
-    out += id_text(key.id) + " ";
-    for (uint8_t byte : key.bytes) out += fmt::format("{:02x}", byte);
+    out += id_text(key.id) + " " + to_hex(key.bytes);
     out += (key.made.empty() ? "" : " " + key.made) + "\n";
   }
   return out;

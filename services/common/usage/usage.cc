@@ -1,5 +1,7 @@
 #include "services/common/usage/usage.h"
 
+#include "schemas/lib/base/json_fields.h"
+
 namespace kubus::usage {
 namespace {
 
@@ -9,25 +11,14 @@ namespace json = boost::json;
 constexpr bus::Duration kPatience = std::chrono::seconds(3);
 constexpr bus::Duration kSilence = std::chrono::seconds(30);
 
-const json::array& array_in(const json::value& v, std::string_view name) {
-  static const json::array kNone;
-  const json::value* found = v.is_object() ? v.as_object().if_contains(name) : nullptr;
-  return found && found->is_array() ? found->as_array() : kNone;
-}
-
-std::string text_in(const json::value& v, std::string_view name) {
-  const json::value* found = v.is_object() ? v.as_object().if_contains(name) : nullptr;
-  return found && found->is_string() ? std::string(found->as_string()) : "";
-}
-
 int64_t integer_in(const json::value& v, std::string_view name) {
   return static_cast<int64_t>(number_in(v, name));
 }
 
 PodUsage read_pod(const json::value& v) {
-  PodUsage pod{text_in(v, "namespace"), text_in(v, "name"), integer_in(v, "windowMs"), {}};
+  PodUsage pod{string_in(v, "namespace"), string_in(v, "name"), integer_in(v, "windowMs"), {}};
   for (const json::value& c : array_in(v, "containers")) {
-    ContainerUsage container{text_in(c, "name"), {}, integer_in(c, "memoryBytes")};
+    ContainerUsage container{string_in(c, "name"), {}, integer_in(c, "memoryBytes")};
     if (c.is_object() && c.as_object().contains("cpuMilli"))
       container.cpu_milli = integer_in(c, "cpuMilli");
     pod.containers.push_back(std::move(container));

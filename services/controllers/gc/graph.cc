@@ -2,17 +2,13 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/hex.h"
 #include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus::controllers::gc {
 namespace {
 
 constexpr size_t kDigits = 32;
-
-int digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 uint64_t hash(std::string_view text, uint64_t seed) {
   for (char c : text) seed = (seed ^ static_cast<unsigned char>(c)) * 1099511628211u;
@@ -25,7 +21,7 @@ Uid Uid::of(std::string_view text) {
   Uid out;
   size_t digits = 0;
   for (char c : text) {
-    int d = digit(c);
+    int d = hex_value(c, HexCase::kLower);
     if (c == '-') continue;
     if (d < 0 || digits == kDigits)
       return {hash(text, 14695981039346656037u), hash(text, 1099511628211u)};

@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/hex.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/gateway/api/format.h"
@@ -18,13 +19,7 @@ std::string entity_tag(const std::string& body) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned size = 0;
   EVP_Digest(body.data(), body.size(), digest, &size, EVP_sha256(), nullptr);
-  static const char* kHex = "0123456789ABCDEF";
-  std::string out = "\"";
-  for (unsigned i = 0; i < size; ++i) {
-    out += kHex[digest[i] >> 4];
-    out += kHex[digest[i] & 15];
-  }
-  return out + "\"";
+  return '"' + to_hex({digest, size}, HexCase::kUpper) + '"';
 }
 
 }  // namespace

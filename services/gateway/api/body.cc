@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/versions/convert.h"
@@ -40,13 +41,8 @@ Result<json::value> value_of(const HttpRequest& request, const schema::Registry&
                    type + "\"");
 }
 
-std::string text(const json::object& o, std::string_view field) {
-  const json::value* v = o.if_contains(field);
-  return v && v->is_string() ? std::string(v->as_string()) : "";
-}
-
 Status check_type(const json::object& body, const schema::KindInfo& kind) {
-  std::string api_version = text(body, "apiVersion"), name = text(body, "kind");
+  std::string api_version = string_in(body, "apiVersion"), name = string_in(body, "kind");
   if ((!api_version.empty() && api_version != kind.api_version()) ||
       (!name.empty() && name != kind.kind)) {
     return Error(Code::kBadRequest, name + " in version \"" + api_version +
@@ -77,9 +73,7 @@ Result<ObjectBody> read_object(const HttpRequest& request, const ResourcePath& p
     out.object = *std::move(bytes);
   }
   for (codec::Problem& p : problems) out.problems.push_back(std::move(p.message));
-  if (const json::value* m = value->as_object().if_contains("metadata"); m && m->is_object()) {
-    out.name = text(m->as_object(), "name");
-  }
+  out.name = text_in(value_in(*value, "metadata"), "name");
   return out;
 }
 

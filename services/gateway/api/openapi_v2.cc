@@ -2,6 +2,8 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/json_fields.h"
+
 namespace kubus::gateway {
 namespace {
 
@@ -148,11 +150,6 @@ Message inside(uint32_t field, const Message& value) {
   return out;
 }
 
-bool is_true(const json::object& from, std::string_view name) {
-  const json::value* v = from.if_contains(name);
-  return v && v->is_bool() && v->as_bool();
-}
-
 Message schema_message(const json::object& s) {
   Message out;
   out.texts(1, s, "$ref");
@@ -188,16 +185,16 @@ Message parameter_message(const json::object& p) {
   if (in == "body") {
     out.texts(2, p, "name");
     out.texts(3, p, "in");
-    out.flag(4, is_true(p, "required"));
+    out.flag(4, flag_in(p, "required"));
     out.message(5, schema_message(p.at("schema").as_object()));
     return inside(1, inside(1, out));
   }
   bool query = in == "query";
-  out.flag(1, is_true(p, "required"));
+  out.flag(1, flag_in(p, "required"));
   out.texts(2, p, "in");
   out.texts(4, p, "name");
   out.texts(query ? 6 : 5, p, "type");
-  out.flag(query ? 20 : 19, is_true(p, "uniqueItems"));
+  out.flag(query ? 20 : 19, flag_in(p, "uniqueItems"));
   return inside(1, inside(2, inside(query ? 3 : 4, out)));
 }
 
@@ -235,20 +232,15 @@ Message path_message(const json::object& path) {
   return out;
 }
 
-json::object& child(json::object* of, std::string_view name) {
-  json::value& v = (*of)[name];
-  return v.is_object() ? v.as_object() : v.emplace_object();
-}
-
 }  // namespace
 
 void add_to_openapi_v2(const json::object& v3, json::object* v2) {
   (*v2)["swagger"] = "2.0";
   (*v2)["info"] = v3.at("info");
-  json::object& paths = child(v2, "paths");
+  json::object& paths = make_object(*v2, "paths");
   for (const auto& [name, path] : v3.at("paths").as_object())
     paths[name] = v2_path(path.as_object());
-  json::object& definitions = child(v2, "definitions");  // may move `paths`
+  json::object& definitions = make_object(*v2, "definitions");  // may move `paths`
   for (const auto& [name, schema] : v3.at("components").at("schemas").as_object())
     definitions[name] = v2_schema(schema);
 }

@@ -3,17 +3,18 @@
 #include <algorithm>
 #include <cctype>
 
+#include "schemas/lib/base/hex.h"
+
 namespace kubus::store {
 
 std::string shown_key(std::string_view key) {
-  static constexpr char kDigits[] = "0123456789abcdef";
   std::string out = "\"";
   for (char c : key) {
     auto byte = static_cast<uint8_t>(c);
     if (byte > 0x20 && byte < 0x7f && c != '\\' && c != '"') {
       out += c;
     } else {
-      out += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+      append_hex("\\x", byte, &out);
     }
   }
   return out + '"';

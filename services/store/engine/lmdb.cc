@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "schemas/lib/base/check.h"
-#include "services/store/files/durable.h"
+#include "services/common/os/files.h"
 #include "services/store/journal/crc32c.h"
 
 namespace kubus::store {

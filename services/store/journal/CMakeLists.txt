@@ -1,1 +1,1 @@
-component(store_journal DEPS kubus_base kubus_history kubus_history_file kubus_store_files OpenSSL::Crypto fmt::fmt)
+component(store_journal DEPS kubus_base kubus_history kubus_history_file kubus_os OpenSSL::Crypto fmt::fmt)

@@ -1,6 +1,7 @@
 // Image: its name and digest, and what nodes can change.
 #include <algorithm>
 
+#include "schemas/lib/base/hex.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
 
@@ -12,8 +13,7 @@ constexpr std::string_view kNodeActor = "images:";
 std::string check_digest(std::string_view text) {
   constexpr std::string_view kAlgorithm = "sha256:";
   constexpr size_t kHexDigits = 64;
-  bool valid = text.starts_with(kAlgorithm) && text.size() == kAlgorithm.size() + kHexDigits &&
-               text.find_first_not_of("0123456789abcdef", kAlgorithm.size()) == text.npos;
+  bool valid = text.starts_with(kAlgorithm) && is_hex(text.substr(kAlgorithm.size()), kHexDigits);
   return valid ? "" : "must be sha256: and 64 hexadecimal digits";
 }
 

@@ -9,9 +9,13 @@
 #include <string>
 #include <string_view>
 
+#include "schemas/lib/base/json_fields.h"
+
 namespace kubus::store::kinds {
 
 namespace json = boost::json;
+using kubus::array_in, kubus::flag_in, kubus::make_array, kubus::make_object, kubus::number_in,
+    kubus::object_in, kubus::text_in;
 
 inline const json::value* find(const json::object& o, std::string_view key) {
   const json::value* v = o.if_contains(key);
@@ -21,18 +25,6 @@ inline bool has(const json::object& o, std::string_view key) {
   return find(o, key) != nullptr;
 }
 
-inline const json::object& object_in(const json::object& o, std::string_view key) {
-  static const json::object kNone;
-  const json::value* v = o.if_contains(key);
-  const json::object* found = v == nullptr ? nullptr : v->if_object();
-  return found == nullptr ? kNone : *found;
-}
-inline const json::array& array_in(const json::object& o, std::string_view key) {
-  static const json::array kNone;
-  const json::value* v = o.if_contains(key);
-  const json::array* found = v == nullptr ? nullptr : v->if_array();
-  return found == nullptr ? kNone : *found;
-}
 inline const json::object& object_of(const json::value& v) {
   static const json::object kNone;
   const json::object* found = v.if_object();
@@ -41,32 +33,7 @@ inline const json::object& object_of(const json::value& v) {
 inline std::string_view text_of(const json::value& v) {
   return v.is_string() ? std::string_view(v.get_string()) : std::string_view();
 }
-inline std::string_view text_in(const json::object& o, std::string_view key) {
-  const json::value* v = o.if_contains(key);
-  return v == nullptr ? std::string_view() : text_of(*v);
-}
-inline int64_t number_in(const json::object& o, std::string_view key, int64_t otherwise = 0) {
-  const json::value* v = o.if_contains(key);
-  if (v == nullptr) return otherwise;
-  if (v->is_int64()) return v->get_int64();
-  return v->is_uint64() ? static_cast<int64_t>(v->get_uint64()) : otherwise;
-}
-inline bool flag_in(const json::object& o, std::string_view key, bool otherwise = false) {
-  const json::value* v = o.if_contains(key);
-  return v == nullptr || !v->is_bool() ? otherwise : v->get_bool();
-}
 
-// Returns the object or array at the key; creates it if absent.
-inline json::object& make_object(json::object& o, std::string_view key) {
-  json::value& v = o[key];
-  if (!v.is_object()) v = json::object(o.storage());
-  return v.get_object();
-}
-inline json::array& make_array(json::object& o, std::string_view key) {
-  json::value& v = o[key];
-  if (!v.is_array()) v = json::array(o.storage());
-  return v.get_array();
-}
 inline json::object* object_at(json::object& o, std::string_view key) {
   json::value* v = o.if_contains(key);
   return v == nullptr ? nullptr : v->if_object();

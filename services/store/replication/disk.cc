@@ -11,7 +11,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "services/store/files/durable.h"
+#include "services/common/os/files.h"
 
 namespace kubus::store {
 namespace {

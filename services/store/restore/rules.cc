@@ -1,9 +1,7 @@
 #include "services/store/restore/rules.h"
 
-#include <fstream>
-#include <iterator>
-
 #include "schemas/lib/codec/codec.h"
+#include "services/common/os/files.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/kinds.h"
 
@@ -20,9 +18,9 @@ Indexed indexed_of(const schema::KindInfo& kind, ByteView object) {
 }
 
 Result<secrets::KeyRing> read_keys(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return Error(Code::kBadRequest, "cannot read " + path);
-  auto keys = secrets::KeyRing::parse(std::string(std::istreambuf_iterator<char>(in), {}));
+  auto text = read_file(path, Code::kBadRequest);
+  if (!text) return text.error();
+  auto keys = secrets::KeyRing::parse(*text);
   if (!keys) return Error(keys.error().code, path + ", " + keys.error().message);
   return keys;
 }

@@ -1,1 +1,0 @@
-component(store_files SRCS durable.cc DEPS kubus_base)
