@@ -12,7 +12,7 @@ Result<std::unique_ptr<bridge::Sink>> make_sink(
     std::vector<std::unique_ptr<bridge::HttpClient>>* clients) {
   bus::Ports ports = host.ports();
   if (const auto* webhook = std::get_if<bridge::WebhookConfig>(&route.sink)) {
-    auto client = bridge::make_http_client(host.loop(), ports.clock, webhook->tls);
+    auto client = bridge::make_http_client(host.loop(), webhook->tls);
     if (!client) return client.error();
     clients->push_back(*std::move(client));
     return std::unique_ptr<bridge::Sink>(

@@ -1,8 +1,7 @@
-// HTTP/1.1 and TLS on Boost.Beast: the bridge's only sockets. A connection is kept for the next
-// request to the same server. Loop thread only.
+// HttpClient on the common HTTP client: the bridge's only sockets. A connection is kept for the
+// next request to the same server. Loop thread only.
 #pragma once
 
-#include "bus/ports/clock.h"
 #include "services/bridge/http/http_client.h"
 
 namespace boost::asio {
@@ -18,6 +17,6 @@ struct TlsOptions {
 
 // Errors: files that cannot be read.
 Result<std::unique_ptr<HttpClient>> make_http_client(boost::asio::io_context& loop,
-                                                     bus::Clock& clock, const TlsOptions& options);
+                                                     const TlsOptions& options);
 
 }  // namespace kubus::bridge

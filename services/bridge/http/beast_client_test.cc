@@ -10,8 +10,6 @@
 #include <fstream>
 #include <functional>
 
-#include "bus/host/loop_clock.h"
-
 namespace kubus::bridge {
 namespace {
 
@@ -75,8 +73,8 @@ class Server {
 };
 
 struct BeastClientTest : ::testing::Test {
-  BeastClientTest() : server(loop), clock(loop) {
-    client = std::move(make_http_client(loop, clock, {}).value());
+  BeastClientTest() : server(loop) {
+    client = std::move(make_http_client(loop, {}).value());
     server.answer = [](const auto&) { return "HTTP/1.1 204 No Content\r\n\r\n"; };
   }
   Result<HttpAnswer> post(HttpPost request) {
@@ -95,7 +93,6 @@ struct BeastClientTest : ::testing::Test {
 
   asio::io_context loop;
   Server server;
-  bus::LoopClock clock;
   std::unique_ptr<HttpClient> client;
 };
 
@@ -187,7 +184,7 @@ TEST_F(BeastClientTest, ATlsServerMustProveItself) {
   request.url.tls = true;  // and it speaks none
   request.timeout = std::chrono::milliseconds(200);
   EXPECT_FALSE(post(request).ok());
-  EXPECT_FALSE(make_http_client(loop, clock, {.ca_file = "/none"}).ok());
+  EXPECT_FALSE(make_http_client(loop, {.ca_file = "/none"}).ok());
 }
 
 }  // namespace

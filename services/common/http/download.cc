@@ -3,11 +3,11 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/beast/ssl.hpp>
@@ -25,11 +25,14 @@ namespace asio = boost::asio;
 namespace beast = boost::beast;
 using tcp = asio::ip::tcp;
 using boost::system::error_code;
+using Authority = DownloadOptions::Authority;
 
 constexpr size_t kPieceBytes = 256 << 10;
 constexpr unsigned kHttp11 = 11;
 
-Result<tcp::endpoint> endpoint_of(const std::string& server) {
+Result<ClientRequest> request_to(const std::string& server, const char* method,
+                                 const std::string& target, const Headers& headers,
+                                 std::string body) {
   size_t colon = server.rfind(':');
   uint16_t port = 0;
   error_code code;
@@ -38,7 +41,10 @@ Result<tcp::endpoint> endpoint_of(const std::string& server) {
   bool valid = !code && colon != std::string::npos &&
                std::from_chars(server.data() + colon + 1, end, port).ptr == end && port > 0;
   if (!valid) return Error(Code::kBadRequest, "\"" + server + "\" isn't ADDRESS:PORT");
-  return tcp::endpoint(address, port);
+  Headers all{{"Host", server}, {"Connection", "close"}};
+  all.insert(all.end(), headers.begin(), headers.end());
+  return ClientRequest{true,   address.to_string(), std::to_string(port), method,
+                       target, std::move(all),      std::move(body)};
 }
 
 // Returns whether the only fault is an unknown authority that `trusts` accepts.
@@ -55,6 +61,16 @@ bool accept_authority(X509_STORE_CTX* chain,
   return true;
 }
 
+struct ClientConnection {
+  ClientConnection(asio::io_context& loop, asio::ssl::context& tls, std::string to)
+      : server(std::move(to)), stream(loop, tls) {}
+  std::string server;
+  beast::ssl_stream<beast::tcp_stream> stream;  // plain HTTP uses its lower layer
+  beast::flat_buffer buffer;
+};
+
+class Transfer;
+
 }  // namespace
 
 struct Downloader::Impl {
@@ -67,8 +83,12 @@ struct Downloader::Impl {
       return Error(Code::kUnavailable, file + ": " + code.message());
     };
     asio::ssl::context fresh(asio::ssl::context::tls_client);
+    if (options.authority == Authority::kAny) return {};  // a new context verifies nothing
     SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
-    if (!options.trusts && fresh.load_verify_file(options.ca_file, code))
+    if (options.authority == Authority::kSystem && fresh.set_default_verify_paths(code))
+      return failed("the system's authorities");
+    if (options.authority == Authority::kGiven && !options.trusts &&
+        fresh.load_verify_file(options.ca_file, code))
       return failed(options.ca_file);
     if (!options.certificate_file.empty()) {
       if (fresh.use_certificate_chain_file(options.certificate_file, code))
@@ -83,149 +103,227 @@ struct Downloader::Impl {
 
   // Keeps the previous files while they are being replaced.
   asio::ssl::context& current_tls() {
-    (void)set_tls();
+    if (options.rereads_files) (void)set_tls();
     return tls;
   }
 
   asio::io_context& loop;
   DownloadOptions options;
   asio::ssl::context tls;
+  std::shared_ptr<ClientConnection> idle;
+  std::vector<std::weak_ptr<Transfer>> fetches;
 };
 
 namespace {
 
+// A request and its answer. Exists while an operation is pending or a Download refers to it.
 class Transfer : public std::enable_shared_from_this<Transfer> {
  public:
-  Transfer(Downloader::Impl& owner, Downloader::Handlers handlers)
-      : stream_(owner.loop, owner.current_tls()),
-        max_silence_(owner.options.max_silence),
-        trusts_(owner.options.trusts),
-        handlers_(std::move(handlers)) {
-    parser_.body_limit(std::numeric_limits<uint64_t>::max());
-  }
+  Transfer(std::shared_ptr<Downloader::Impl> owner, Downloader::Handlers handlers,
+           size_t max_body = SIZE_MAX)
+      : owner_(std::move(owner)),
+        options_(owner_->options),
+        handlers_(std::move(handlers)),
+        wanted_(max_body),
+        resolver_(owner_->loop),
+        deadline_(owner_->loop) {}
 
-  using Message = beast::http::request<beast::http::string_body>;
-  void start(const std::string& server, Message request, const Headers& headers);
+  void start(Result<ClientRequest> request);
   void pause(bool on) {
     paused_ = on;
-    if (!on && waiting_) read();
+    if (!on && waiting_ && handlers_.end) read();
   }
   void drop() {
     handlers_ = {};
-    beast::get_lowest_layer(stream_).close();
+    resolver_.cancel();
+    deadline_.cancel();
+    if (!connection_) return;
+    error_code ignored;
+    socket().socket().shutdown(tcp::socket::shutdown_both, ignored);
+    socket().close();
   }
 
  private:
   // Returns a callback that continues with `next` unless the step failed or nobody waits any more.
-  auto then(const char* step, void (Transfer::*next)()) {
-    return [self = shared_from_this(), step, next](error_code code, auto&&...) {
+  auto then(std::string step, void (Transfer::*next)()) {
+    return [self = shared_from_this(), in_use = connection_, step = std::move(step), next](
+               error_code code, auto&&...) {
       if (!self->handlers_.end) return;
-      if (code)
-        return self->finish(Error(Code::kUnavailable, step + (": " + self->describe(code))));
+      if (code) return self->fail(step, code);
       (self.get()->*next)();
     };
   }
-  std::string describe(const error_code& code) {
-    long fault = SSL_get_verify_result(stream_.native_handle());
-    if (fault == X509_V_OK) return code.message();
-    bool time = fault == X509_V_ERR_CERT_NOT_YET_VALID || fault == X509_V_ERR_CERT_HAS_EXPIRED;
-    return code.message() + ": " + X509_verify_cert_error_string(fault) +
-           (time ? "; check the clocks of both machines" : "");
+  // Starts an operation on the stream that carries HTTP.
+  void with_stream(auto operation) {
+    limit_silence();
+    request_.tls ? operation(connection_->stream) : operation(socket());
   }
-  void limit_silence() { beast::get_lowest_layer(stream_).expires_after(max_silence_); }
+  beast::tcp_stream& socket() { return connection_->stream.next_layer(); }
+  std::string server() const {
+    return request_.host + ":" + request_.port + (request_.tls ? "s" : "");
+  }
+  void limit_silence() {
+    if (!request_.timeout) socket().expires_after(options_.max_silence);
+  }
+  void connect();
   void shake_hands();
   void send();
   void read_header();
   void on_header();
   void read();
   void on_read(error_code code);
+  void fail(const std::string& step, const error_code& code);
   void finish(Status status);
 
-  beast::ssl_stream<beast::tcp_stream> stream_;
-  std::chrono::milliseconds max_silence_;
-  std::function<bool(const std::string&)> trusts_;
+  std::shared_ptr<Downloader::Impl> owner_;
+  const DownloadOptions& options_;
   Downloader::Handlers handlers_;
-  Message request_;
-  beast::http::response_parser<beast::http::buffer_body> parser_;
-  beast::flat_buffer buffer_;
-  std::array<char, kPieceBytes> piece_;
-  bool paused_ = false, waiting_ = false;
+  size_t wanted_;  // further bytes of the body
+  tcp::resolver resolver_;
+  asio::steady_timer deadline_;
+  ClientRequest request_;
+  std::shared_ptr<ClientConnection> connection_;
+  beast::http::request<beast::http::string_body> message_;
+  std::optional<beast::http::response_parser<beast::http::buffer_body>> parser_;
+  std::unique_ptr<char[]> piece_;
+  bool reused_ = false, paused_ = false, waiting_ = false;
 };
 
-void Transfer::start(const std::string& server, Message request, const Headers& headers) {
-  request_ = std::move(request);
-  request_.prepare_payload();
-  request_.set(beast::http::field::host, server);
-  request_.set(beast::http::field::connection, "close");
-  for (const auto& [name, value] : headers) request_.set(name, value);
-  auto endpoint = endpoint_of(server);
-  if (!endpoint) {
-    asio::post(stream_.get_executor(), [self = shared_from_this(), error = endpoint.error()] {
+void Transfer::start(Result<ClientRequest> request) {
+  if (!request) {
+    return asio::post(owner_->loop, [self = shared_from_this(), error = request.error()] {
       if (self->handlers_.end) self->finish(error);
     });
-    return;
   }
-  asio::ssl::host_name_verification named(endpoint->address().to_string());
-  stream_.set_verify_callback([this, named](bool good, asio::ssl::verify_context& chain) {
-    return named(good || accept_authority(chain.native_handle(), trusts_), chain);
-  });
-  limit_silence();
-  beast::get_lowest_layer(stream_).async_connect(*endpoint,
-                                                 then("connecting", &Transfer::shake_hands));
+  request_ = *std::move(request);
+  message_ = {beast::http::verb::get, request_.target, kHttp11, std::move(request_.body)};
+  for (const auto& [name, value] : request_.headers) message_.set(name, value);
+  if (!request_.method.empty() && request_.method != "GET") {
+    message_.method_string(request_.method);
+    message_.prepare_payload();
+  }
+  if (request_.timeout) {
+    deadline_.expires_after(*request_.timeout);
+    deadline_.async_wait([self = shared_from_this()](error_code code) {
+      if (!code && self->handlers_.end) self->finish(Error(Code::kTimeout, "timed out"));
+    });
+  }
+  connection_ = std::exchange(owner_->idle, nullptr);
+  reused_ = connection_ && connection_->server == server();
+  reused_ ? send() : connect();
+}
+
+void Transfer::connect() {
+  reused_ = false;
+  connection_ = std::make_shared<ClientConnection>(owner_->loop, owner_->current_tls(), server());
+  auto connect_to = [this](const auto& endpoints) {
+    limit_silence();
+    socket().async_connect(endpoints, then(options_.steps.connect, &Transfer::shake_hands));
+  };
+  error_code is_name;
+  auto address = asio::ip::make_address(request_.host, is_name);
+  if (!is_name)  // the resolver would start a thread
+    return connect_to(tcp::endpoint(
+        address, static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10))));
+  if (options_.authority != Authority::kAny)
+    SSL_set_tlsext_host_name(connection_->stream.native_handle(), request_.host.c_str());
+  resolver_.async_resolve(request_.host, request_.port,
+                          [self = shared_from_this(), connect_to](
+                              error_code code, const tcp::resolver::results_type& found) {
+                            if (!self->handlers_.end) return;
+                            if (code)
+                              return self->fail(
+                                  self->options_.steps.resolve + " " + self->request_.host, code);
+                            connect_to(found);
+                          });
 }
 
 void Transfer::shake_hands() {
+  if (request_.method.empty()) return finish({});
+  error_code ignored;
+  socket().socket().set_option(tcp::no_delay(true), ignored);
+  if (!request_.tls) return send();
+  if (options_.authority != Authority::kAny) {
+    connection_->stream.set_verify_callback(
+        [trusts = options_.trusts, named = asio::ssl::host_name_verification(request_.host)](
+            bool good, asio::ssl::verify_context& chain) {
+          return named(good || accept_authority(chain.native_handle(), trusts), chain);
+        });
+  }
   limit_silence();
-  stream_.async_handshake(asio::ssl::stream_base::client, then("TLS", &Transfer::send));
+  connection_->stream.async_handshake(asio::ssl::stream_base::client, then("TLS", &Transfer::send));
 }
 
 void Transfer::send() {
-  limit_silence();
-  beast::http::async_write(stream_, request_, then("sending", &Transfer::read_header));
+  parser_.emplace();
+  parser_->header_limit(options_.max_header_bytes);
+  parser_->body_limit(std::numeric_limits<uint64_t>::max());
+  with_stream([this](auto& stream) {
+    beast::http::async_write(stream, message_, then(options_.steps.send, &Transfer::read_header));
+  });
 }
 
 void Transfer::read_header() {
-  limit_silence();
-  beast::http::async_read_header(stream_, buffer_, parser_,
-                                 then("waiting for the answer", &Transfer::on_header));
+  with_stream([this](auto& stream) {
+    beast::http::async_read_header(stream, connection_->buffer, *parser_,
+                                   then(options_.steps.wait, &Transfer::on_header));
+  });
 }
 
 void Transfer::on_header() {
   Headers headers;
-  for (const auto& field : parser_.get())
+  for (const auto& field : parser_->get())
     headers.emplace_back(
         to_lower(std::string_view(field.name_string().data(), field.name_string().size())),
         std::string(field.value()));
   auto begin = std::move(handlers_.begin);
-  begin(static_cast<int>(parser_.get().result_int()), headers);
+  begin(static_cast<int>(parser_->get().result_int()), headers);
   if (handlers_.end) read();
 }
 
 void Transfer::read() {
   waiting_ = paused_;
   if (paused_) return;
-  if (parser_.is_done()) return finish({});
-  parser_.get().body().data = piece_.data();
-  parser_.get().body().size = piece_.size();
-  limit_silence();
-  beast::http::async_read_some(
-      stream_, buffer_, parser_,
-      [self = shared_from_this()](error_code code, size_t) { self->on_read(code); });
+  if (options_.keeps_connection && parser_->is_done() && parser_->get().keep_alive())
+    owner_->idle = std::exchange(connection_, nullptr);
+  if (parser_->is_done() || wanted_ == 0) return finish({});
+  if (!piece_) piece_ = std::make_unique_for_overwrite<char[]>(std::min(wanted_, kPieceBytes));
+  parser_->get().body().data = piece_.get();
+  parser_->get().body().size = std::min(wanted_, kPieceBytes);
+  with_stream([this](auto& stream) {
+    beast::http::async_read_some(
+        stream, connection_->buffer, *parser_,
+        [self = shared_from_this()](error_code code, size_t) { self->on_read(code); });
+  });
 }
 
 void Transfer::on_read(error_code code) {
   if (!handlers_.end) return;
   if (code == beast::http::error::need_buffer) code = {};
-  size_t n = piece_.size() - parser_.get().body().size;
+  size_t n = std::min(wanted_, kPieceBytes) - parser_->get().body().size;
+  wanted_ -= n;
   // A copy, because the function may end this.
   if (n > 0) {
     auto data = handlers_.data;
-    data({piece_.data(), n});
+    data({piece_.get(), n});
   }
   if (!handlers_.end) return;
   if (code) return finish(Error(Code::kUnavailable, "reading: " + code.message()));
-  beast::get_lowest_layer(stream_).expires_never();
+  socket().expires_never();
   read();
+}
+
+void Transfer::fail(const std::string& step, const error_code& code) {
+  // A connection that was kept may have been closed meanwhile: that says nothing about the server.
+  if (reused_ && !parser_->got_some()) return connect();
+  std::string why = step + ": " + code.message();
+  long fault = SSL_get_verify_result(connection_->stream.native_handle());
+  if (fault != X509_V_OK && options_.authority != Authority::kAny) {
+    why.append(": ").append(X509_verify_cert_error_string(fault));
+    if (fault == X509_V_ERR_CERT_NOT_YET_VALID || fault == X509_V_ERR_CERT_HAS_EXPIRED)
+      why += "; check the clocks of both machines";
+  }
+  finish(Error(Code::kUnavailable, why));
 }
 
 void Transfer::finish(Status status) {
@@ -236,7 +334,11 @@ void Transfer::finish(Status status) {
 
 class DownloadHandle final : public Download {
  public:
-  explicit DownloadHandle(std::shared_ptr<Transfer> transfer) : transfer_(std::move(transfer)) {}
+  DownloadHandle(std::shared_ptr<Downloader::Impl> owner, Result<ClientRequest> request,
+                 Downloader::Handlers handlers)
+      : transfer_(std::make_shared<Transfer>(std::move(owner), std::move(handlers))) {
+    transfer_->start(std::move(request));
+  }
   ~DownloadHandle() override { transfer_->drop(); }
   void pause(bool on) override { transfer_->pause(on); }
 
@@ -246,29 +348,56 @@ class DownloadHandle final : public Download {
 
 }  // namespace
 
-Downloader::Downloader(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Downloader::~Downloader() = default;
+std::string ClientAnswer::header(std::string_view name) const {
+  for (const auto& [each, value] : headers) {
+    if (each == name) return value;
+  }
+  return "";
+}
+
+Downloader::Downloader(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Downloader::~Downloader() {
+  for (const auto& weak : impl_->fetches) {
+    if (auto transfer = weak.lock()) transfer->drop();
+  }
+}
 
 Result<std::unique_ptr<Downloader>> Downloader::create(asio::io_context& loop,
                                                        DownloadOptions options) {
-  auto impl = std::make_unique<Impl>(loop, std::move(options));
+  auto impl = std::make_shared<Impl>(loop, std::move(options));
   if (Status s = impl->set_tls(); !s) return s.error();
   return std::unique_ptr<Downloader>(new Downloader(std::move(impl)));
 }
 
 std::unique_ptr<Download> Downloader::get(const std::string& server, const std::string& target,
                                           const Headers& headers, Handlers handlers) {
-  auto transfer = std::make_shared<Transfer>(*impl_, std::move(handlers));
-  transfer->start(server, {beast::http::verb::get, target, kHttp11}, headers);
-  return std::make_unique<DownloadHandle>(std::move(transfer));
+  return std::make_unique<DownloadHandle>(impl_, request_to(server, "GET", target, headers, ""),
+                                          std::move(handlers));
 }
 
 std::unique_ptr<Download> Downloader::post(const std::string& server, const std::string& target,
                                            const Headers& headers, std::string body,
                                            Handlers handlers) {
-  auto transfer = std::make_shared<Transfer>(*impl_, std::move(handlers));
-  transfer->start(server, {beast::http::verb::post, target, kHttp11, std::move(body)}, headers);
-  return std::make_unique<DownloadHandle>(std::move(transfer));
+  return std::make_unique<DownloadHandle>(
+      impl_, request_to(server, "POST", target, headers, std::move(body)), std::move(handlers));
+}
+
+void Downloader::fetch(Result<ClientRequest> request, size_t max_body,
+                       std::function<void(Result<ClientAnswer>)> done) {
+  auto answer = std::make_shared<ClientAnswer>();
+  Handlers handlers{
+      .begin =
+          [answer](int status, const Headers& headers) {
+            *answer = {status, headers, ""};
+          },
+      .data = [answer](std::string_view part) { answer->body += part; },
+      .end = [answer, done = std::move(done)](
+                 const Status& s) { s ? done(std::move(*answer)) : done(s.error()); }};
+  auto transfer = std::make_shared<Transfer>(impl_, std::move(handlers), max_body);
+  std::erase_if(impl_->fetches, [](const auto& weak) { return weak.expired(); });
+  impl_->fetches.push_back(transfer);
+  transfer->start(std::move(request));
 }
 
 }  // namespace kubus::http

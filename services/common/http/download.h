@@ -1,9 +1,10 @@
-// Requests over HTTPS whose answers arrive in parts. Loop thread only.
+// The HTTP client: requests whose answers arrive in parts or at once. Loop thread only.
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,7 +13,6 @@
 
 namespace kubus::http {
 
-// The files are read for each request, because certificates are renewed.
 struct DownloadOptions {
   std::string ca_file;                     // of the servers' authority
   std::string certificate_file, key_file;  // shown to the servers; "" : none
@@ -20,6 +20,34 @@ struct DownloadOptions {
   std::chrono::milliseconds max_silence = std::chrono::seconds(10);
   // Instead of ca_file: decides about the authority, PEM, that a server sends with its certificate.
   std::function<bool(const std::string&)> trusts = {};
+  // Whose certificates count: those of ca_file or `trusts`, of the system's authorities, or all.
+  enum class Authority { kGiven, kSystem, kAny } authority = Authority::kGiven;
+  bool rereads_files = true;      // for each connection, because certificates are renewed
+  bool keeps_connection = false;  // for the next request to the same server
+  uint32_t max_header_bytes = 8 << 10;
+  // An error's message starts with the step that failed.
+  struct {
+    std::string resolve = "resolving", connect = "connecting", send = "sending",
+                wait = "waiting for the answer";
+  } steps = {};
+};
+
+struct ClientRequest {
+  bool tls = true;
+  std::string host, port;      // an address or a name; a number
+  std::string method, target;  // no method: only connects
+  Headers headers = {};        // with Host
+  std::string body = {};
+  // For the entire request, instead of max_silence. Then the error is kTimeout.
+  std::optional<std::chrono::nanoseconds> timeout = {};
+};
+
+struct ClientAnswer {
+  int status = 0;
+  Headers headers;  // names in lower case
+  std::string body;
+  // The first value; "" if there is none.
+  std::string header(std::string_view name) const;
 };
 
 // An answer on its way. Destroying it ends the connection, without a callback.
@@ -48,12 +76,16 @@ class Downloader {
                                 const Headers& headers, Handlers handlers);
   std::unique_ptr<Download> post(const std::string& server, const std::string& target,
                                  const Headers& headers, std::string body, Handlers handlers);
+  // Reads the body only until it has `max_body` bytes. `done` runs once, also for an error in
+  // place of the request, but never before this has returned or after the client is destroyed.
+  void fetch(Result<ClientRequest> request, size_t max_body,
+             std::function<void(Result<ClientAnswer>)> done);
 
   struct Impl;
 
  private:
-  explicit Downloader(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit Downloader(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
 };
 
 }  // namespace kubus::http
