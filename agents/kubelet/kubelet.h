@@ -46,6 +46,10 @@ class Kubelet {
           stream::StreamHost* streams = nullptr);
   ~Kubelet();
 
+  // See PodWorkers.
+  std::optional<int64_t> pause(int64_t seconds) { return workers_.pause(seconds); }
+  void resume() { workers_.resume(); }
+
  private:
   void on_pod(const kit::Informer::Change& change);
   void on_notice(const kit::EventView* event);

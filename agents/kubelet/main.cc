@@ -7,6 +7,7 @@
 #include "agents/kubelet/probes/edge/socket_network.h"
 #include "bus/host/program.h"
 #include "services/common/bytestream/server.h"
+#include "services/common/os/stop_request.h"
 
 namespace {
 
@@ -30,6 +31,32 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
                               .windows = options.hollow_windows});
   return host.run();
 }
+
+// Pauses the Pods while `kubus down` requests it.
+class StopListener {
+ public:
+  StopListener(bus::Clock& clock, kubelet::Kubelet& kubelet, std::string dir)
+      : clock_(clock), kubelet_(kubelet), dir_(std::move(dir)) {
+    check();
+  }
+
+ private:
+  void check() {
+    constexpr std::chrono::milliseconds kIdle{500}, kStopping{100};
+    std::optional<int64_t> seconds = read_stop_request(dir_);
+    if (!seconds) {
+      kubelet_.resume();
+    } else if (auto running = kubelet_.pause(*seconds)) {
+      answer_stop_request(dir_, *running);
+    }
+    timer_ = clock_.after(seconds ? kStopping : kIdle, [this] { check(); });
+  }
+
+  bus::Clock& clock_;
+  kubelet::Kubelet& kubelet_;
+  std::string dir_;
+  std::unique_ptr<bus::Timer> timer_;
+};
 
 }  // namespace
 
@@ -61,5 +88,6 @@ int main(int argc, char** argv) {
       kubelet::make_device_plugins(host.loop(), settings.state_dir + "/device-plugins", post);
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
+  StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);
   return host.run();
 }

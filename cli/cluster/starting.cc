@@ -1,11 +1,41 @@
 #include "cli/cluster/starting.h"
 
+#include <unistd.h>
+
+#include <cstdio>
+
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/preflight.h"
 #include "agents/machine/supervisor/background.h"
+#include "agents/machine/supervisor/systemd.h"
 #include "cli/cluster/readiness.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli {
+namespace {
+
+Status start_in_background(const ClusterConfig& config, const Layout& layout) {
+  if (!controlled_service().empty()) {
+    Status started = start_supervisor(layout);
+    if (!started || config.node.empty()) return started;
+    if (Status s = protect_pods(layout); !s)
+      std::fprintf(stderr, "warning: a shutdown will kill the Pods: %s\n",
+                   s.error().message.c_str());
+    return {};
+  }
+  if (can_use_systemd()) {
+    auto unit = start_service(layout);
+    if (!unit) return unit.error();
+    std::printf("  service    %s\n", unit->c_str());
+    return {};
+  }
+  if (::geteuid() != 0 && exists("/run/systemd/system") &&
+      own_variables().contains("XDG_SESSION_ID"))
+    std::printf("  note       without root there is no service: a logout may end the cluster\n");
+  return start_supervisor(layout);
+}
+
+}  // namespace
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
   load_kernel_modules(config);
@@ -21,7 +51,7 @@ Status start_prepared(const ClusterConfig& config, const Layout& layout, int sec
   if (!config.ingress) {
     if (Status s = stop_haproxy(layout); !s) return s;
   }
-  if (Status s = start_supervisor(layout); !s) return s;
+  if (Status s = start_in_background(config, layout); !s) return s;
   return wait_until_ready(layout, config, seconds);
 }
 

@@ -9,8 +9,8 @@ namespace kubus::cli {
 
 // kUnavailable lists what this machine lacks for its part of the cluster, with remedies.
 Status check_ready(const ClusterConfig& config, const Layout& layout);
-// Starts the processes of a prepared state directory, and waits up to `seconds` until they answer
-// and the node is Ready; 0: doesn't wait.
+// Starts the processes of a prepared state directory, under a service if systemd runs, and waits up
+// to `seconds` until they answer and the node is Ready; 0: doesn't wait.
 Status start_prepared(const ClusterConfig& config, const Layout& layout, int seconds);
 
 }  // namespace kubus::cli

@@ -7,6 +7,7 @@
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
+#include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
@@ -112,6 +113,7 @@ Result<std::string> take_places(const SharedFiles& files, const Layout& layout,
 }
 
 Status run(const Invocation& call) {
+  prepare_own_process();
   if (call.words.size() != 1)
     return Error(Code::kBadRequest, "usage: kubus join ADDRESS --token … --ca-hash …");
   auto server = parse_cluster_address(call.words[0]);

@@ -14,6 +14,7 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/supervisor/systemd.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/readiness.h"
 #include "cli/cluster/starting.h"
@@ -133,7 +134,8 @@ Result<ClusterConfig> present_config(const Invocation& call, ClusterConfig c, Cl
 
 bool needs_restart(const Invocation& call, const ClusterConfig& config) {
   RequestedPlaces ports = requested_ports(call);
-  return call.options.flag("restart") ||
+  // A service takes over from a supervisor that runs outside it.
+  return call.options.flag("restart") || !controlled_service().empty() ||
          (ports.bus_port.value_or(0) != 0 && *ports.bus_port != config.bus_port) ||
          (ports.api_port.value_or(0) != 0 && *ports.api_port != config.api_port);
 }
@@ -192,8 +194,13 @@ double now_seconds() {
 }
 
 Status run(const Invocation& call) {
+  prepare_own_process();
   double began = now_seconds();
   Layout layout = layout_of(call.options.text("state"));
+  if (take_over_start(layout)) {
+    auto prepared = read_config(layout);
+    return prepared ? start_prepared(*prepared, layout, 0) : Status(prepared.error());
+  }
   DirectoryLock lock(layout.dir);
   auto config = read_config(layout);
   if (!config && config.error().code != Code::kNotFound) return config.error();
@@ -218,6 +225,7 @@ Status run(const Invocation& call) {
   }
   if (pid != 0 && needs_restart(call, *config)) {
     if (Status s = check_new_ports(requested_ports(call), *config); !s) return s;
+    if (Status s = check_ready(requested, layout); !s) return s;
     if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);

@@ -88,6 +88,6 @@ wait_for "welcome from shop-" answers "http://$ip/index.html"
 say "down removes all rules"
 table=$(sed -n '1s/^add table //p' "$KUBUS_STATE/proxy/rules.nft")
 nft list tables | grep -qx "table $table" || { say "FAILED: there is no table $table"; exit 1; }
-kubus down >/dev/null
+kubus down --force >/dev/null
 ! nft list tables | grep -qx "table $table" || { say "FAILED: a table is left"; exit 1; }
 say passed

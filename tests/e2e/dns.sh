@@ -100,6 +100,6 @@ expect deleted kubus delete endpointslice other -n kube-system
 eventually 20 "$pod_ip" ask db.default.svc.cluster.local
 
 say "down removes the address"
-expect stopped kubus down
+expect stopped kubus down --force
 ! ip address show | grep -qF "inet $address/" || { say "FAILED: the address is left"; exit 1; }
 say "ok"

@@ -105,5 +105,5 @@ tools_stored() { stored | grep -F team/tools; }
 eventually_gone 40 tools_stored
 expect "127.0.0.1:$open/web:1" stored
 expect kubus.local/web:1 stored
-expect stopped kubus down
+expect stopped kubus down --force
 say "ok"

@@ -65,7 +65,7 @@ say "an Event names what is missing"
 eventually 10 "there is no Service default/nothing" kubus describe ingress bye
 
 say "down stops haproxy"
-kubus down >/dev/null
+kubus down --force >/dev/null
 refused() { ask https shop.example || echo "ended with $?"; }
 expect "ended with 7" refused
 say passed

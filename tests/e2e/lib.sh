@@ -5,6 +5,8 @@ set -euo pipefail
 bin=${KUBUS_BIN:?}
 work=$(mktemp -d)
 export KUBUS_STATE=$work/cluster
+# Tests kill supervisors, which systemd would start again.
+export KUBUS_SERVICE=off
 
 kubus() { "$bin/kubus" "$@"; }
 rest=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/rest.py
@@ -18,7 +20,7 @@ cleanup() {
       tail -n 15 "$log"
     done
   fi
-  kubus down >/dev/null 2>&1 || true
+  kubus down --force >/dev/null 2>&1 || true
   local left
   left=$(jobs -p)
   [[ -z $left ]] || kill $left 2>/dev/null || true

@@ -132,7 +132,7 @@ eventually 20 1,2, rollouts
 say "the same from an exported file, without a cluster"
 kubus export "$work/x.kubus" >/dev/null
 why=$(kubus why "pod/$bad_pod")
-kubus down >/dev/null
+kubus down --force >/dev/null
 diff <(printf '%s\n' "$why") <(kubus why "pod/$bad_pod" --file "$work/x.kubus")
 expect "$bad" kubus blame deployment/shop --at "$bad" --file "$work/x.kubus"
 expect "kubus.local/web:2" kubus diff --from "$good" --to "$bad" --file "$work/x.kubus"

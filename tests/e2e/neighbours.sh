@@ -8,7 +8,7 @@ stop_all() {
   local rc=$?
   set +e
   ((${#squatters[@]} == 0)) || kill "${squatters[@]}" 2>/dev/null
-  for state in "$a" "$b" "$control" "$other"; do kubus down --state "$state" >/dev/null 2>&1; done
+  for state in "$a" "$b" "$control" "$other"; do kubus down --force --state "$state" >/dev/null 2>&1; done
   ((rc == 0)) || tail -n 5 "$work"/*/logs/*.log
   (exit $rc)
   cleanup
@@ -47,18 +47,18 @@ done
 say "the other cluster's Services still answer after one was stopped"
 service=$(kubus get service kubernetes --state "$a" -o json | sed -n 's/.*"clusterIP": "\([^"]*\)".*/\1/p' | head -n 1)
 eventually 20 ok curl -sk --max-time 3 "https://$service/readyz"
-expect stopped kubus down --state "$b"
+expect stopped kubus down --force --state "$b"
 expect ok curl -sk --max-time 3 "https://$service/readyz"
 ln -s "$a" "$work/link"
 eventually 20 "add table ip " head -n 1 "$a/proxy/rules.nft"
 table=$(sed -n '1s/^add //p' "$a/proxy/rules.nft")
 expect "$table" nft list tables
-expect stopped kubus down --state "$work/link"
+expect stopped kubus down --force --state "$work/link"
 ! nft list tables | grep -qF "$table" || { say "FAILED: a table is left"; exit 1; }
 
 say "an error names a port that was taken meanwhile; it can be changed"
 kubus up --no-node --state "$control" --api-port 0 --bus-port 0 >/dev/null
-kubus down --state "$control" >/dev/null
+kubus down --force --state "$control" >/dev/null
 port=$(config "$control" busPort)
 squat "$port"
 refuse "port $port of the bus is in use by another program; stop it, or choose another port with --bus-port" \

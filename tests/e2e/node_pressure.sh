@@ -33,5 +33,5 @@ kubus up --restart --kubelet-arg 'eviction-hard=memory.available<1Mi' >/dev/null
 eventually 30 KubeletHasSufficientMemory kubus get node "$node" -o json
 pod again ""
 eventually 30 Running kubus get pod again
-expect stopped kubus down
+expect stopped kubus down --force
 say "ok"

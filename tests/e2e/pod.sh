@@ -57,7 +57,7 @@ refuse "not found" kubus get pod web
 expect deleted kubus delete pod missing later
 
 say "down leaves nothing behind"
-kubus down >/dev/null
+kubus down --force >/dev/null
 leftovers=$(grep -cF "$KUBUS_STATE/" /proc/self/mounts || true)
 [[ $leftovers == 0 ]] || { say "FAILED: mounts are left"; grep -F "$KUBUS_STATE/" /proc/self/mounts; exit 1; }
 printf '%s' "$KUBUS_STATE" >"$work/pattern" # not on a command line: grep would find itself

@@ -101,7 +101,7 @@ eventually_gone 10 test -e "$KUBUS_STATE/kubelet/pods/$uid"
 say "down removes everything while Pods run"
 kubus apply -f - >/dev/null <<<'{"apiVersion":"v1","kind":"Pod","metadata":{"name":"stays"},"spec":{"containers":[{"name":"c","image":"kubus.local/web:1","command":["sleep","1000"]}]}}'
 eventually 30 Running kubus get pod stays
-expect stopped kubus down
+expect stopped kubus down --force
 left=$(traces)
 [[ -z $left ]] || { say "FAILED: down leaves: $left"; exit 1; }
 [[ $(iptables-save 2>/dev/null | grep -c '^-A' || true) == "$rules_before" ]] || { say "FAILED: down leaves rules"; exit 1; }
@@ -109,7 +109,7 @@ left=$(traces)
 say "up starts the Pods again"
 expect ready kubus up
 eventually 40 Running kubus get pod stays
-expect stopped kubus down
+expect stopped kubus down --force
 left=$(traces)
 [[ -z $left ]] || { say "FAILED: down leaves: $left"; exit 1; }
 say "ok"

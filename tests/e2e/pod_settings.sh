@@ -193,6 +193,6 @@ run far '{}' id '{"image":"127.0.0.1:9/none:1","imagePullPolicy":"Always"}'
 eventually 20 "this node can't reach the registry" kubus get pod far -o json
 run stays '{"volumes":[{"name":"mem","emptyDir":{"medium":"Memory"}}]}' 'sleep 1000' '{"volumeMounts":[{"name":"mem","mountPath":"/mem"}]}'
 eventually 30 Running kubus get pod stays
-expect stopped kubus down
+expect stopped kubus down --force
 if grep -F "$KUBUS_STATE" /proc/self/mounts; then say "FAILED: down leaves mounts"; exit 1; fi
 say "ok"

@@ -70,6 +70,6 @@ refuse "" get client "$(field other status.podIP)" 8080
 expect hello get client "$ip" 80
 nft delete table ip "$table"
 eventually 10 "table ip $table" nft list tables
-kubus down >/dev/null
+kubus down --force >/dev/null
 ! nft list tables | grep -F "$table" || { say "FAILED: a table is left"; exit 1; }
 say passed

@@ -94,5 +94,5 @@ wait "$follower" || rc=$?
 [[ $rc == 1 ]] && grep -q "connection to the node's kubelet" "$work/why" || { say "FAILED: ended with $rc: $(<"$work/why")"; exit 1; }
 until_says "tool is up" kubus logs tool
 expect "still here" kubus exec tool -- echo still here
-kubus down >/dev/null
+kubus down --force >/dev/null
 say "ok"

@@ -68,7 +68,7 @@ eventually_gone 20 kubus get pv "$volume"
 
 say "a deleted default class stays deleted"
 expect deleted kubus delete storageclass local
-kubus down >/dev/null
+kubus down --force >/dev/null
 expect ready kubus up
 refuse "not found" kubus get storageclass local
 say "ok"

@@ -38,7 +38,7 @@ running early
 equal "late (enforce)" label early
 
 say "without Debian's package apparmor, only Pods that name a profile are refused"
-kubus down >/dev/null
+kubus down --force >/dev/null
 rm /usr/sbin/apparmor_parser
 start_node
 pod bare "sleep 1000"

@@ -65,6 +65,6 @@ eventually 20 Error value pod/busy '.status.conditions[] | select(.type == "PodR
 equal 134217728 setting busy memory.max
 
 say "down removes the cgroups"
-kubus down >/dev/null
+kubus down --force >/dev/null
 equal "" find /sys/fs/cgroup -maxdepth 1 -name k8s.io -o -name kubus
 say ok

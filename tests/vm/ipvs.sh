@@ -81,7 +81,7 @@ expect web-1 from_pod client
 kubus up --restart --proxy-mode ipvs >/dev/null
 eventually 20 "$first" servers
 expect web-1 from_pod client
-kubus down >/dev/null
+kubus down --force >/dev/null
 equal "" ipvsadm -Sn
 equal "" ip route show table local proto 201
 say ok

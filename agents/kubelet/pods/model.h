@@ -143,6 +143,7 @@ struct PodMemory {
   std::optional<ResizePending> resize_pending;
   std::optional<Eviction> eviction;
   int64_t ending_since = 0;  // 0: it isn't being ended
+  bool paused = false;       // the node is stopping: containers end, and run again afterwards
   bool discard = false;      // once it has finished, nothing of it is kept: the disk is full
   std::string sandbox_error;
   int sandbox_failures = 0;

@@ -27,7 +27,7 @@ class Planner {
 
   Plan run() {
     bool end_now = !pod_ || must_end(*pod_, memory_, now_);
-    plan_.ending = end_now || all_done(*pod_, observed_, memory_);
+    plan_.ending = end_now || memory_.paused || all_done(*pod_, observed_, memory_);
     if (end_now) {
       // The containers of a deleted Pod stay until their exit codes are in its final status.
       tear_down(!pod_ || (pod_->terminating && pod_->finished) || memory_.discard);
@@ -241,9 +241,9 @@ class Planner {
         break;
     }
     bool well = last->exit_code == 0;
-    if (c.init && !c.sidecar && here && well) return true;
-    // Init containers run again in a new sandbox.
     const RunMemory* run = m.of_run(last->id);
+    if (c.init && !c.sidecar && here && well && !(run && run->again)) return true;
+    // Init containers run again in a new sandbox.
     bool anew = image_changed(c, *last) || (c.init && !here && well) || (run && run->again);
     // Only the container that restarts all others is delayed.
     if (outdated) anew = !restarts_all(c, *last);

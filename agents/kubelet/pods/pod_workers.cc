@@ -99,6 +99,7 @@ void PodWorkers::set(const Object& pod) {
   if (!worker.pod) {
     worker.known_since = ports_.clock.now();
     arrivals_.push_back(uid);
+    read_interrupted(uid, worker);
   }
   supply_.track(worker.pod.value_or(Object()), pod);
   // A deletion, and a later one with a shorter grace period, takes effect at once.
@@ -160,7 +161,11 @@ void PodWorkers::evict(const std::string& uid, Eviction eviction) {
 
 // "" : the first complete list of the runtime has arrived.
 void PodWorkers::on_runtime_change(const std::string& uid) {
-  if (!uid.empty() && find(uid)) return mark(uid);
+  if (Worker* worker = uid.empty() ? nullptr : find(uid)) {
+    // A status may be computed before the next step.
+    if (!worker->interrupted.empty()) repeat_interrupted(*worker, *runtime_view_.of(uid));
+    return mark(uid);
+  }
   if (!all_known_ || !runtime_view_.synced()) return;
   for (const std::string& orphan : runtime_view_.uids()) workers_.try_emplace(orphan);
   if (!uid.empty()) return mark(uid);
@@ -260,11 +265,14 @@ void PodWorkers::step(const std::string& uid) {
   const ObservedPod& observed = *seen;
   const DesiredPod* desired = worker->pod ? &worker->desired : nullptr;
   clear_errors(observed, &worker->memory);
+  repeat_interrupted(*worker, observed);
   if (desired) update_runs(uid, *worker, *desired, observed);
   int64_t now = ports_.clock.wall_ns();
   int64_t grace = desired ? desired->grace_seconds : grace_of(*worker, observed);
   if (worker->memory.eviction) grace = std::min(grace, worker->memory.eviction->grace);
+  grace = grace_in_pause(*worker, grace, now);
   Plan next = plan(desired, grace, observed, worker->memory, now);
+  note_interrupted(uid, *worker, next);
   worker->gone = next.gone;
   worker->looked_at = true;
   int64_t since = worker->memory.ending_since;

@@ -72,6 +72,12 @@ class PodWorkers {
   // the Pod is unknown, or ends already.
   void evict(const std::string& uid, Eviction eviction);
 
+  // Stops the containers of all Pods, with grace periods of up to `seconds` from the first call,
+  // and starts none. After resume() or a restart they run again, whatever their restart policy.
+  // Returns the number of Pods that still run; nullopt: the runtime hasn't answered yet.
+  std::optional<int64_t> pause(int64_t seconds);
+  void resume();
+
   struct View {
     DesiredPod desired;
     ObservedPod observed;
@@ -106,6 +112,7 @@ class PodWorkers {
     std::map<std::string, Image> images;         // by container
     std::map<std::string, Supplies> supplies;    // by container, until it is created
     std::map<std::string, DeviceGrant> devices;  // by container
+    std::map<std::string, int64_t> interrupted;  // when a pause stopped a run, by its id
     std::unique_ptr<bus::Timer> timer;
     bool waits_for_turn = false;  // to start a sandbox, after others
     bool gone = false, looked_at = false;
@@ -157,6 +164,14 @@ class PodWorkers {
                   const Status& status);
   void finish_cleanup(const std::string& uid, const Action& action, const Status& status,
                       Backoff* backoff);
+
+  // ---- stopping with the node: pod_pause.cc ----
+  // Marks the Pod as paused or not, and returns its grace period.
+  int64_t grace_in_pause(Worker& worker, int64_t grace, int64_t now) const;
+  // Writes down the runs that the plan stops, before they end.
+  void note_interrupted(const std::string& uid, Worker& worker, const Plan& plan);
+  void read_interrupted(const std::string& uid, Worker& worker) const;
+  static void repeat_interrupted(Worker& worker, const ObservedPod& observed);
 
   // ---- volumes that start with the image's files: pod_filling.cc ----
   // Continues with get_devices().
@@ -232,8 +247,9 @@ class PodWorkers {
   std::vector<std::string> arrivals_;  // uids of workers that may wait for admission, oldest first
   std::set<std::string> dirty_;
   std::unique_ptr<bus::Timer> dirty_timer_;
-  int starting_ = 0;                 // sandboxes
-  std::deque<std::string> waiting_;  // uids of workers that may have `waits_for_turn`
+  int starting_ = 0;                     // sandboxes
+  std::deque<std::string> waiting_;      // uids of workers that may have `waits_for_turn`
+  std::optional<int64_t> paused_until_;  // the end of all grace periods
   bool all_known_ = false, patient_ = true;
   std::unique_ptr<bus::Timer> patience_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

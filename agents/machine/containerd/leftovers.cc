@@ -63,11 +63,8 @@ bool is_our_shim(pid_t pid, const std::string& socket) {
 }
 
 // The shims and all their descendants.
-std::set<pid_t> our_processes(const std::string& socket) {
-  std::set<pid_t> ours, all = all_processes();
-  for (pid_t pid : all) {
-    if (is_our_shim(pid, socket)) ours.insert(pid);
-  }
+std::set<pid_t> our_processes(const std::string& dir) {
+  std::set<pid_t> ours = shims_of(dir), all = all_processes();
   for (bool grew = true; grew;) {
     grew = false;
     for (pid_t pid : all) {
@@ -235,6 +232,13 @@ std::string undo_rules(const std::string& saved, const std::string& network) {
   return "*nat\n" + rules + "COMMIT\n";
 }
 
+std::set<pid_t> shims_of(const std::string& dir) {
+  std::set<pid_t> out = all_processes();
+  std::string socket = containerd_socket(dir);
+  std::erase_if(out, [&](pid_t pid) { return !is_our_shim(pid, socket); });
+  return out;
+}
+
 void remove_pod_cgroups(const std::string& pods_dir) {
   std::set<std::string> paths;
   std::error_code code;
@@ -252,7 +256,7 @@ Status unmount_below(const std::string& dir) {
 }
 
 Status remove_leftovers(const std::string& dir, const std::string&) {
-  std::set<pid_t> processes = our_processes(containerd_socket(dir));
+  std::set<pid_t> processes = our_processes(dir);
   std::set<ino_t> namespaces = namespaces_of(processes);
   std::set<std::string> cgroups = cgroups_of(processes);
   for (pid_t pid : processes) kill_and_wait(pid);

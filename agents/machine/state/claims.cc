@@ -99,7 +99,8 @@ std::string holder_of(const std::string& resource) {
   return held ? argument_of(holder.pid, "--state") : "";
 }
 
-void adopt_claims() {
+std::vector<int> held_claims() {
+  std::vector<int> out;
   std::error_code code;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd", code)) {
     int fd = std::atoi(entry.path().filename().c_str());
@@ -109,9 +110,14 @@ void adopt_claims() {
         name.sun_family != AF_UNIX || size <= offsetof(sockaddr_un, sun_path) + 1 ||
         std::string_view(name.sun_path + 1, kPrefix.size()) != kPrefix)
       continue;
-    // The kernel reports the process that listened last.
-    ::listen(fd, kBacklog);
+    out.push_back(fd);
   }
+  return out;
+}
+
+// The kernel reports the process that listened last.
+void adopt_claims() {
+  for (int fd : held_claims()) ::listen(fd, kBacklog);
 }
 
 }  // namespace kubus::machine

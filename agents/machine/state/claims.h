@@ -38,6 +38,8 @@ std::string range_claim(const std::string& range);
 std::vector<std::string> claimed_ranges(const std::string& cidr);
 // The state directory of the cluster that holds the resource; "" if no cluster does.
 std::string holder_of(const std::string& resource);
+// Returns the sockets of this process's claims.
+std::vector<int> held_claims();
 // Makes this process the holder of the claims that it inherited. For the supervisor, at its start.
 void adopt_claims();
 

@@ -8,7 +8,10 @@
 #include <cstring>
 #include <string>
 
+#include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/log_file.h"
+#include "agents/machine/supervisor/systemd.h"
+#include "agents/machine/supervisor/title.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {
@@ -16,10 +19,14 @@ namespace {
 
 constexpr std::string_view kStarted = "started";
 
-[[noreturn]] void become_supervisor(const Layout& layout, const std::string& log, int report) {
+[[noreturn]] void become_supervisor(const Layout& layout, const std::string& log, int report,
+                                    const Variables& variables) {
   ::setsid();
   if (::fork() != 0) ::_exit(0);
   std::string program = find_program("kubus-components");
+  reset_process(variables);
+  set_oom_score(oom_score_of("supervisor"));
+  reserve_title();
   print_to(log);
   int in = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   ::dup2(in, STDIN_FILENO);
@@ -41,12 +48,14 @@ std::string read_to_end(int fd) {
 
 Status start_supervisor(const Layout& layout) {
   std::string log = layout.logs() + "/supervisor.log";
+  Variables variables =
+      controlled_service().empty() ? without_login(own_variables()) : service_variables(layout);
   int report[2];
   if (::pipe(report) != 0) return Error(Code::kInternal, std::string("pipe: ") + strerror(errno));
   pid_t pid = ::fork();
   if (pid == 0) {
     ::close(report[0]);
-    become_supervisor(layout, log, report[1]);
+    become_supervisor(layout, log, report[1], variables);
   }
   ::close(report[1]);
   std::string text = pid < 0 ? std::string("fork: ") + strerror(errno) : read_to_end(report[0]);

@@ -7,7 +7,8 @@
 namespace kubus::machine {
 
 // Runs `kubus supervise` in the background, in a session of its own, and waits until it holds the
-// cluster's lock. It inherits this process's claims. Returns the error that it reports.
+// cluster's lock. It inherits this process's claims, but not its environment. Returns the error
+// that it reports.
 Status start_supervisor(const Layout& layout);
 
 // For `kubus supervise`: passes the result of its start to start_supervisor(). `pipe` is the value

@@ -24,6 +24,7 @@
 #include <utility>
 
 #include "agents/machine/supervisor/contained.h"
+#include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/title.h"
 #include "bus/host/signs_of_life.h"
 #include "services/common/os/files.h"
@@ -59,6 +60,7 @@ void set_niceness(int niceness) {
   setsid();
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(127);  // the supervisor died before the line above
+  set_oom_score(oom_score_of(spec.name));
   if (spec.niceness != 0) set_niceness(spec.niceness);
   if (const sched_param usual{}; spec.batched) sched_setscheduler(0, SCHED_BATCH, &usual);
   int in = ::open("/dev/null", O_RDONLY);

@@ -9,6 +9,8 @@
 namespace kubus::machine {
 namespace {
 
+constexpr const char* kTitleRoom = "KUBUS_TITLE_ROOM";
+
 char* title_start = nullptr;
 size_t title_size = 0;
 
@@ -26,6 +28,11 @@ void move_environment() {
 
 }  // namespace
 
+void reserve_title() {
+  constexpr size_t kBytes = 1024;
+  ::setenv(kTitleRoom, std::string(kBytes, ' ').c_str(), 1);
+}
+
 // Arguments and environment follow each other in memory.
 void note_title(int argc, char** argv) {
   title_start = argv[0];
@@ -36,6 +43,7 @@ void note_title(int argc, char** argv) {
   for (int i = 0; i < argc; ++i) extend(argv[i]);
   for (char** entry = environ; entry && *entry; ++entry) extend(*entry);
   title_size = static_cast<size_t>(end - title_start);
+  ::unsetenv(kTitleRoom);
 }
 
 // The kernel reads the arguments' memory, and beyond it up to the first zero if it doesn't end with

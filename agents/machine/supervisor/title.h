@@ -7,6 +7,8 @@
 
 namespace kubus::machine {
 
+// Call before exec(): adds a variable whose memory makes room for long titles.
+void reserve_title();
 // Call first in main(): the title is written over its arguments and the environment behind them.
 void note_title(int argc, char** argv);
 // Replaces the title. Cuts it where the noted memory ends; does nothing if none was noted.

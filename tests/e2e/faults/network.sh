@@ -39,5 +39,5 @@ end_history
 settles web 2 30
 # Before the cluster loses its address.
 "$rest" "$bin/kubus"
-kubus down >/dev/null
+kubus down --force >/dev/null
 say "ok"

@@ -9,7 +9,7 @@ shifted -400d a kubus up --address 10.77.0.1 >/dev/null
 read -ra join < <(shifted -400d a kubus token create)
 refuse "check the clocks" shifted -401d b "${join[@]}"
 for host in b c; do shifted -400d $host "${join[@]}" >/dev/null; done
-on c kubus down >/dev/null
+on c kubus down --force >/dev/null
 
 say "after 200 days b gets a new key and certificate, and the CA's renewed one"
 cp "$work/b/pki/node.key" "$work/first.key"

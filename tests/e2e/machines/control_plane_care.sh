@@ -27,14 +27,14 @@ eventually 30 nats-nodes on c kubus status
 eventually 30 2 followers c
 
 step "all are switched off; two return, the first later"
-for host in a b c; do on $host kubus down >/dev/null; done
+for host in a b c; do on $host kubus down --force >/dev/null; done
 expect "waits for a majority" on c kubus up
 expect "member     votes" on b kubus up
 expect "member     votes" on a kubus up
 check_writes a
 
 step "a member gets a new copy, and renews the CA"
-on c kubus down >/dev/null
+on c kubus down --force >/dev/null
 rm -r "$work/c/store" "$work/c/pki/ca.crt"
 expect "member     votes" on c kubus up
 eventually 20 2 followers c
@@ -51,7 +51,7 @@ read -ra join_node < <(on c kubus token create)
 expect "a is Ready" on a "${join_node[@]}"
 
 step "a restore"
-for host in b c; do on $host kubus down >/dev/null; done
+for host in b c; do on $host kubus down --force >/dev/null; done
 on c kubus restore "$work/backup.kubus" --replace
 touch -d yesterday "$work/c/control-plane/restored"
 refuse "requested more than an hour ago" on c kubus up

@@ -209,7 +209,7 @@ in_network_of c ip neighbour flush all
 reaches c c2
 
 say "down removes rules, routes and addresses"
-on "$next" kubus down >/dev/null
+on "$next" kubus down --force >/dev/null
 left=$(on "$next" sh -c 'nft list tables; ip6tables-save; ip -6 route; ip -6 address' | grep -E 'kubus|fd44|fd77::200' || true)
 [[ -z $left ]] || { say "FAILED: left behind: $left"; exit 1; }
 say "ok"

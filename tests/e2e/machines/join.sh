@@ -51,7 +51,7 @@ expect "second" on a kubus get pod web -o wide
 
 say "a machine is restarted, and is a node of the same cluster"
 refuse "is a node of the cluster at 10.77.0.1:6443" on b kubus get pods
-on b kubus down >/dev/null
+on b kubus down --force >/dev/null
 expect "b is Ready" on b kubus up
 
 say "a removed machine can do nothing more, and joins again"

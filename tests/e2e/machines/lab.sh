@@ -132,6 +132,6 @@ end_lab() {
 # stop_lab: stops the clusters' parts on all hosts and removes the machines.
 stop_lab() {
   local host
-  for host in "${hosts[@]}"; do on "$host" kubus down >/dev/null 2>&1 || true; done
+  for host in "${hosts[@]}"; do on "$host" "$bin/kubus" down --force >/dev/null 2>&1 || true; done
   umount -R "$lab" 2>/dev/null || umount -l "$lab" 2>/dev/null || true
 }

@@ -50,6 +50,6 @@ while read -r expression; do holds "$expression"; done < <(
 expect "ok       connection" on b sh -c "kubus doctor || true"
 
 say "a stopped machine raises an alert"
-on b kubus down >/dev/null
+on b kubus down --force >/dev/null
 holds 'ALERTS{alertname="KubusComponentDown",component="kubelet",instance="b"}'
 say "passed"

@@ -148,7 +148,7 @@ for host in a b; do eventually 20 "" no_route "$host"; done
 expect "b sees ${ip[a]}" ask a "${ip[b]}"
 
 say "down removes routes and interfaces"
-on b kubus down >/dev/null
+on b kubus down --force >/dev/null
 ! on b ip route | grep -q "proto 107" || { say "FAILED: routes are left"; exit 1; }
 ! on b ip link | grep -q " vx-" || { say "FAILED: an interface is left"; exit 1; }
 say "ok"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A machine that has joined boots, crashes and is upgraded under the package's service. Its systemd has processes, cgroups, /etc, /run
+# A machine joins, boots, crashes, is upgraded and shuts down under the package's service. Its systemd has processes, cgroups, /etc, /run
 # and /root of its own, and no other unit.
 [[ $EUID == 0 && -x /lib/systemd/systemd ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
@@ -41,7 +41,7 @@ mount --bind /dev/null /dev/console
 for dir in /proc/sys/fs /proc/sys/kernel /proc/sys/vm; do mount --bind -o ro $dir $dir; done
 ln -sf "$1/b.kubus/bin/kubus" /usr/bin/kubus
 exec unshare --cgroup setpriv --bounding-set -sys_time,-sys_module,-sys_boot env -i container=lab \
-  SYSTEMD_UNIT_PATH="$1/units" SYSTEMD_GENERATOR_PATH=/nonexistent /lib/systemd/systemd --unit=multi-user.target
+  SYSTEMD_UNIT_PATH="$1/units:/run/systemd/transient:/run/systemd/system" SYSTEMD_GENERATOR_PATH=/nonexistent /lib/systemd/systemd --unit=multi-user.target
 SH
 power_on() {
   on b unshare --mount --pid --ipc --fork --mount-proc sh "$work/boot" "$work" &
@@ -62,13 +62,25 @@ mkdir "$work"/{home,units,cgroup}
 cp "$here/../../../compose/debian/kubus.service" "$work/units"
 for target in sysinit basic; do echo "[Unit]" >"$work/units/$target.target"; done
 printf '[Unit]\nWants=kubus.service\n' >"$work/units/multi-user.target"
+printf '[Unit]\nDefaultDependencies=no\n' >"$work/units/shutdown.target"
 make_lan a b
 install_on a 7.1.0
 install_on b 7.0.0
 on a kubus up --address 10.77.0.1 >/dev/null
 read -ra join < <(on a kubus token create)
 power_on
-in_b "${join[@]}" >/dev/null
+expect kubus.service in_b env XDG_RUNTIME_DIR=/run/user/0 HTTPS_PROXY=http://127.0.0.1:9 NO_PROXY='*' "${join[@]}"
+expect kubelet watched
+expect HTTPS_PROXY xargs -0 -a "/proc/$(pgrep -x containerd | grep -xFf <(processes_of b))/environ"
+refuse "" in_b grep -q XDG_RUNTIME_DIR "/proc/$(supervisor)/environ"
+
+say "another state directory gets a service of its own"
+other='/root/an other%h$HOME'
+unit=$(in_b kubus up --no-node --state "$other" | awk '$1 == "service" { print $2 }')
+in_b systemctl restart "$unit"
+expect "process $(in_b systemctl show -p MainPID --value "$unit")" in_b kubus status --state "$other"
+expect stopped in_b kubus down --state "$other"
+refuse inactive in_b systemctl is-active "$unit"
 
 say "the service starts the node at boot"
 power_off
@@ -90,4 +102,43 @@ expect "upgraded from 7.0.0" on a kubus upgrade
 expect 7.1.0 in_b kubus --version
 expect kubelet watched
 diff <(echo "$before") <(web_servers b)
+
+say "a shutdown stops Pods gracefully without the control plane, and a Job runs again after the boot"
+on a kubus delete -f "$here/../../../compose/examples/shop.yaml" >/dev/null
+on a kubus apply -f - >/dev/null <<'YAML'
+apiVersion: batch/v1
+kind: Job
+metadata: {name: db}
+spec:
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
+      volumes: [{name: v, hostPath: {path: /root}}]
+      containers:
+      - name: c
+        image: kubus.local/web:1
+        volumeMounts: [{name: v, mountPath: /d}]
+        lifecycle: {preStop: {exec: {command: [sh, -c, 'busybox nslookup kubernetes.default.svc.cluster.local && echo preStop >>/d/log']}}}
+        command: [sh, -c, 'trap "sleep 1; echo flushed >>/d/log; exit 0" TERM; echo started >>/d/log; sleep 1000 & wait']
+YAML
+story() { xargs <"$work/home/log"; }
+eventually 60 started story
+cut_cable a eth0 lan
+in_b systemctl start --job-mode=replace-irreversibly shutdown.target
+eventually 60 "started preStop flushed" story
+eventually 30 inactive in_b systemctl show -p ActiveState kubus
+power_off
+plug_cable a eth0 lan
+power_on
+eventually 60 "started preStop flushed started" story
+eventually 20 '"restartCount": 1' on a kubus get pods -l job-name=db -o json
+refuse "" grep -E '"(failed|succeeded)"' <(on a kubus get job db -o json)
+
+say "down stops them too if they run without the components"
+in_b systemctl stop kubus
+expect stopped in_b kubus down
+expect "started preStop flushed started preStop flushed" story
+expect kubus.service in_b kubus up
+eventually 20 '"restartCount": 2' on a kubus get pods -l job-name=db -o json
 say "ok"

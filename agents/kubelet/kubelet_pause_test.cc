@@ -1,0 +1,90 @@
+#include "agents/kubelet/kubelet_fixture.h"
+#include "services/common/os/stop_request.h"
+
+namespace kubus::kubelet {
+namespace {
+
+class KubeletPauseTest : public KubeletTest {
+ protected:
+  static constexpr const char* kOnce =
+      R"({"restartPolicy":"Never","containers":[{"name":"c","image":"web:1"}]})";
+
+  bool pauses(int64_t grace, seconds within = seconds(60)) {
+    return world_.run_until([&] { return kubelet_->pause(grace) == 0; }, within);
+  }
+  void pass(seconds time) {
+    world_.run_until([] { return false; }, time);
+  }
+  bool runs_again(const std::string& name) {
+    return world_.run_until([&] { return container(name).at("restartCount") == 1 && ready(name); },
+                            seconds(5));
+  }
+};
+
+TEST_F(KubeletPauseTest, AnInterruptedPodRunsAgainAfterARestartAndThenFinishes) {
+  create("job", kOnce);
+  ASSERT_TRUE(gets_ready("job"));
+  ASSERT_TRUE(pauses(30));
+  pass(seconds(30));
+  EXPECT_EQ(runtime_.running(), 0U);
+  EXPECT_TRUE(phase_is("job", "Running"));
+  EXPECT_FALSE(ready("job"));
+  kubelet_.reset();
+  runtime_.break_sandbox();
+  start();
+  ASSERT_TRUE(runs_again("job"));
+  runtime_.end("c", 0);
+  EXPECT_TRUE(becomes("job", "Succeeded"));
+}
+
+TEST_F(KubeletPauseTest, APodThatFinishedJustBeforeDoesNotRunAgain) {
+  create("job", kOnce);
+  ASSERT_TRUE(gets_ready("job"));
+  runtime_.end("c", 0);
+  world_.run_until([] { return false; }, std::chrono::milliseconds(1));
+  ASSERT_TRUE(pauses(30));
+  kubelet_->resume();
+  ASSERT_TRUE(becomes("job", "Succeeded"));
+  EXPECT_EQ(container("job").at("restartCount"), 0);
+}
+
+TEST_F(KubeletPauseTest, HooksRunInParallelAndEndWithTheLimit) {
+  runtime_.hang_exec_of("flush");
+  for (const char* name : {"a", "b", "c"}) {
+    create(name, R"({"terminationGracePeriodSeconds":600,"containers":[{"name":"c","image":"web:1",
+        "lifecycle":{"preStop":{"exec":{"command":["flush"]}}}}]})");
+    ASSERT_TRUE(gets_ready(name));
+  }
+  EXPECT_FALSE(pauses(20, seconds(19)));
+  EXPECT_EQ(runtime_.running(), 3U);
+  EXPECT_TRUE(pauses(20, seconds(5)));
+}
+
+TEST_F(KubeletPauseTest, NothingStartsUntilThePauseEnds) {
+  create("old", kOnce);
+  ASSERT_TRUE(gets_ready("old"));
+  ASSERT_TRUE(pauses(30));
+  create("new", kOnce);
+  pass(seconds(30));
+  EXPECT_EQ(runtime_.running(), 0U);
+  kubelet_->resume();
+  EXPECT_TRUE(runs_again("old"));
+  EXPECT_TRUE(gets_ready("new"));
+}
+
+TEST_F(KubeletPauseTest, ARequestEndsWithItsSender) {
+  {
+    StopRequest request(dir_);
+    ASSERT_TRUE(request.send(7));
+    EXPECT_EQ(read_stop_request(dir_), 7);
+    answer_stop_request(dir_, 0);
+    EXPECT_EQ(request.answer(), 0);
+  }
+  EXPECT_EQ(read_stop_request(dir_), std::nullopt);
+  StopRequest next(dir_);
+  ASSERT_TRUE(next.send(7));
+  EXPECT_EQ(next.answer(), std::nullopt);
+}
+
+}  // namespace
+}  // namespace kubus::kubelet
