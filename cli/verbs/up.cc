@@ -140,6 +140,20 @@ bool needs_restart(const Invocation& call, const ClusterConfig& config) {
          (ports.api_port.value_or(0) != 0 && *ports.api_port != config.api_port);
 }
 
+// Checks what the start would check, while the cluster still runs. Chooses the address.
+Status check_restart(const Invocation& call, const Layout& layout, const ClusterConfig& running,
+                     ClusterConfig* next) {
+  if (Status s = choose_address(call, next); !s) return s;
+  if (Status s = check_new_ports(requested_ports(call), running, next->address); !s) return s;
+  if (running.nodes_port == 0 && next->nodes_port != 0) {
+    ClusterConfig trial = *next;
+    Claims claims;
+    if (Status s = accept_machines(next->nodes_port, &trial, &claims); !s) return s;
+  }
+  if (auto plane = read_control_plane(layout); !plane) return plane.error();
+  return check_ready(*next, layout);
+}
+
 // Lets one `up` at a time work on a state directory.
 class DirectoryLock {
  public:
@@ -224,8 +238,8 @@ Status run(const Invocation& call) {
     pid = 0;
   }
   if (pid != 0 && needs_restart(call, *config)) {
-    if (Status s = check_new_ports(requested_ports(call), *config); !s) return s;
-    if (Status s = check_ready(requested, layout); !s) return s;
+    if (Status s = check_restart(call, layout, *config, &requested); !s)
+      return Error(s.error().code, s.error().message + "\nthe cluster keeps running");
     if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);

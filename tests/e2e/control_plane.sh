@@ -69,6 +69,8 @@ expect ready kubus up
 say "a second up, and down"
 expect "already running" kubus up
 expect "add --restart to apply --keep-hours, --keep-kind to the running cluster" kubus up --keep-hours 72 --keep-kind pods=6h
+refuse "the cluster keeps running" kubus up --restart --address 203.0.113.254
+expect "already running" kubus up
 refuse "can't change --pod-cidr, --hollow of an existing cluster" kubus up --pod-cidr 10.9.0.0/16 --no-node --hollow 5
 expect stopped kubus down
 expect "was not running" kubus down

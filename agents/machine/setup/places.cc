@@ -307,11 +307,22 @@ std::string keep_ingress(const RequestedIngress& requested, ClusterConfig* confi
   return warning;
 }
 
-Status check_new_ports(const RequestedPlaces& requested, const ClusterConfig& config) {
-  for (const Port& port : ports_of(requested, config)) {
-    uint16_t number = port.requested.value_or(0);
+Status check_new_ports(const RequestedPlaces& requested, const ClusterConfig& config,
+                       const std::string& address) {
+  ClusterConfig next = config;
+  if (!address.empty()) next.address = address;
+  std::vector<Port> running = ports_of({}, config), ports = ports_of(requested, next);
+  for (size_t i = 0; i < ports.size(); ++i) {
+    Port& port = ports[i];
+    uint16_t number = port.requested.value_or(config.*port.value);
+    const std::vector<std::string>& own = running[i].addresses;
+    if (number == config.*port.value) {
+      std::erase_if(port.addresses, [&](const std::string& at) {
+        return std::ranges::count(own, at) + std::ranges::count(own, "0.0.0.0") > 0;
+      });
+    }
     Claims claims;
-    if (number != 0 && number != config.*port.value && !take_port(port, number, &claims))
+    if (number != 0 && !take_port(port, number, &claims))
       return port_in_use(port, number, holder_of_port(port, number));
   }
   return {};

@@ -54,8 +54,10 @@ Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterCon
 // cluster has one of them, else "".
 std::string keep_ingress(const RequestedIngress& requested, ClusterConfig* config, Claims* claims);
 
-// kConflict if a requested port that the running cluster would change to is in use.
-Status check_new_ports(const RequestedPlaces& requested, const ClusterConfig& config);
+// kConflict if a requested port that the running cluster would change to is in use, or one of its
+// ports at a new `address`.
+Status check_new_ports(const RequestedPlaces& requested, const ClusterConfig& config,
+                       const std::string& address = "");
 
 // "port 4222 of the bus is in use by another program; …" if a port of this running cluster belongs
 // to another program; "" if not.

@@ -152,5 +152,15 @@ TEST(Places, DualStackNeedsTwoSeparateIpv6Ranges) {
   EXPECT_NE(s.error().message.find("overlap"), std::string::npos);
 }
 
+TEST(Restart, ThePortsMustBeFreeAtANewAddress) {
+  ClusterConfig c = config_with_node();
+  Claims own, other;
+  ASSERT_TRUE(choose_places({.bus_port = 0, .api_port = 0}, &c, &own));
+  EXPECT_TRUE(check_new_ports({}, c, "127.0.0.2"));
+  ASSERT_TRUE(other.take(port_claim("127.0.0.2", c.api_port)));
+  EXPECT_FALSE(check_new_ports({}, c, "127.0.0.2"));
+  EXPECT_TRUE(check_new_ports({}, c, c.address));
+}
+
 }  // namespace
 }  // namespace kubus::machine

@@ -37,7 +37,11 @@ Result<json::value> option_as_json(const Setting& s, const OptionValues& options
   int64_t number = options.number(s.option);
   if (s.field.type == kFlag) return json::value(options.flag(s.option));
   if (s.field.type == kText) return json::value(text);
-  if (s.field.type == kList) return json::value_from(options.list(s.option));
+  if (s.field.type == kList) {
+    std::vector<std::string> items = options.list(s.option);
+    std::erase_if(items, [](const std::string& item) { return item.empty() || item == "off"; });
+    return json::value_from(items);
+  }
   if (s.field.type == kPort && number == 0) return present;
   if (s.field.type != kTimesOfKinds) return json::value(number);
   for (const std::string& item : options.list(s.option)) {
