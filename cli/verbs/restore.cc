@@ -29,6 +29,8 @@ Status check_name(const Layout& layout, const archive::FileHeader& header) {
   if (!config) {
     std::printf("start the cluster with `kubus up --name %s --state %s`\n", header.cluster.c_str(),
                 layout.dir.c_str());
+    if (header.settings.empty())
+      std::printf("this archive has no settings: give `up` the options that the cluster had\n");
   }
   return {};
 }

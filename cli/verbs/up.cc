@@ -20,6 +20,7 @@
 #include "cli/cluster/starting.h"
 #include "cli/command/verb.h"
 #include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli::verb_up {
 namespace {
@@ -76,13 +77,21 @@ Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
   return problem.empty() ? changed : Error(Code::kBadRequest, problem);
 }
 
-Result<ClusterConfig> new_config(const Invocation& call, Claims* claims) {
+Status take_backup_settings(const Layout& layout, ClusterConfig* c) {
+  auto changed = take_restored_settings(layout, c);
+  if (!changed) return changed.error();
+  if (!changed->empty()) note("the restored backup sets " + option_names(*changed));
+  return {};
+}
+
+Result<ClusterConfig> new_config(const Invocation& call, const Layout& layout, Claims* claims) {
   ClusterConfig c;
   if (call.options.number("hollow") > 0) {
     c.pod_cidr = kHollowPodCidr;
   } else {
     c.node = host_name();
   }
+  if (Status s = take_backup_settings(layout, &c); !s) return s.error();
   if (auto taken = take_options(call, &c); !taken) return taken.error();
   c.nodes_port = 0;  // until accept_machines()
   if (Status s = choose_address(call, &c); !s) return s.error();
@@ -91,6 +100,10 @@ Result<ClusterConfig> new_config(const Invocation& call, Claims* claims) {
                             .api_port = api_port,
                             .pod_cidr = text_given(call, "pod-cidr"),
                             .service_cidr = text_given(call, "service-cidr")};
+  if (exists(layout.restored_settings())) {  // its objects have addresses of these ranges
+    requested.pod_cidr = c.pod_cidr;
+    requested.service_cidr = c.service_cidr;
+  }
   if (Status s = choose_places(requested, &c, claims); !s) return s.error();
   if (api_port != 0 && c.api_port != api_port)
     std::printf("  note       port %d is in use; the API takes %d\n", api_port, c.api_port);
@@ -186,7 +199,7 @@ Status start(const Invocation& call, const Layout& layout, const ClusterConfig& 
 Status create(const Invocation& call, const Layout& layout) {
   for (int tries = 1;; ++tries) {
     Claims claims;
-    auto config = new_config(call, &claims);
+    auto config = new_config(call, layout, &claims);
     if (!config) return config.error();
     Status s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
@@ -222,6 +235,7 @@ Status run(const Invocation& call) {
   Settings changed;
   if (config) {
     if (Status s = check_not_removed(layout); !s) return s;
+    if (Status s = take_backup_settings(layout, &*config); !s) return s;
     requested = *config;
     auto taken = take_options(call, &requested);
     if (!taken) return taken.error();

@@ -137,4 +137,5 @@ down
 mkdir "$work/other"
 cp -r "$KUBUS_STATE/pki" "$work/other/pki"
 expect "start the cluster with" kubus restore "$work/x.kubus" --state "$work/other"
+expect '"serviceCIDR"' cat "$work/other/store/settings.json"
 say "ok"

@@ -1,6 +1,9 @@
 #include "agents/machine/backups/archive.h"
 
+#include <boost/json/serialize.hpp>
 #include <optional>
+
+#include "agents/machine/state/settings.h"
 
 namespace kubus::machine {
 
@@ -12,8 +15,12 @@ Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& op
   fetch.paths = options.masked;
   fetch.progress = options.progress;
   fetch.source = session.source();
-  fetch.create = [path = options.path](const archive::FileHeader& header) {
-    return archive::FileWriter::create(path, header);
+  auto config = read_config(session.layout());
+  if (!config && config.error().code != Code::kNotFound) return config.error();
+  fetch.create = [&](archive::FileHeader header) {
+    if (options.with_secrets && config && !config->joined() && config->name == header.cluster)
+      header.settings = boost::json::serialize(settings_as_json(*config, true));
+    return archive::FileWriter::create(options.path, header);
   };
   std::optional<archive::Fetch> running;
   return session.await<archive::Fetched>([&](auto done) {

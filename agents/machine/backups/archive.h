@@ -19,7 +19,8 @@ struct ExportOptions {
 };
 
 // Writes the objects that existed at `from` and all later changes up to `to`, and verifies their
-// hash chain. The file appears once it is complete.
+// hash chain. With secrets, it is a backup and has the cluster's settings too. The file appears
+// once it is complete.
 Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& options);
 
 }  // namespace kubus::machine

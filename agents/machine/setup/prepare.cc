@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
+
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
@@ -63,7 +65,10 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     if (!s) return s;
   }
   // Last: a directory with this file is complete.
-  return write_config(layout, config);
+  if (Status s = write_config(layout, config); !s) return s;
+  std::string restored = layout.restored_settings();
+  if (!exists(restored) || std::remove(restored.c_str()) == 0) return {};
+  return Error(Code::kInternal, "cannot remove " + restored);
 }
 
 Status prepare_replay(const ClusterConfig& config, const Layout& layout, int64_t now, bool api) {

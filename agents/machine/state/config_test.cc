@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/machine/setup/preflight.h"
+#include "agents/machine/state/settings.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
 
@@ -94,6 +95,21 @@ TEST_F(Config, TheFilesOfEarlierReleasesAreReadWrittenAndComparedAlike) {
   for (const char* copy : {"/cloud.json", "/keep.json"})
     std::filesystem::remove(layout_.dir + copy);
   EXPECT_TRUE(*read_config(layout_) == *read) << "config.json has all settings";
+}
+
+TEST_F(Config, ARestoreBringsTheSettingsOfTheClusterOnly) {
+  ASSERT_TRUE(make_directories(layout_.store()));
+  ASSERT_TRUE(write_file(layout_.restored_settings(),
+                         R"({"loadBalancerRange":"192.0.2.0/28","node":"old","newer":1})"));
+  ClusterConfig c;
+  c.node = "new";
+  c.keep_hours = 1;
+  auto changed = take_restored_settings(layout_, &c);
+  ASSERT_TRUE(changed) << changed.error().message;
+  EXPECT_EQ(option_names(*changed), "--load-balancer-range, --keep-hours");
+  EXPECT_EQ(c.load_balancer_range, "192.0.2.0/28");
+  EXPECT_EQ(c.keep_hours, std::nullopt);
+  EXPECT_EQ(c.node, "new");
 }
 
 TEST(Preflight, IpvsNeedsItsKernelModule) {

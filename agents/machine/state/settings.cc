@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/duration.h"
 #include "services/common/history/retention.h"
+#include "services/common/os/files.h"
 
 namespace kubus::machine {
 namespace {
@@ -196,6 +197,26 @@ Status take_settings(const json::object& from, ClusterConfig* config) {
       return Error(Code::kBadRequest, s.key + " " + taken.error().message);
   }
   return {};
+}
+
+Result<Settings> take_restored_settings(const Layout& layout, ClusterConfig* config) {
+  std::string path = layout.restored_settings();
+  Settings changed;
+  if (!exists(path)) return changed;
+  auto text = read_file(path);
+  if (!text) return text.error();
+  boost::system::error_code code;
+  json::value all = json::parse(*text, code);
+  ClusterConfig saved;  // what the backup lacks had its default
+  Status taken = all.is_object() ? take_settings(all.get_object(), &saved)
+                                 : Error(Code::kBadRequest, "isn't a JSON object");
+  if (!taken) return Error(Code::kBadRequest, path + ": " + taken.error().message);
+  for (const Setting& s : all_settings()) {
+    if (s.owner != Setting::Owner::kCluster || s.field.get(saved) == s.field.get(*config)) continue;
+    s.field.set(s.field.get(saved), config);
+    changed.push_back(&s);
+  }
+  return changed;
 }
 
 }  // namespace kubus::machine

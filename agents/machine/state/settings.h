@@ -62,5 +62,8 @@ Status check_fixed_settings(const Settings& changed, const ClusterConfig& before
 boost::json::object settings_as_json(const ClusterConfig& config, bool only_of_cluster = false);
 // Sets the values that the object has, and ignores unknown keys. kBadRequest names a malformed one.
 Status take_settings(const boost::json::object& from, ClusterConfig* config);
+// Sets the settings of a backup that was restored since the last start, and returns those that
+// changed.
+Result<Settings> take_restored_settings(const Layout& layout, ClusterConfig* config);
 
 }  // namespace kubus::machine

@@ -9,6 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
+#include "services/common/history/file/file.h"
+#include "services/common/os/files.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/files/durable.h"
 #include "services/store/restore/rules.h"
@@ -120,8 +122,17 @@ class Restore {
       out_.loaded = *std::move(loaded);
     }
     if (Status s = check_keys(); !s) return s;
+    if (Status s = leave_settings(); !s) return s;
     if (Status s = sync_file(tables + "/data.mdb"); !s) return s;
     return sync_directory(tables);
+  }
+
+  // The next `kubus up` takes them. Here they appear together with the state that they belong to.
+  Status leave_settings() const {
+    auto reader = archive::FileReader::open(o_.file);
+    if (!reader) return reader.error();
+    const std::string& settings = (*reader)->header().settings;
+    return settings.empty() ? Status() : write_file(work_ + "/settings.json", settings);
   }
 
   Status check_keys() const {

@@ -25,6 +25,7 @@ struct FileHeader {
   int64_t time_ns = 0;
   Hash chain{};  // at `base`
   bool with_secrets = false, redacted = false;
+  std::string settings = {};  // of the cluster, as JSON; "": the archive has none
 };
 
 struct FileTrailer {

@@ -90,6 +90,15 @@ struct ArchiveFile : ::testing::Test {
   std::vector<uint64_t> seen;
 };
 
+TEST_F(ArchiveFile, HoldsTheSettings) {
+  for (const char* settings : {"", R"({"keepHours":72})"}) {
+    header.settings = settings;
+    write();
+    ASSERT_EQ(read(), "");
+    EXPECT_EQ((*FileReader::open(path))->header().settings, settings);
+  }
+}
+
 TEST_F(ArchiveFile, CanBeReadBack) {
   write();
   EXPECT_EQ(read(), "");

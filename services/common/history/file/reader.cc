@@ -91,6 +91,12 @@ class Reader final : public FileReader {
     Buffer whole(header.size);
     size_t n = ZSTD_decompress(whole.data(), whole.size(), stored.data(), stored.size());
     if (ZSTD_isError(n) != 0 || n != whole.size()) return bad("the block can't be decompressed");
+    if (type_ == BlockType::kHeader) {
+      constexpr size_t kSkippableHeader = 8;
+      size_t first = ZSTD_findFrameCompressedSize(stored.data(), stored.size());
+      if (ZSTD_isError(first) == 0 && first + kSkippableHeader < stored.size())
+        header_.settings = as_text(ByteView(stored).subspan(first + kSkippableHeader));
+    }
     return Payload(std::move(whole));
   }
 

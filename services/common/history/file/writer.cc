@@ -46,7 +46,7 @@ class Writer final : public FileWriter {
     append_raw(&body, static_cast<uint16_t>(h.cluster.size()));
     ByteView name = as_bytes(h.cluster);
     body.insert(body.end(), name.begin(), name.end());
-    return block(BlockType::kHeader, body);
+    return block(BlockType::kHeader, body, h.settings);
   }
 
   Status add(ByteView entries) override {
@@ -81,16 +81,24 @@ class Writer final : public FileWriter {
     return durable ? Status() : error;
   }
 
-  Status block(BlockType type, ByteView body) {
+  // `extra` goes into a skippable frame of zstd, which earlier releases ignore.
+  Status block(BlockType type, ByteView body, std::string_view extra = {}) {
     BlockHeader header;
     header.type = static_cast<uint8_t>(type);
     header.size = static_cast<uint32_t>(body.size());
     Buffer packed;
-    if (type == BlockType::kEntries) {
+    if (type == BlockType::kEntries || !extra.empty()) {
       packed.resize(ZSTD_compressBound(body.size()));
       size_t n = ZSTD_compress(packed.data(), packed.size(), body.data(), body.size(), kLevel);
-      if (ZSTD_isError(n) == 0 && n < body.size()) {
-        body = ByteView(packed).first(n);
+      if (ZSTD_isError(n) != 0) return Error(Code::kInternal, "cannot compress " + path_);
+      packed.resize(n);
+      if (!extra.empty()) {
+        append_raw(&packed, uint32_t{ZSTD_MAGIC_SKIPPABLE_START});
+        append_raw(&packed, static_cast<uint32_t>(extra.size()));
+        packed.insert(packed.end(), extra.begin(), extra.end());
+      }
+      if (n < body.size() || !extra.empty()) {
+        body = packed;
         header.flags = kCompressed;
       }
     }
