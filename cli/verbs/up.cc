@@ -242,6 +242,8 @@ Status run(const Invocation& call) {
     changed = *taken;
     if (Status s = check_fixed_settings(changed, *config, requested); !s) return s;
     if (Status s = check_settings(requested); !s) return s;
+    if (requested.api_names != config->api_names && !exists(layout.pki("ca.key")))
+      return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
   }
   if (config && config->joined()) {
     if (Status s = check_membership(layout, requested, ::time(nullptr)); !s) return s;

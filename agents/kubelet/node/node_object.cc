@@ -1,5 +1,7 @@
 #include "agents/kubelet/node/node_object.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
@@ -11,6 +13,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/bytestream/keys.h"
 #include "services/common/pods/os.h"
+#include "services/common/secrets/sha256.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -223,10 +226,19 @@ int64_t age_of_heartbeat(const json::object& old, int64_t now) {
   return time ? now - *time : INT64_MAX;
 }
 
+// A name that is too long for a label keeps its beginning, and ends with a hash.
+std::string hostname_label(const std::string& node) {
+  constexpr size_t kMaxLabelValue = 63, kKept = 46, kHashBytes = 8;
+  if (node.size() <= kMaxLabelValue) return node;
+  auto hash = secrets::sha256(as_bytes(node));
+  return fmt::format("{}-{:02x}", node.substr(0, kKept),
+                     fmt::join(hash.begin(), hash.begin() + kHashBytes, ""));
+}
+
 }  // namespace
 
 json::object new_node(const NodeReport& r, int64_t now_seconds) {
-  json::object labels{{"kubernetes.io/hostname", r.name},
+  json::object labels{{"kubernetes.io/hostname", hostname_label(r.name)},
                       {pods::kOsLabel, r.machine.os},
                       {"kubernetes.io/arch", r.machine.architecture},
                       {"beta.kubernetes.io/os", r.machine.os},

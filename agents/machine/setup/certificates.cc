@@ -4,6 +4,8 @@
 #include "agents/machine/state/kubeconfig.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/validation/validation.h"
+#include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
 #include "services/common/pki/pki.h"
 
@@ -57,18 +59,20 @@ bool is_due(const std::string& certificate, const std::string& ca,
             const pki::CertificateRequest& request) {
   if (!pki::covers(certificate, request)) return true;
   if (!pki::names_issuer(certificate, ca)) return false;
-  if (!pki::is_signed_by(certificate, ca)) return true;
+  // Earlier releases left out a common name of more than 64 characters.
+  if (!pki::is_signed_by(certificate, ca) || pki::common_name_of(certificate).empty()) return true;
   int64_t end = pki::end_of(certificate);
   return end < request.now_unix_seconds + kRenewSeconds && end < pki::end_of(ca);
 }
 
-// `changed`: set if the pair is new.
+// `changed`: set if the pair is new. `outdated`: replaces it even if it isn't due.
 Result<pki::KeyPair> pair(const Layout& layout, const pki::KeyPair& ca, const std::string& name,
-                          const pki::CertificateRequest& request, bool* changed = nullptr) {
+                          const pki::CertificateRequest& request, bool* changed = nullptr,
+                          bool outdated = false) {
   if (exists(layout.pki(name + ".crt"))) {
     auto known = load_pair(layout, name);
     if (!known || ca.key_pem.empty() ||
-        !is_due(known->certificate_pem, ca.certificate_pem, request))
+        !(outdated || is_due(known->certificate_pem, ca.certificate_pem, request)))
       return known;
   }
   if (ca.key_pem.empty())
@@ -100,14 +104,28 @@ Result<pki::KeyPair> gateway_pair(const ClusterConfig& config, const Layout& lay
   if (!service) return service.error();
   std::vector<std::string> addresses{"127.0.0.1", config.listen, config.address, *service};
   if (!api_address.empty()) addresses.push_back(api_address);
-  return pair(layout, ca, "gateway",
-              {.common_name = "kubus-gateway",
-               .dns_names = {"localhost", "kubernetes", "kubernetes.default",
-                             "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"},
-               .ip_addresses = std::move(addresses),
-               .server = true,
-               .now_unix_seconds = now,
-               .days = kServerDays});
+  pki::CertificateRequest needed{
+      .common_name = "kubus-gateway",
+      .dns_names = {"localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc",
+                    "kubernetes.default.svc.cluster.local"},
+      .ip_addresses = std::move(addresses),
+      .server = true,
+      .now_unix_seconds = now,
+      .days = kServerDays};
+  pki::CertificateRequest all = needed;
+  if (validation::check_dns1123_subdomain(host_name()).empty())
+    all.dns_names.push_back(host_name());
+  for (const std::string& name : config.api_names)
+    (ip::parse_address(name) ? all.ip_addresses : all.dns_names).push_back(name);
+  auto present = load_pair(layout, "gateway");
+  if (!present) return pair(layout, ca, "gateway", all);
+  // A certificate that an administrator has put here stays without the further names.
+  const std::string& pem = present->certificate_pem;
+  if (!pki::names_issuer(pem, ca.certificate_pem) || pki::common_name_of(pem) != all.common_name) {
+    if (!is_due(pem, ca.certificate_pem, needed)) return present;
+  }
+  size_t names = all.dns_names.size() + all.ip_addresses.size();
+  return pair(layout, ca, "gateway", all, nullptr, pki::count_alternative_names(pem) != names);
 }
 
 // With it this machine speaks to others of the cluster.

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
 #include "services/common/pki/pki.h"
 
@@ -39,6 +40,27 @@ class Certificates : public testing::Test {
   Layout layout_;
   ClusterConfig config_;
 };
+
+TEST_F(Certificates, HaveTheLongestNameOfANode) {
+  config_.node = std::string(253, 'n');
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_EQ(pki::common_name_of(text("node.crt")), "system:node:" + config_.node);
+}
+
+TEST_F(Certificates, TheApiHasTheHostNameAndFurtherNamesWhileTheyAreSet) {
+  pki::CertificateRequest further{.dns_names = {"api.example.com"},
+                                  .ip_addresses = {"2001:db8::1"}};
+  config_.api_names = {"api.example.com", "2001:db8::1"};
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  std::string first = text("gateway.crt");
+  EXPECT_TRUE(pki::covers(first, further));
+  EXPECT_TRUE(pki::covers(first, {.dns_names = {host_name()}}));
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_EQ(text("gateway.crt"), first);
+  config_.api_names.clear();
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_FALSE(pki::covers(text("gateway.crt"), further));
+}
 
 TEST_F(Certificates, AreRenewedInTheirLastYear) {
   EXPECT_EQ(years_left("gateway.crt", kStart), 2);

@@ -6,6 +6,8 @@
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/validation/validation.h"
 #include "services/common/os/addresses.h"
 
 namespace kubus::machine {
@@ -57,6 +59,15 @@ Status accept_node(C* c) {
 
 Status accept_no_node(C* c) {
   c->node.clear();
+  return {};
+}
+
+Status accept_api_names(C* c) {
+  for (std::string& name : c->api_names) {
+    name = to_lower(name);
+    if (!ip::parse_address(name) && !validation::check_dns1123_subdomain(name).empty())
+      return Error(Code::kBadRequest, "takes one DNS name or IP address, not \"" + name + "\"");
+  }
   return {};
 }
 
@@ -117,6 +128,9 @@ std::vector<Setting> identity_and_places() { return {
   {"address", "address", field<&C::address>(), kNode, kWithRestart, "ADDRESS",
    "IPv4 address at which Pods and other machines reach this one, and its API (default: the "
    "source address of the default route; for `join`, of the route to the cluster)"},
+  {"api-name", "apiNames", field<&C::api_names>(), kCluster, kWithRestart, "NAME",
+   "Another DNS name or IP address for the API's certificate, which has the host name and the "
+   "machine's addresses; can be repeated. off: none", 0, 0, {}, accept_api_names},
   {"api-port", "apiPort", field<&C::api_port>(), kMachine, kWithRestart, "PORT",
    "Port of the API. A new cluster takes the next free port if this one is in use; an existing "
    "cluster keeps its port unless you give another"},
@@ -212,6 +226,10 @@ const std::vector<Setting>& all_settings() {
 
 Status check_settings(const ClusterConfig& c) {
   using settings_table::unless;
+  if (std::string wrong = validation::check_dns1123_subdomain(c.node);
+      !c.node.empty() && !wrong.empty())
+    return Error(Code::kBadRequest,
+                 "the node's name \"" + c.node + "\" " + wrong + "; choose another with --node");
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   if (c.ingress && c.node.empty())

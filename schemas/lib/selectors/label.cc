@@ -126,7 +126,10 @@ class Parser {
   Status value(Requirement* r) {
     std::string_view text = lexer_.word() ? lexer_.token() : std::string_view();
     std::string bad = validation::check_label_value(text);
-    if (!bad.empty()) return wrong("the value " + bad);
+    // A local volume has the entire name of its node in this label.
+    bool node =
+        r->key == "kubernetes.io/hostname" && validation::check_dns1123_subdomain(text).empty();
+    if (!bad.empty() && !node) return wrong("the value " + bad);
     r->values.emplace_back(text);
     if (lexer_.word()) lexer_.next();
     return {};

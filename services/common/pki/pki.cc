@@ -60,7 +60,8 @@ bool add_extension(X509* certificate, X509* issuer, int nid, const std::string& 
 }
 
 void add_name(X509_NAME* name, const char* field, const std::string& value) {
-  X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8,
+  // With MBSTRING_UTF8, OpenSSL refuses more than 64 characters. Names of nodes can be longer.
+  X509_NAME_add_entry_by_txt(name, field, V_ASN1_UTF8STRING,
                              reinterpret_cast<const unsigned char*>(value.data()),
                              static_cast<int>(value.size()), -1, 0);
 }
@@ -78,7 +79,7 @@ Certificate blank(const std::string& common_name, const std::vector<std::string>
   ASN1_TIME_set(X509_getm_notAfter(certificate.get()), now + int64_t{days} * 86400);
   X509_NAME* name = X509_get_subject_name(certificate.get());
   for (const std::string& o : organizations) add_name(name, "O", o);
-  add_name(name, "CN", common_name);
+  if (!common_name.empty()) add_name(name, "CN", common_name);
   X509_set_pubkey(certificate.get(), key);
   return certificate;
 }
@@ -247,6 +248,20 @@ bool covers(const std::string& certificate_pem, const CertificateRequest& reques
   };
   return std::all_of(request.dns_names.begin(), request.dns_names.end(), named) &&
          std::all_of(request.ip_addresses.begin(), request.ip_addresses.end(), located);
+}
+
+std::string common_name_of(const std::string& certificate_pem) {
+  Certificate c = parse_certificate(certificate_pem);
+  if (!c) return "";
+  std::vector<std::string> names = entries(X509_get_subject_name(c.get()), NID_commonName);
+  return names.empty() ? "" : names.back();
+}
+
+size_t count_alternative_names(const std::string& certificate_pem) {
+  Certificate c = parse_certificate(certificate_pem);
+  Names names(static_cast<GENERAL_NAMES*>(
+      c ? X509_get_ext_d2i(c.get(), NID_subject_alt_name, nullptr, nullptr) : nullptr));
+  return names ? static_cast<size_t>(sk_GENERAL_NAME_num(names.get())) : 0;
 }
 
 Result<KeyPair> make_signing_key() {

@@ -38,6 +38,9 @@ bool names_issuer(const std::string& certificate_pem, const std::string& authori
 bool is_signed_by(const std::string& certificate_pem, const std::string& authority_pem);
 // Whether the certificate is valid for every name and address in the request.
 bool covers(const std::string& certificate_pem, const CertificateRequest& request);
+// Return "" and 0 if the certificate has none, or is malformed.
+std::string common_name_of(const std::string& certificate_pem);
+size_t count_alternative_names(const std::string& certificate_pem);
 // A P-256 key that signs tokens. certificate_pem is its public key.
 Result<KeyPair> make_signing_key();
 // kInternal if OpenSSL fails, for example with a malformed CA or address.

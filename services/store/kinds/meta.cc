@@ -131,6 +131,9 @@ void check_labels(const json::object& labels, const std::string& path, FieldErro
   for (const auto& [key, v] : labels) {
     std::string wrong = validation::check_qualified_name(key);
     if (!wrong.empty()) errors->invalid(path, json::value(key), wrong);
+    // A local volume has the entire name of its node in this label.
+    if (key == "kubernetes.io/hostname" && validation::check_dns1123_subdomain(text_of(v)).empty())
+      continue;
     wrong = validation::check_label_value(text_of(v));
     if (!wrong.empty()) errors->invalid(path, v, wrong);
   }
