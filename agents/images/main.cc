@@ -1,23 +1,30 @@
 #include <filesystem>
-#include <fstream>
 #include <memory>
 
 #include "agents/images/catalog.h"
 #include "agents/images/containerd_images.h"
 #include "agents/images/registry.h"
 #include "bus/host/program.h"
+#include "services/common/image/hosts_file.h"
+#include "services/common/os/files.h"
 
 namespace {
 
 using namespace kubus;
 
-Status write_hosts(const std::string& path, const std::string& text) {
+// Updates the section for imported images in `path` and in the files of the other registries.
+Status write_hosts(const std::filesystem::path& path, const std::string& host) {
+  if (Status s = make_directories(path.parent_path()); !s) return s;
   std::error_code code;
-  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), code);
-  std::ofstream out(path, std::ios::trunc);
-  out << text;
-  out.close();
-  return out ? Status() : Status(Error(Code::kInternal, "can't write " + path));
+  for (const auto& registry :
+       std::filesystem::directory_iterator(path.parent_path().parent_path(), code)) {
+    std::filesystem::path file = registry.path() / path.filename();
+    auto before = read_file(file);
+    auto after = before ? agents::with_imported_host(*before, host) : std::nullopt;
+    if (!after && file == path) after = host;
+    if (Status s = after ? write_file(file, *after) : Status(); !s) return s;
+  }
+  return code ? Error(Code::kInternal, path.string() + ": " + code.message()) : Status();
 }
 
 // Takes the first free port from kPort on, so that firewalls between nodes can let it through.

@@ -10,6 +10,7 @@
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/founding.h"
+#include "agents/machine/setup/registries.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/interface/interfaces.h"
@@ -62,6 +63,7 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
     Status s =
         agents::prepare_containerd(layout.containerd(), config.network != "none", pod_mtu(config));
+    if (s) s = write_registries(config, layout.containerd() + "/registries");
     if (!s) return s;
   }
   // Last: a directory with this file is complete.

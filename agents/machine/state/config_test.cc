@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/machine/setup/preflight.h"
+#include "agents/machine/setup/registries.h"
 #include "agents/machine/state/settings.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
@@ -110,6 +111,26 @@ TEST_F(Config, ARestoreBringsTheSettingsOfTheClusterOnly) {
   EXPECT_EQ(c.load_balancer_range, "192.0.2.0/28");
   EXPECT_EQ(c.keep_hours, std::nullopt);
   EXPECT_EQ(c.node, "new");
+}
+
+TEST_F(Config, RegistriesFollowTheSettingsAndKeepImportedImagesFirst) {
+  const std::string& dir = layout_.dir;
+  for (const char* name : {"/_default", "/manual"}) {
+    ASSERT_TRUE(make_directories(dir + name));
+    ASSERT_TRUE(write_file(dir + name + "/hosts.toml", "[host.\"https://imported\"]\n"));
+  }
+  ClusterConfig c;
+  c.registry_mirrors = {"docker.io=https://m:1/v2/hub"};
+  c.registry_cas = {"m:1=PEM"};
+  c.plain_http_registries = {"p"};
+  for (int start = 0; start < 2; ++start) ASSERT_TRUE(write_registries(c, dir));
+  EXPECT_THAT(*read_file(dir + "/docker.io/hosts.toml"),
+              testing::ContainsRegex("//imported.*//m:1/v2/hub.*m:1/ca.pem.*override_path"));
+  EXPECT_EQ(*read_file(dir + "/m:1/ca.pem"), "PEM");
+  EXPECT_THAT(*read_file(dir + "/p/hosts.toml"), testing::HasSubstr("server = \"http://p\""));
+  ASSERT_TRUE(write_registries({}, dir));
+  for (const char* name : {"/docker.io", "/m:1", "/p"}) EXPECT_FALSE(exists(dir + name)) << name;
+  EXPECT_TRUE(exists(dir + "/manual/hosts.toml"));
 }
 
 TEST(Preflight, IpvsNeedsItsKernelModule) {

@@ -1,6 +1,7 @@
 // The rows of the table of settings, and the checks of their values.
 #include <algorithm>
 #include <boost/json.hpp>
+#include <charconv>
 #include <filesystem>
 
 #include "agents/machine/state/ranges.h"
@@ -9,6 +10,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/os/addresses.h"
+#include "services/common/os/files.h"
+#include "services/common/pki/pki.h"
 
 namespace kubus::machine {
 namespace settings_table {
@@ -93,6 +96,86 @@ Status accept_runtime(C* c) {
                 "is wrong: there is no socket " + path + "; start the runtime first");
 }
 
+// "registry.example.com:5000"
+bool is_host_and_port(std::string_view text) {
+  size_t colon = std::min(text.find(':'), text.size());
+  if (!validation::check_dns1123_subdomain(text.substr(0, colon)).empty()) return false;
+  if (colon == text.size()) return true;
+  uint16_t port = 0;
+  auto [end, code] = std::from_chars(text.data() + colon + 1, text.data() + text.size(), port);
+  return code == std::errc() && end == text.data() + text.size() && port != 0;
+}
+
+bool is_mirror_url(std::string_view url) {
+  if (!url.starts_with("https://") && !url.starts_with("http://")) return false;
+  url.remove_prefix(url.find("//") + 2);
+  size_t path = std::min(url.find('/'), url.size());
+  return is_host_and_port(url.substr(0, path)) &&
+         std::ranges::all_of(url.substr(path), [](unsigned char c) {
+           return std::isalnum(c) != 0 ||
+                  std::string_view("/-._~").find(static_cast<char>(c)) != std::string_view::npos;
+         });
+}
+
+Status accept_mirrors(C* c) {
+  std::vector<std::string> unique;  // TOML allows each host once
+  for (const std::string& item : c->registry_mirrors) {
+    std::string name = item.substr(0, item.find('='));
+    if (name == item || (name != "*" && !is_host_and_port(name)) ||
+        !is_mirror_url(item.substr(name.size() + 1)))
+      return Error(
+          Code::kBadRequest,
+          "takes REGISTRY=URL, such as docker.io=https://mirror.example.com, not \"" + item + "\"");
+    if (std::ranges::count(unique, item) == 0) unique.push_back(item);
+  }
+  c->registry_mirrors = std::move(unique);
+  return {};
+}
+
+// Returns the certificates of a PEM file without its keys; "" if it has none or a malformed one.
+std::string certificates_in(const std::string& text) {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----",
+                             kEnd = "-----END CERTIFICATE-----";
+  std::string out;
+  for (size_t at = text.find(kBegin); at != std::string::npos; at = text.find(kBegin, at + 1)) {
+    size_t end = text.find(kEnd, at);
+    if (end == std::string::npos) return "";
+    std::string one = text.substr(at, end + kEnd.size() - at) + "\n";
+    if (pki::end_of(one) == 0) return "";
+    out += one;
+  }
+  return out;
+}
+
+// Keeps the certificates instead of the file's name: the file may be gone at the next boot.
+Status accept_registry_cas(C* c) {
+  for (std::string& item : c->registry_cas) {
+    std::string name = item.substr(0, item.find('='));
+    if (name == item || !is_host_and_port(name))
+      return Error(
+          Code::kBadRequest,
+          "takes REGISTRY=FILE, such as registry.example.com:5000=ca.crt, not \"" + item + "\"");
+    std::string file = item.substr(name.size() + 1);
+    auto text = read_file(file);
+    if (!text) return text.error();
+    std::string certificates = certificates_in(*text);
+    if (certificates.empty())
+      return Error(Code::kBadRequest, "needs certificates in PEM format, but " + file +
+                                          " has none or a malformed one");
+    item.replace(name.size() + 1, file.size(), certificates);
+  }
+  return {};
+}
+
+Status accept_plain_registries(C* c) {
+  for (const std::string& name : c->plain_http_registries) {
+    if (!is_host_and_port(name))
+      return Error(Code::kBadRequest,
+                   "takes a registry such as 10.0.0.5:5000, not \"" + name + "\"");
+  }
+  return {};
+}
+
 Status accept_range(C* c) {
   std::string& text = c->load_balancer_range;
   if (text == "off") text.clear();
@@ -170,6 +253,16 @@ std::vector<Setting> node() { return {
   {"runtime-endpoint", "runtimeEndpoint", field<&C::runtime_endpoint>(), kNode, kNever, "ENDPOINT",
    "CRI socket of an existing container runtime (default: a private containerd)", 0, 0, {},
    accept_runtime},
+  {"registry-mirror", "registryMirrors", field<&C::registry_mirrors>(), kNode, kWithRestart,
+   "REGISTRY=URL",
+   "Mirror to try before a registry, such as docker.io=https://mirror.example.com; * stands for "
+   "all others; can be repeated. off: none", 0, 0, {}, accept_mirrors},
+  {"registry-ca", "registryCAs", field<&C::registry_cas>(), kNode, kWithRestart, "REGISTRY=FILE",
+   "Certificate authority to trust for a registry or a mirror, HOST[:PORT]; can be repeated. off: "
+   "none", 0, 0, {}, accept_registry_cas},
+  {"registry-http", "plainHTTPRegistries", field<&C::plain_http_registries>(), kNode, kWithRestart,
+   "REGISTRY", "Registry to reach over plain HTTP, HOST[:PORT]; can be repeated. off: none", 0, 0,
+   {}, accept_plain_registries},
   {"kubelet-arg", "kubeletArgs", field<&C::kubelet_args>(), kNode, kWithRestart, "NAME=VALUE",
    "Another option for this machine's kubelet, such as image-gc-high-threshold=90; can be "
    "repeated. `kubus-kubelet --help` lists them"},
@@ -232,6 +325,12 @@ Status check_settings(const ClusterConfig& c) {
                  "the node's name \"" + c.node + "\" " + wrong + "; choose another with --node");
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
+  bool registries =
+      !c.registry_mirrors.empty() || !c.registry_cas.empty() || !c.plain_http_registries.empty();
+  if (registries && (c.node.empty() || !c.runtime_endpoint.empty()))
+    return Error(Code::kBadRequest,
+                 "the --registry-… options configure the private containerd, which doesn't run "
+                 "with --no-node or --runtime-endpoint");
   if (c.ingress && c.node.empty())
     return Error(Code::kBadRequest, "--ingress on needs a node, but this machine runs no Pods");
   if (is_dual_stack(c.pod_cidr) && c.proxy_mode != "nftables")

@@ -43,6 +43,20 @@ TEST(FixedSettings, AChangeIsRejected) {
   EXPECT_NE(error_of({"--stream-events"}).find("kubus stream enable"), std::string::npos);
 }
 
+TEST(Settings, RegistriesCannotEscapeFromTheirFiles) {
+  EXPECT_EQ(
+      error_of({"--registry-mirror", "*=http://10.0.0.5:5000/v2/cache", "--registry-http", "off"}),
+      "");
+  for (const char* mirror : {"docker.io", "../x=https://a", "a=ftp://b", "a=https://b/\"]",
+                             "a=https://b:0", "a=https://u:p@b"})
+    EXPECT_TRUE(error_of({"--registry-mirror", mirror}).starts_with("--registry-mirror takes"))
+        << mirror;
+  for (const char* name : {"..", "http://a", "a:70000", "a\nb", "*"})
+    EXPECT_NE(error_of({"--registry-http", name}), "") << name;
+  for (const char* ca : {"a", "a=/nonexistent", "a=/dev/null"})
+    EXPECT_NE(error_of({"--registry-ca", ca}), "") << ca;
+}
+
 TEST(Settings, AWrongValueIsNamed) {
   EXPECT_EQ(error_of({"--ingress", "yes"}), "--ingress must be on or off, not \"yes\"");
   for (const char* option : {"--keep-kind", "--load-balancer-range", "--cloud-provider",
