@@ -89,7 +89,8 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
                   .signer = signer_.get(),
                   .verifier = verifier_.get(),
                   .audit = &audit_,
-                  .cloud_provider = options_.cloud_provider};
+                  .cloud_provider = options_.cloud_provider,
+                  .pod_eviction_seconds = options_.pod_eviction_seconds};
   executor_ = std::make_unique<Executor>(std::move(env), subjects_, intake_->queues(), replier_,
                                          options_.executor);
   heads_ = std::make_unique<Heads>(ports_, subjects_, *state_);

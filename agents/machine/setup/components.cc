@@ -109,6 +109,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   auto keep = [&](const char* option, const std::optional<int64_t>& n) {
     if (n) spec.argv.insert(spec.argv.end(), {option, std::to_string(*n)});
   };
+  keep("--pod-eviction-seconds", c.pod_eviction_seconds);
   keep("--keep-hours", c.keep_hours);
   keep("--keep-revisions", c.keep_revisions);
   keep("--keep-mib", c.keep_mib);

@@ -283,6 +283,10 @@ std::vector<Setting> control_plane() { return {
    "The last N of the simulated nodes are Windows nodes", 0, kMaxHollow},
   {"node-grace-seconds", "nodeGraceSeconds", field<&C::node_grace_seconds>(), kCluster, kNever, "N",
    "Seconds without a heartbeat after which a node counts as lost", 0, 3600, {}, accept_grace},
+  {"pod-eviction-seconds", "podEvictionSeconds", field<&C::pod_eviction_seconds>(), kCluster,
+   kWithRestart, "N",
+   "Seconds for which Pods stay on a lost node before they are replaced, unless they have a "
+   "toleration of their own. Existing Pods keep their time", 0, INT32_MAX},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},

@@ -45,7 +45,8 @@ struct Environment {
   const token::Signer* signer = nullptr;  // null: no tokens can be issued
   const token::Verifier* verifier = nullptr;
   AuditLog* audit = nullptr;
-  bool cloud_provider = false;  // whether one describes the machines of new nodes
+  bool cloud_provider = false;         // whether one describes the machines of new nodes
+  int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // Returns the members that are silent, impaired or far behind. Not set in a single store.
   std::function<std::vector<std::string>()> members_behind = {};
   LookupCache lookups = {};

@@ -164,7 +164,8 @@ Stage::Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::s
                s.env.cluster_ca,
                s.caller.identity,
                s.env.cluster_ca_key,
-               s.env.cloud_provider} {}
+               s.env.cloud_provider,
+               s.env.pod_eviction_seconds} {}
 
 std::optional<Object> Stage::get(const ObjectKey& key) const {
   bool possible = key.kind != nullptr && !key.name.empty() && key.name.size() <= kMaxName &&

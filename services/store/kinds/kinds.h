@@ -78,6 +78,7 @@ struct Context {
   const wire::Identity* identity = nullptr;  // the user for whom the actor speaks; null: nobody
   std::string_view cluster_ca_key = "";      // PEM; "" : no certificates can be signed
   bool cloud_provider = false;               // whether one describes the machines of new nodes
+  int64_t pod_eviction_seconds = 300;        // of the tolerations that Pods get by default
 };
 
 // Values must be in codec's canonical form (from_value, then to_value), without apiVersion and

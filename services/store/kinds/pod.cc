@@ -55,15 +55,15 @@ class Pod : public KindBehaviour {
   Status admit(Context& ctx, json::object& object) const override {
     if (Status s = admit_priority(ctx, object); !s) return s;
     if (Status s = inject_service_account(ctx, object); !s) return s;
-    add_default_tolerations(object);
+    add_default_tolerations(object, ctx.pod_eviction_seconds);
     if (Status s = admit_runtime_class(ctx, object); !s) return s;
     apply_limit_defaults(ctx, object);
     make_object(object, "status")["qosClass"] = qos_class(object_in(object, "spec"));
     return {};
   }
 
-  Status admit_change(Context&, const json::object&, json::object& after) const override {
-    add_default_tolerations(after);
+  Status admit_change(Context& ctx, const json::object&, json::object& after) const override {
+    add_default_tolerations(after, ctx.pod_eviction_seconds);
     return {};
   }
 

@@ -14,7 +14,6 @@ constexpr std::string_view kTokenPath = "/var/run/secrets/kubernetes.io/servicea
 constexpr std::string_view kVolumePrefix = "kube-api-access-";
 constexpr int64_t kTokenSeconds = 3607;
 constexpr int kFileMode = 0644;
-constexpr int kTolerationSeconds = 300;
 constexpr std::string_view kDefaultPreemption = "PreemptLowerPriority";
 
 json::object token_volume(const std::string& name) {
@@ -140,7 +139,7 @@ Status inject_service_account(Context& ctx, json::object& pod) {
   return {};
 }
 
-void add_default_tolerations(json::object& pod) {
+void add_default_tolerations(json::object& pod, int64_t seconds) {
   json::object& spec = make_object(pod, "spec");
   for (std::string_view key : {"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"}) {
     if (tolerates(spec, key)) continue;
@@ -148,7 +147,7 @@ void add_default_tolerations(json::object& pod) {
         .push_back(json::object{{"key", key},
                                 {"operator", "Exists"},
                                 {"effect", "NoExecute"},
-                                {"tolerationSeconds", kTolerationSeconds}});
+                                {"tolerationSeconds", seconds}});
   }
 }
 

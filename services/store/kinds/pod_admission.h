@@ -13,6 +13,6 @@ Status admit_priority(Context& ctx, json::object& pod);
 Status inject_service_account(Context& ctx, json::object& pod);
 // Lets the Pod stay for five minutes on a node that is not ready or unreachable, unless it has
 // tolerations for that.
-void add_default_tolerations(json::object& pod);
+void add_default_tolerations(json::object& pod, int64_t seconds);
 
 }  // namespace kubus::store::kinds

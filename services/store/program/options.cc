@@ -53,6 +53,11 @@ void declare_options(Options* options) {
   options->text("api-address", "ADDRESS", "Address at which Pods reach the gateways");
   options->text("reserved-address", "ADDRESS", "Address for which no node gets a certificate");
   options->flag("ingress", "Create the classes of Kubus' own Ingress controller");
+  options
+      ->number("pod-eviction-seconds", "N",
+               "Seconds for which Pods tolerate a lost node by default",
+               StoreOptions().pod_eviction_seconds)
+      .range(0, INT32_MAX);
   options->flag("cloud-provider",
                 "Keep Pods from new nodes until a cloud provider has described their machine");
   options->text(
@@ -118,6 +123,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.api_address = given.text("api-address");
   store.reserved_address = given.text("reserved-address");
   store.ingress = given.flag("ingress");
+  store.pod_eviction_seconds = given.number("pod-eviction-seconds");
   store.cloud_provider = given.flag("cloud-provider");
   if (given.given("own-node")) store.own_node = given.text("own-node");
   store.maintenance = {.event_ttl = std::chrono::minutes(given.number("event-ttl-minutes")),
