@@ -24,6 +24,16 @@ std::string refused(World& w, const json::object& before, const json::value& aft
                                   : r.error().causes[0].field + " " + r.error().causes[0].reason;
 }
 
+TEST(PodCreate, ToleratesALostNodeForTheClustersTime) {
+  World w;
+  Context ctx = w.context(pod_kind());
+  ctx.pod_eviction_seconds = 7;
+  json::object created = pod().as_object();
+  ASSERT_TRUE(admit_create(ctx, created));
+  for (size_t i : {0U, 1U})
+    EXPECT_EQ(created.at("spec").at("tolerations").at(i).at("tolerationSeconds"), 7);
+}
+
 TEST(PodUpdate, OnlySomeFieldsCanChange) {
   World w;
   json::object before = *w.create(pod_kind(), pod());
