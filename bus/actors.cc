@@ -45,7 +45,8 @@ const std::vector<ActorInfo>& actors() {
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
        .lanes = {{.node = ActorInfo::kOwnNode}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
-                   {{"get"}, {"namespaces/*", "runtimeclasses"}}}},
+                   {{"get"}, {"namespaces/*", "runtimeclasses"}},
+                   {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
       {.name = "dns", .place = kNode, .role = Role::kReader, .lanes = {kServices, kSlices}},
       // Reports which images the node has. The kind's rules limit what it can change.
       {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},

@@ -49,6 +49,7 @@ e2e_test(e2e_pod_parts ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_parts.sh SKIP)
 e2e_test(e2e_pod ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod.sh SKIP)
 e2e_test(e2e_pod_settings ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_settings.sh SKIP)
 e2e_test(e2e_devices ${CMAKE_CURRENT_SOURCE_DIR}/e2e/devices.sh SKIP)
+e2e_test(e2e_collectors ${CMAKE_CURRENT_SOURCE_DIR}/e2e/collectors.sh SKIP)
 e2e_test(e2e_autoscaling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/autoscaling.sh SKIP)
 e2e_test(e2e_pod_files ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_files.sh SKIP)
 e2e_test(e2e_images ${CMAKE_CURRENT_SOURCE_DIR}/e2e/images.sh SKIP)
@@ -97,7 +98,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_compose e2e_nfs e2e_queues machines_access machines_certificates machines_dual_stack machines_images machines_join machines_late_address machines_monitoring
+  e2e_collectors e2e_compose e2e_nfs e2e_queues machines_access machines_certificates machines_dual_stack machines_images machines_join machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

@@ -3,6 +3,8 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "agents/kubelet/web/access.h"
+#include "agents/kubelet/web/pages.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/image/image.h"
@@ -30,6 +32,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.huge_pages = o.node.machine.huge_pages;
   out.secrets_in_memory = o.secrets_in_memory;
   out.runtime_socket = o.runtime_socket;
+  out.log_root = o.log_root;
   return out;
 }
 
@@ -83,9 +86,14 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   if (devices_) devices_->start();
   prepare_runtime();
   if (!streams) return;
+  web_pages_ = std::make_unique<WebPages>(
+      ports_, WebPages::Edges{runtime_, options_.gauges, pods_, workers_}, identity_of(options_),
+      options_.node.machine, options_.pause_image);
+  web_access_ = std::make_unique<WebAccess>(client_, options_.node.name);
   streams_ = std::make_unique<StreamService>(
       ports_, runtime_, *streams, client_.subjects(), identity_of(options_),
-      [this](const std::string& uid) { return find_pod(uid); });
+      [this](const std::string& uid) { return find_pod(uid); },
+      [this](std::unique_ptr<stream::Stream> opened) { web_pages_->serve(std::move(opened)); });
 }
 
 Kubelet::~Kubelet() = default;

@@ -35,9 +35,13 @@ struct KubeletOptions {
   ReclaimOptions reclaim = {};
   std::shared_ptr<DevicePlugins> device_plugins;  // null: none
   LogLimits logs = {};
+  std::string log_root;            // see PublicLogs
   bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs; needs root
   std::string key_file;            // encrypts the copies of Secrets and tokens; "" : in state_dir
 };
+
+class WebAccess;
+class WebPages;
 
 class Kubelet {
  public:
@@ -49,6 +53,10 @@ class Kubelet {
   // See PodWorkers.
   std::optional<int64_t> pause(int64_t seconds) { return workers_.pause(seconds); }
   void resume() { workers_.resume(); }
+
+  // For HTTPS on the port of the streams; only with `streams`.
+  WebAccess& web_access() { return *web_access_; }
+  WebPages& web_pages() { return *web_pages_; }
 
  private:
   void on_pod(const kit::Informer::Change& change);
@@ -90,6 +98,8 @@ class Kubelet {
   std::map<std::string, std::string> keys_;  // of Pods, by uid
   std::set<std::string> recalled_;           // uids of Pods known from disk only
   std::unique_ptr<bus::Timer> drop_timer_;
+  std::unique_ptr<WebPages> web_pages_;
+  std::unique_ptr<WebAccess> web_access_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

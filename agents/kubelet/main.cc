@@ -5,6 +5,7 @@
 #include "agents/kubelet/kubelet.h"
 #include "agents/kubelet/options.h"
 #include "agents/kubelet/probes/edge/socket_network.h"
+#include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "services/common/bytestream/server.h"
 #include "services/common/os/stop_request.h"
@@ -76,9 +77,11 @@ int main(int argc, char** argv) {
     settings.key_file = credentials.replace_filename("kubelet.key").string();
   }
   auto runtime = kubelet::make_cri_runtime(host.loop(), options->endpoint, post);
-  auto streams = stream::StreamServer::open(
-      host.loop(), host.ports(),
-      {.listen = "tcp://" + settings.node.address + ":" + options->stream_port});
+  kubelet::WebServer* web = nullptr;  // set before the loop runs
+  stream::ServerOptions port{.address = settings.node.address, .port = options->stream_port};
+  if (!options->certificate_file.empty())
+    port.on_tls = [&web](int descriptor) { web->adopt(descriptor); };
+  auto streams = stream::StreamServer::open(host.loop(), host.ports(), std::move(port));
   if (!streams) return program.fail(streams.error());
   settings.client = {.cluster = ClusterName(program.credentials().cluster),
                      .actor = Actor(program.credentials().actor)};
@@ -89,5 +92,11 @@ int main(int argc, char** argv) {
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
   StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);
+  kubelet::WebServer https(host.loop(), host.ports().log,
+                           {.certificate_file = options->certificate_file,
+                            .key_file = options->key_file,
+                            .client_ca_file = options->client_ca_file},
+                           kubelet.web_access(), kubelet.web_pages());
+  web = &https;
   return host.run();
 }

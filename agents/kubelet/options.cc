@@ -101,9 +101,16 @@ void declare_options(kubus::Options* options) {
   options->text("ipv6-address", "ADDRESS", "Second address of the node, for dual stack", "");
   options
       ->number("stream-port", "PORT",
-               "Port on which the node serves logs, commands and forwarded ports; 0: any free one",
+               "Port on which the node serves logs, commands, forwarded ports and "
+               "HTTPS; 0: any free one",
                0)
       .range(0, UINT16_MAX);
+  options->text("cert", "FILE", "Certificate for HTTPS on that port; \"\": no HTTPS", "");
+  options->text("key", "FILE", "Key of that certificate", "");
+  options->text("client-ca", "FILE", "CA of the certificates of clients", "");
+  options->text("log-root", "DIR",
+                "Keep the logs of Pods in DIR/pods, with links in DIR/containers; \"\": in --state",
+                "");
   options->text("cni-conf-dir", "DIR",
                 "Directory in which a network plugin writes its configuration; the node's status "
                 "names it until then");
@@ -132,8 +139,10 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.endpoint = given.text("runtime-endpoint");
   out.hollow = static_cast<int>(given.number("hollow"));
   out.hollow_windows = static_cast<size_t>(given.number("hollow-windows"));
-  if (given.number("stream-port") != 0)
-    out.stream_port = std::to_string(given.number("stream-port"));
+  out.stream_port = static_cast<uint16_t>(given.number("stream-port"));
+  out.certificate_file = given.text("cert");
+  out.key_file = given.text("key");
+  out.client_ca_file = given.text("client-ca");
   out.kubelet.dns.server = given.text("cluster-dns");
   out.kubelet.dns.domain = given.text("cluster-domain");
   out.kubelet.node.name = given.text("node");
@@ -154,6 +163,9 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   auto logs = read_log_limits(given);
   if (!logs) return logs.error();
   out.kubelet.logs = *logs;
+  out.kubelet.log_root = given.text("log-root");
+  if (!out.kubelet.log_root.empty() && !out.kubelet.log_root.starts_with('/'))
+    return Error(Code::kBadRequest, "--log-root must be an absolute path");
   out.kubelet.secrets_in_memory = true;
   out.kubelet.key_file = given.text("key-file");
   out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());

@@ -24,7 +24,7 @@ using wire::VerbInfo;
 const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
      {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
-      "patch events", "update events"}},
+      "patch events", "update events", "create tokenreviews", "create subjectaccessreviews"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},

@@ -25,6 +25,7 @@ struct Identity {
   std::string ipv6_address = {};   // of the node; "" : none
   bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs
   std::string runtime_socket = {};
+  std::string log_root = {};  // see PublicLogs
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

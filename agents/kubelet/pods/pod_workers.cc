@@ -278,6 +278,8 @@ void PodWorkers::step(const std::string& uid) {
   int64_t since = worker->memory.ending_since;
   worker->memory.ending_since = !next.ending ? 0 : since > 0 ? since : now;
   if (desired) record_back_off(uid, *worker, *desired, observed);
+  if (desired && !next.gone && identity_.on_disk())
+    public_logs_.update(*desired, observed, identity_.log_dir(uid));
   for (const Action& action : next.actions) act(uid, action);
   worker->timer.reset();
   if (next.next_at) {
@@ -293,6 +295,7 @@ void PodWorkers::step(const std::string& uid) {
     supply_.drop(uid);
   if (!next.gone) return;
   if (identity_.on_disk()) {
+    public_logs_.remove(uid);
     std::filesystem::remove_all(identity_.pod_dir(uid), code);
     remove_pod_cgroup(uid);
   }

@@ -13,6 +13,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/devices/device_manager.h"
 #include "agents/kubelet/logs/log_keeper.h"
+#include "agents/kubelet/logs/public_logs.h"
 #include "agents/kubelet/offline/last_known.h"
 #include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/plan.h"
@@ -242,6 +243,7 @@ class PodWorkers {
   Prober prober_;
   RuntimeView runtime_view_;
   PodSupply supply_;
+  PublicLogs public_logs_{ports_.log, identity_.log_root};
   std::map<std::string, Worker, std::less<>> workers_;
   std::set<std::string> resizing_;     // uids of workers that may have `resized`
   std::vector<std::string> arrivals_;  // uids of workers that may wait for admission, oldest first

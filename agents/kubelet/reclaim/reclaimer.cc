@@ -1,6 +1,7 @@
 #include "agents/kubelet/reclaim/reclaimer.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "agents/kubelet/pods/desired.h"
 
@@ -132,7 +133,12 @@ void Reclaimer::measure_on_disk(const Threshold& crossed, const Readings& now, P
           result->tasks = gauges->tasks();
           return;
         }
-        for (const auto& [uid, dir] : dirs) result->files[uid] = gauges->files_below(dir);
+        for (const auto& [uid, dir] : dirs) {
+          FileUse& files = result->files[uid] = gauges->files_below(dir);
+          std::error_code code;
+          if (std::filesystem::is_symlink(dir + "/logs", code))
+            files.bytes += gauges->files_below(dir + "/logs/.").bytes;
+        }
       },
       held([this, crossed, now, result] { evict(crossed, now, *result); }));
 }

@@ -50,12 +50,14 @@ bool is_proxyable(const std::string& text) {
 }  // namespace
 
 StreamService::StreamService(bus::Ports ports, Runtime& runtime, stream::StreamHost& host,
-                             const bus::Subjects& subjects, Identity identity, FindPod find)
+                             const bus::Subjects& subjects, Identity identity, FindPod find,
+                             ServePages pages)
     : ports_(ports),
       runtime_(runtime),
       host_(host),
       identity_(std::move(identity)),
-      find_(std::move(find)) {
+      find_(std::move(find)),
+      pages_(std::move(pages)) {
   commands_ = ports_.bus.subscribe(subjects.node_commands(NodeName(identity_.node)),
                                    [this](bus::Message m) { on_command(m); });
 }
@@ -75,6 +77,7 @@ void StreamService::on_command(const bus::Message& message) {
 }
 
 void StreamService::serve(const Command& command, Opened opened) {
+  if (command->operation == "kubelet" && pages_) return pages_(std::move(opened));
   auto view = find_(command->uid);
   if (!view) {
     return opened->end({Error(Code::kNotFound, "pod \"" + command->name + "\" is not on node \"" +

@@ -26,9 +26,12 @@ class StreamService {
  public:
   // Returns the Pod with that uid; nullopt: it isn't on this node.
   using FindPod = std::function<std::optional<PodWorkers::View>(const std::string& uid)>;
+  // Serves a stream of nodes/proxy.
+  using ServePages = std::function<void(std::unique_ptr<stream::Stream>)>;
 
   StreamService(bus::Ports ports, Runtime& runtime, stream::StreamHost& host,
-                const bus::Subjects& subjects, Identity identity, FindPod find);
+                const bus::Subjects& subjects, Identity identity, FindPod find,
+                ServePages pages = {});
   ~StreamService();
   StreamService(const StreamService&) = delete;
 
@@ -58,6 +61,7 @@ class StreamService {
   stream::StreamHost& host_;
   Identity identity_;
   FindPod find_;
+  ServePages pages_;
   std::list<std::unique_ptr<LogStream>> logs_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;
   std::unique_ptr<bus::Subscription> commands_;

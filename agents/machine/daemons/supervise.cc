@@ -9,6 +9,7 @@
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/components.h"
+#include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/claims.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -67,6 +68,10 @@ Status supervise(const Layout& layout, int report) {
   Status entered = config ? enter(layout) : Status(config.error());
   report_start(report, entered);
   if (!entered) return entered;
+  if (!config->node.empty() && is_default_cluster(layout)) {
+    if (Status s = take_usual_paths(layout); !s)
+      std::fprintf(stderr, "not for log collectors or plugins: %s\n", s.error().message.c_str());
+  }
   Supervisor supervisor({.log_directory = layout.logs(),
                          .own_log = report != 0 ? layout.logs() + "/supervisor.log" : "",
                          .status_file = layout.status(),

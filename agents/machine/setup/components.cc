@@ -8,6 +8,7 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/queue_server.h"
+#include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
@@ -159,6 +160,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
                                    "--state", layout.kubelet(), "--address",          c.address};
   if (c.stream_port != 0)
     kubelet.insert(kubelet.end(), {"--stream-port", std::to_string(c.stream_port)});
+  kubelet.insert(kubelet.end(), {"--cert", layout.pki("node.crt"), "--key", layout.pki("node.key"),
+                                 "--client-ca", layout.pki("ca.crt")});
+  if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
   for (const std::string& arg : c.kubelet_args) {

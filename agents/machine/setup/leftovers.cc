@@ -13,6 +13,7 @@
 
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
+#include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "services/common/os/files.h"
@@ -84,9 +85,10 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (config.node.empty()) return {};
   if (Status s = remove_network(config, layout); !s) return s;
   if (Status s = stop_haproxy(layout); !s) return s;
-  if (!config.runtime_endpoint.empty()) return {};
+  if (!config.runtime_endpoint.empty()) return give_up_usual_paths(layout);
   if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
   agents::remove_pod_cgroups(layout.kubelet() + "/pods");
+  if (Status s = give_up_usual_paths(layout); !s) return s;
   // Volumes in memory, which no container uses any more.
   return agents::unmount_below(layout.kubelet());
 }

@@ -1,11 +1,14 @@
 #include "services/common/bytestream/server.h"
 
+#include <unistd.h>
+
 #include <array>
 #include <map>
 #include <vector>
 
 #include "services/common/bytestream/flow.h"
 #include "services/common/bytestream/keys.h"
+#include "services/common/bytestream/shared_port.h"
 #include "services/common/bytestream/tcp.h"
 #include "services/common/bytestream/zmq_socket.h"
 
@@ -43,7 +46,7 @@ struct StreamServer::Impl {
       flow->on_lost(Error(Code::kUnavailable, "this end is shut down"));
   }
 
-  Status start() {
+  Status start(boost::asio::io_context& loop) {
     if (Status s = gate->bind(kZapEndpoint); !s) return s;
     gate->start();
     router->set(ZMQ_CURVE_SERVER, 1);
@@ -55,8 +58,13 @@ struct StreamServer::Impl {
     router->set(ZMQ_RCVHWM, static_cast<int>(kWindowBytes / kFrameCost));
     int64_t most = kMaxFrameBytes;
     zmq_setsockopt(router->get(), ZMQ_MAXMSGSIZE, &most, sizeof most);
-    if (Status s = router->bind(options.listen); !s) return s;
-    endpoint = router->text(ZMQ_LAST_ENDPOINT);
+    std::string name = "kubus-streams-" + std::to_string(::getpid()) + "-" + ports.random.uuid();
+    if (Status s = router->bind("ipc://@" + name); !s) return s;
+    auto shared = SharedPort::open(loop, {options.address, options.port, name, options.on_tls,
+                                          [this] { return peers.size() + options.max_unopened; }});
+    if (!shared) return shared.error();
+    port = *std::move(shared);
+    endpoint = "tcp://" + options.address + ":" + std::to_string(port->port());
     router->start();
     return {};
   }
@@ -163,12 +171,13 @@ struct StreamServer::Impl {
   ZmqContext context;
   std::unique_ptr<ZmqSocket> gate, router;
   std::map<std::string, std::shared_ptr<Flow>> peers;
+  std::unique_ptr<SharedPort> port;
 };
 
 Result<std::unique_ptr<StreamServer>> StreamServer::open(boost::asio::io_context& loop,
                                                          bus::Ports ports, ServerOptions options) {
   auto impl = std::make_unique<Impl>(loop, ports, std::move(options));
-  if (Status s = impl->start(); !s) return s.error();
+  if (Status s = impl->start(loop); !s) return s.error();
   return std::unique_ptr<StreamServer>(new StreamServer(loop, std::move(impl)));
 }
 

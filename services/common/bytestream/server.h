@@ -2,6 +2,7 @@
 // ticket once, and refuses others before it reads their bytes. Loop thread only.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,10 +15,14 @@ class io_context;
 namespace kubus::stream {
 
 struct ServerOptions {
-  std::string listen = "tcp://127.0.0.1:*";
+  std::string address = "127.0.0.1";
+  uint16_t port = 0;  // 0: any free one
+  // Receives and owns the descriptor of each connection to that port that speaks TLS.
+  std::function<void(int descriptor)> on_tls = {};
   // How long a client may wait for its ticket to be registered.
   bus::Duration max_wait = std::chrono::seconds(5);
   size_t max_tickets = 1024, max_waiting = 256;
+  size_t max_unopened = 1024;  // connections of ZeroMQ beyond the number of open streams
 };
 
 class StreamServer final : public StreamHost {

@@ -94,6 +94,37 @@ class Streams : public ::testing::Test {
   std::unique_ptr<StreamClient> client_ = std::make_unique<StreamClient>(loop_, ports_);
 };
 
+TEST_F(Streams, ShareTheirPortWithTlsAndBoundConnectionsWithoutAStream) {
+  using boost::asio::ip::tcp;
+  tcp::socket adopted(loop_);
+  server_ = *StreamServer::open(
+      loop_, ports_, {.on_tls = [&](int fd) { adopted.assign(tcp::v4(), fd); }, .max_unopened = 1});
+  const std::string& url = server_->endpoint();
+  auto port = static_cast<uint16_t>(std::stoi(url.substr(url.rfind(':') + 1)));
+  auto send = [&](std::string_view bytes) {
+    tcp::socket socket(loop_);
+    socket.connect({boost::asio::ip::address_v4::loopback(), port});
+    socket.send(boost::asio::buffer(bytes));
+    return socket;
+  };
+  auto is_closed = [&](tcp::socket socket) {
+    std::optional<bool> failed;
+    char byte = 0;
+    socket.async_receive(boost::asio::buffer(&byte, 1),
+                         [&](auto code, size_t) { failed = code.failed(); });
+    return run([&] { return failed.has_value(); }) && *failed;
+  };
+  tcp::socket tls = send("\x16\x03");
+  ASSERT_TRUE(run([&] { return adopted.is_open(); }));
+  EXPECT_EQ(adopted.available(), 2u) << "the first byte is still there";
+  EXPECT_TRUE(is_closed(send("GET /")));
+  Side client, server;
+  join(&client, &server);
+  tcp::socket waiting = send("\xff");
+  ASSERT_TRUE(run([&] { return waiting.available() > 0; })) << "ZeroMQ's greeting";
+  EXPECT_TRUE(is_closed(send("\xff")));
+}
+
 // Serves one connection with TLS: reads `size` bytes and sends them back.
 void echo_over_tls(int listener, size_t size) {
   pki::KeyPair keys = *pki::make_authority("pod", 1'700'000'000);

@@ -86,15 +86,18 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
       if (socket_) socket_->pause(false);
     };
     h.ended = [this](const stream::End& end) { shared_from_this()->on_end(end); };
-    stream_ = path_.name.starts_with("https:") && path_.name.find(':') != path_.name.rfind(':')
-                  ? stream::connect_tls(dialer, ticket, std::move(h))
-                  : dialer.connect(ticket, std::move(h));
+    bool tls = path_.name.starts_with("https:") && path_.name.find(':') != path_.name.rfind(':');
+    // A kubelet answers in the stream itself, which is encrypted.
+    stream_ = tls && !to_node() ? stream::connect_tls(dialer, ticket, std::move(h))
+                                : dialer.connect(ticket, std::move(h));
     // A stream that fails at once ends the exchange.
     if (exchange_) stream_->write(Channel::kIn, proxied_head(exchange_->request(), url_));
     if (exchange_) stream_->write(Channel::kIn, exchange_->request().body);
   }
 
  private:
+  bool to_node() const { return path_.kind->resource == "nodes"; }
+
   std::function<void()> calling(void (ProxyAnswer::*method)()) {
     return [weak = weak_from_this(), method] {
       if (auto self = weak.lock()) ((*self).*method)();
@@ -196,6 +199,12 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
   }
 
   void on_end(const stream::End& end) {
+    // Earlier kubelets take the Node for a Pod, which they don't find.
+    if (!end.status && end.status.error().code == Code::kNotFound && to_node()) {
+      return fail(Error(Code::kUnavailable,
+                        "the kubelet of this node is of a release without nodes/proxy; upgrade the "
+                        "node with `kubus upgrade`"));
+    }
     if (!end.status) return fail(end.status.error());
     if (socket_) {
       socket_->close();

@@ -1,5 +1,5 @@
 // pods/proxy and services/proxy: one HTTP request to a Pod, over a byte stream through the Pod's
-// node. Loop thread only.
+// node. nodes/proxy: the same to the kubelet. Loop thread only.
 #pragma once
 
 #include <memory>

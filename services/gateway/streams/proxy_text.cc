@@ -118,12 +118,13 @@ class LinkRewriter {
 }  // namespace
 
 ProxyUrl proxy_url(const HttpRequest& request) {
-  constexpr int kPrefixSegments = 7;
+  // /api/v1/nodes/NAME/proxy, or /api/v1/namespaces/NS/RESOURCE/NAME/proxy
+  int prefix_segments = request.segments.size() > 2 && request.segments[2] == "nodes" ? 5 : 7;
   std::string_view rest = request.target;
   size_t question = std::min(rest.find('?'), rest.size());
   ProxyUrl out{request.header("host"), "", "", std::string(rest.substr(question))};
   rest = rest.substr(0, question);
-  for (int i = 0; i < kPrefixSegments; ++i) {
+  for (int i = 0; i < prefix_segments; ++i) {
     rest.remove_prefix(std::min(rest.find_first_not_of('/'), rest.size()));
     size_t end = std::min(rest.find('/'), rest.size());
     out.prefix.append("/").append(rest.substr(0, end));

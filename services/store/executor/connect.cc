@@ -1,5 +1,5 @@
-// connect: creates a ticket for a byte stream to a container. It writes nothing; the kubelet gets
-// its message when the reply is sent.
+// connect: creates a ticket for a byte stream to a container or a kubelet. It writes nothing; the
+// kubelet gets its message when the reply is sent.
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -118,14 +118,15 @@ Status run_connect(Scope& s) {
   auto target = connect_target(s);
   if (!target) return target.error();
   const Object& object = target->pod;
-  const Pod* pod = object.as<Pod>();
-  std::string_view node = pod->spec() ? text_of(pod->spec()->node_name()) : std::string_view();
+  bool to_node = s.kind->resource == "nodes";
+  const core::v1::PodSpec* spec = to_node ? nullptr : object.as<Pod>()->spec();
+  std::string_view node = to_node ? object.name() : spec ? text_of(spec->node_name()) : "";
   if (node.empty())
     return Error(Code::kBadRequest,
                  "pod " + std::string(object.name()) + " does not have a host assigned");
   std::string container;
   if (s.subresource != "portforward" && s.subresource != "proxy") {
-    auto chosen = choose_container(*pod->spec(), s.name, text_of(wanted.container()));
+    auto chosen = choose_container(*spec, s.name, text_of(wanted.container()));
     if (!chosen) return chosen.error();
     container = *std::move(chosen);
   }
@@ -140,7 +141,7 @@ Status run_connect(Scope& s) {
   command.ticket = id;
   command.client_key = keys.public_key;
   command.expires_ms = s.env.ports.clock.wall_ns() / kNsPerMs + kTicketMs;
-  command.operation = s.subresource;
+  command.operation = to_node ? "kubelet" : s.subresource;
   command.namespace_ = s.ns;
   command.name = object.name();
   command.uid = object.uid();

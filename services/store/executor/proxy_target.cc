@@ -122,6 +122,16 @@ Result<PodPort> port_of_service(const Scope& s, const Stored& stored, const Prox
   return ready[s.env.ports.random.below(ready.size())];
 }
 
+Result<PodPort> port_of_node(const Scope& s, const Stored& stored, const ProxyName& wanted) {
+  json::object node = whole_object(*s.kind, stored);
+  const json::object& daemons = object_in(object_in(node, "status"), "daemonEndpoints");
+  auto port = static_cast<int>(number_in(object_in(daemons, "kubeletEndpoint"), "Port"));
+  if (wanted.port.empty() || (wanted.number == port && port != 0))
+    return PodPort{stored.object(*s.kind), port};
+  return Error(Code::kBadRequest, "nodes/proxy reaches only the kubelet, not port " +
+                                      in_quotes(wanted.port) + "; use pods/proxy for a Pod's");
+}
+
 }  // namespace
 
 Result<PodPort> proxy_target(const Scope& s) {
@@ -129,6 +139,7 @@ Result<PodPort> proxy_target(const Scope& s) {
   if (!wanted) return wanted.error();
   Stored stored = s.find(*s.kind, s.ns, wanted->name);
   if (!stored) return not_found(*s.kind, wanted->name);
+  if (s.kind->resource == "nodes") return port_of_node(s, stored, *wanted);
   return s.kind->resource == "pods" ? port_of_pod(s, stored, *wanted)
                                     : port_of_service(s, stored, *wanted);
 }

@@ -90,6 +90,19 @@ TEST_F(Connect, ReturnsATicketAndNotifiesTheNode) {
   EXPECT_EQ(w_.store().state().committed().revision(), before);
 }
 
+TEST_F(Connect, TheProxyOfANodeLeadsToItsKubeletOnly) {
+  auto to = [&](const char* name) {
+    wire::RequestT r = proxy("nodes", name);
+    r.operations[0]->namespace_ = "";
+    return connect(std::move(r));
+  };
+  ASSERT_TRUE(to("https:n1:"));
+  ASSERT_EQ(commands_.size(), 1u);
+  EXPECT_THAT(commands_[0].subject, HasSubstr("node.n1.command.kubelet"));
+  EXPECT_THAT(to("n1:22").message(), HasSubstr("reaches only the kubelet"));
+  EXPECT_EQ(to("n9").code(), Code::kNotFound);
+}
+
 TEST_F(Connect, TwoTicketsDiffer) {
   Got one = connect(ask("exec")), two = connect(ask("exec"));
   ASSERT_TRUE(one && two) << one.message();
