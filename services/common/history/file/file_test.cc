@@ -93,6 +93,7 @@ struct ArchiveFile : ::testing::Test {
 TEST_F(ArchiveFile, HoldsTheSettings) {
   for (const char* settings : {"", R"({"keepHours":72})"}) {
     header.settings = settings;
+    trailer = {};
     write();
     ASSERT_EQ(read(), "");
     EXPECT_EQ((*FileReader::open(path))->header().settings, settings);
