@@ -10,7 +10,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
+#include <set>
 #include <thread>
 
 #include "agents/machine/containerd/leftovers.h"
@@ -61,29 +61,21 @@ bool is_packaged_cluster(const Layout& layout) {
   return !pid_file.empty() && is_same_inode(pid_file.parent_path(), layout.run());
 }
 
-// Returns this process's cgroup in each hierarchy of systemd, as a directory.
-std::vector<std::string> own_systemd_cgroups() {
-  std::vector<std::string> out;
-  std::ifstream in("/proc/self/cgroup");
-  for (std::string line; std::getline(in, line);) {
-    std::string path = line.substr(line.find(':', line.find(':') + 1) + 1);
-    if (line.find(":name=systemd:") != std::string::npos) {
-      out.push_back(fmt::format("/sys/fs/cgroup/systemd{}", path));
-    } else if (line.starts_with("0::") && path != "/") {
-      bool hybrid = exists("/sys/fs/cgroup/unified");
-      out.push_back(fmt::format("/sys/fs/cgroup{}{}", hybrid ? "/unified" : "", path));
+// Returns the services and scopes in the cgroups of a process.
+std::set<std::string> units_of(pid_t pid) {
+  std::set<std::string> out;
+  for (const std::string& line : read_lines(fmt::format("/proc/{}/cgroup", pid))) {
+    for (const std::filesystem::path& part : std::filesystem::path(line)) {
+      if (part.extension() == ".service" || part.extension() == ".scope") out.insert(part.string());
     }
   }
   return out;
 }
 
 std::string find_controlled_service() {
-  std::string pid = std::to_string(::getpid());
   if (::getppid() != 1 || !exists("/run/systemd/system")) return "";
-  for (const std::string& cgroup : own_systemd_cgroups()) {
-    for (const std::filesystem::path& part : std::filesystem::path(cgroup)) {
-      if (part.extension() == ".service" && unit_property(part, "ControlPID") == pid) return part;
-    }
+  for (const std::string& unit : units_of(::getpid())) {
+    if (unit_property(unit, "ControlPID") == std::to_string(::getpid())) return unit;
   }
   return "";
 }
@@ -256,19 +248,19 @@ Variables service_variables(const Layout& layout) {
 // run. The test of the system's state makes it harmless to stop this unit at other times.
 Status protect_pods(const Layout& layout) {
   if (!can_use_systemd()) return {};
-  for (pid_t shim : agents::shims_of(layout.containerd())) {
-    for (const std::string& cgroup : own_systemd_cgroups())
-      std::ofstream(cgroup + "/cgroup.procs") << shim;
-  }
+  // Shims that an earlier release started in a login stay in its scope: if that ended, logind would
+  // remove the XDG_RUNTIME_DIR that they need for exec.
+  std::set<std::string> units{controlled_service()};
+  for (pid_t shim : agents::shims_of(layout.containerd())) units.merge(units_of(shim));
+  std::string after = "After=network-online.target nss-lookup.target remote-fs.target";
+  for (const std::string& name : units) after.append(" ").append(name);
   std::string unit = shutdown_service(layout);
   (void)output_of_program({"systemctl", "stop", unit});
   auto started = output_of_program(
       {"systemd-run", "--quiet", "--no-block", "--collect", "--remain-after-exit", "--unit", unit,
        "--description=Graceful stop of Kubus' Pods at shutdown", "--service-type=oneshot",
        fmt::format("--setenv=KUBUS_STATE={}", layout.dir),
-       fmt::format("--setenv=KUBUS_PROGRAM={}", find_program("kubus")), "--property",
-       fmt::format("After={} network-online.target nss-lookup.target remote-fs.target",
-                   controlled_service()),
+       fmt::format("--setenv=KUBUS_PROGRAM={}", find_program("kubus")), "--property", after,
        "--property=TimeoutStopSec=240", "--property", kStopAtShutdown, "/bin/true"});
   return started ? Status() : Status(started.error());
 }

@@ -26,8 +26,7 @@ Result<std::string> start_service(const Layout& layout);
 bool take_over_start(const Layout& layout);
 // For the command of a service: returns its variables, and those of the last start_service().
 Variables service_variables(const Layout& layout);
-// For the command of a service: moves the cluster's shims out of the login that started them, and
-// arranges `kubus down` for the machine's shutdown.
+// For the command of a service: arranges `kubus down` for the machine's shutdown.
 Status protect_pods(const Layout& layout);
 // Stops the cluster's services, and removes those in /run.
 Status stop_services(const Layout& layout);
