@@ -1,5 +1,7 @@
 #include "agents/kubelet/kubelet.h"
 
+#include <algorithm>
+
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/ownership.h"
@@ -81,7 +83,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
     logs_.start();
     disk_.start();
   }
-  node_.start();
+  node_.start([this] { return pods_checked(); });
   start_reclaimer();
   if (devices_) devices_->start();
   prepare_runtime();
@@ -225,11 +227,23 @@ void Kubelet::reconcile(kit::Pass& pass) {
   if (!view.desired.finished || !view.observed.containers.empty()) report(pass, pod, view);
 }
 
-void Kubelet::report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view) {
+boost::json::object Kubelet::status_now(const Object& pod, const PodWorkers::View& view) const {
   NodeFacts facts{options_.node.name, options_.node.address, node_.runtime_name(),
                   options_.node.ipv6_address};
-  auto status =
-      status_of(pod, view.desired, view.observed, *view.memory, facts, ports_.clock.wall_ns());
+  return status_of(pod, view.desired, view.observed, *view.memory, facts, ports_.clock.wall_ns());
+}
+
+bool Kubelet::pods_checked() const {
+  return pods_.synced() && std::ranges::all_of(pods_.all(), [this](const auto& entry) {
+           const Object& pod = entry.second;
+           if (pod.field("status.phase") != "Running") return true;
+           PodWorkers::View view = workers_.view(pod);
+           return view.known && !turns(pod, status_now(pod, view));
+         });
+}
+
+void Kubelet::report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view) {
+  boost::json::object status = status_now(pod, view);
   auto patch = status_patch(pod, status);
   if (!patch) return ports_.log.error("status of " + pass.key() + ": " + patch.error().message);
   if (patch->empty()) return;

@@ -48,6 +48,9 @@ Diagnosis diagnose_node(const Object& node, int64_t) {
         "run `kubus doctor` on its machine; if that is gone, `kubus node remove " +
             std::string(node.name()) + " --lost`"};
   }
+  const auto* unreachable = condition_named(status, "MachineUnreachable");
+  if (unreachable != nullptr && text_of(unreachable->status()) == "True")
+    return Finding{"doesn't answer, so Services avoid its Pods", "check its power and network"};
   for (std::string type : {"MemoryPressure", "DiskPressure", "PIDPressure"}) {
     const auto* pressure = condition_named(status, type);
     if (pressure != nullptr && text_of(pressure->status()) == "True")

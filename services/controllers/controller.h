@@ -19,6 +19,10 @@
 
 namespace kubus::controllers {
 
+namespace nodelifecycle {
+class Prober;
+}
+
 // One cache per kind for all controllers; most keep only metadata. Controllers add their handlers
 // when they are constructed, before start().
 class Informers {
@@ -59,6 +63,8 @@ struct Settings {
   size_t max_finished_pods = 12'500;  // beyond it, the oldest are deleted
   std::string control_plane = "";     // the nodes that run it, separated by commas
   bool schedulable = false;           // whether that one stays open for Pods
+  // Outlives the controllers. Null: Services use the Pods of a dead machine until it is NotReady.
+  nodelifecycle::Prober* prober = nullptr;
 };
 
 // What all controllers of a process share; outlives them.

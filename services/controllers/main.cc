@@ -1,5 +1,6 @@
 #include "bus/host/candidate.h"
 #include "services/controllers/controllers.h"
+#include "services/controllers/nodelifecycle/socket_prober.h"
 
 int main(int argc, char** argv) {
   using namespace kubus;
@@ -15,10 +16,12 @@ int main(int argc, char** argv) {
   bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   const bus::Credentials& credentials = program.credentials();
+  controllers::nodelifecycle::SocketProber prober;
   controllers::Settings settings{
       .node_grace = std::chrono::seconds(program.values().number("node-grace-seconds")),
       .control_plane = program.values().text("control-plane"),
-      .schedulable = program.values().flag("schedulable")};
+      .schedulable = program.values().flag("schedulable"),
+      .prober = &prober};
   controllers::Options options{
       .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
       .settings = std::move(settings)};

@@ -4,7 +4,7 @@ component(sim_variety SRCS workload/variety.cc DEPS kubus_bus Boost::json)
 component(sim
   SRCS story.cc run.cc sieve.cc cluster/bridge_targets.cc cluster/cluster.cc cluster/members.cc cluster/process.cc scenario/scenario.cc
        checkers/acknowledged.cc checkers/api_watcher.cc checkers/batch_rules.cc checkers/bridge_rules.cc checkers/chronicle.cc checkers/followers.cc checkers/past.cc checkers/pod_rules.cc
-       checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/settled.cc
+       checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
   TESTS cluster/members_test.cc scenario/scenario_test.cc
   MAIN main.cc PROGRAM kubus-sim

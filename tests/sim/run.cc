@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/batch_rules.h"
 #include "tests/sim/checkers/bridge_rules.h"
 #include "tests/sim/checkers/checkers.h"
+#include "tests/sim/checkers/service_rules.h"
 #include "tests/sim/cluster/members.h"
 #include "tests/sim/faults/injector.h"
 #include "tests/sim/workload/user.h"
@@ -40,6 +41,7 @@ class Run {
         cron_jobs_(chronicle_, story_),
         daemon_sets_(chronicle_, story_),
         runtime_(cluster_, chronicle_, story_),
+        services_(cluster_, chronicle_, story_),
         followers_(cluster_, chronicle_, story_),
         bridge_(cluster_, chronicle_, story_),
         past_(chronicle_, cluster_),
@@ -129,9 +131,13 @@ class Run {
     for (const Step& step : scenario_.workload) {
       for (auto& user : make_users(stage_, step)) users_.push_back(std::move(user));
     }
+    for (const Step& step : scenario_.expectations) {
+      if (step.word == "endpoints") services_.expect_within(step.duration("within", seconds(3)));
+    }
     injector_.begin(scenario_.faults);
     for (auto left = scenario_.safety; left.count() > 0 && story_.wrongs() == 0; left -= seconds(1))
       pass_second();
+    services_.expect_within(std::nullopt);  // healing restarts the bus
     injector_.heal();
     for (auto& user : users_) user->stop();
   }
@@ -166,6 +172,7 @@ class Run {
     cron_jobs_.check_end();
     daemon_sets_.check_end();
     runtime_.check_end();
+    services_.check_end();
     acknowledged_.check_end(chronicle_, story_);
     history_.check(chronicle_, story_);
     for (auto& user : users_) user->check_end();
@@ -192,8 +199,10 @@ class Run {
 
   void pass_second() {
     // In steps, because a second of writes without end takes minutes.
-    for (int i = 0; i < 10 && story_.wrongs() == 0; ++i)
+    for (int i = 0; i < 10 && story_.wrongs() == 0; ++i) {
       cluster_.world.run_for(std::chrono::milliseconds(100));
+      services_.look();
+    }
     runtime_.look();
     if (cluster_.members()) check_members();
   }
@@ -248,6 +257,7 @@ class Run {
   CronJobRules cron_jobs_;
   DaemonSetRules daemon_sets_;
   RuntimeRules runtime_;
+  ServiceRules services_;
   Followers followers_;
   BridgeRules bridge_;
   std::unique_ptr<ApiWatcher> watcher_;  // null without a gateway

@@ -34,7 +34,7 @@ BANS = [
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["tests", "bus/nats/test_server.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
-     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/common/interface", "agents/ingress/haproxy", "tests"]),
+     ["services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/interface", "agents/ingress/haproxy", "tests"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),

@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/node_heartbeat.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {
@@ -12,8 +13,10 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::chrono::milliseconds kRuntimeRetry{50};
-constexpr std::chrono::seconds kCheckRuntimeEvery{10}, kPluginRetry{1}, kHeartbeat{10},
+constexpr std::chrono::seconds kCheckRuntimeEvery{10}, kPluginRetry{1}, kCheckLeaseEvery{10},
     kListImagesEvery{30};
+// One Pod whose status can't be written must not keep the others out of service.
+constexpr std::chrono::seconds kMaxStarting{30};
 constexpr int64_t kStatusHeartbeatSeconds = 300, kLeaseSeconds = 40;
 constexpr const char* kLeaseNamespace = "kube-node-lease";
 
@@ -49,12 +52,19 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   });
 }
 
-void NodeAgent::start() {
+void NodeAgent::start(std::function<bool()> pods_checked) {
+  pods_checked_ = std::move(pods_checked);
+  started_ = ports_.clock.now();
   judge();
   nodes_.start();
   reconciler_.add(report_.name);
   on_runtime_timeout();
-  on_heartbeat_timeout();
+  // The first heartbeat must not wait: the controllers take an open port without one for a kubelet
+  // that never stopped.
+  bus_state_ = ports_.bus.watch_state([this](bus::BusState state) {
+    if (state == bus::BusState::kConnected) on_heartbeat_timeout();
+  });
+  on_lease_timeout();
 }
 
 void NodeAgent::set_prepared(Status prepared) {
@@ -159,8 +169,16 @@ void NodeAgent::reconcile(kit::Pass& pass) {
 // ---- signs of life ----
 
 void NodeAgent::on_heartbeat_timeout() {
-  heartbeat_timer_ = ports_.clock.after(kHeartbeat, [this] { on_heartbeat_timeout(); });
-  ports_.bus.publish(client_.subjects().heartbeat("node", report_.name), {});
+  heartbeat_timer_ =
+      ports_.clock.after(bus::kNodeHeartbeatInterval, [this] { on_heartbeat_timeout(); });
+  if (pods_checked_ && (pods_checked_() || ports_.clock.now() - started_ >= kMaxStarting))
+    pods_checked_ = nullptr;
+  ports_.bus.publish(client_.subjects().heartbeat("node", report_.name),
+                     as_bytes(pods_checked_ ? bus::kNodeStarting : bus::kNodeRunning));
+}
+
+void NodeAgent::on_lease_timeout() {
+  lease_timer_ = ports_.clock.after(kCheckLeaseEvery, [this] { on_lease_timeout(); });
   bus::Instant now = ports_.clock.now();
   if (renewed_ && now - *renewed_ < renew_every_) return;
   renewed_ = now;
@@ -187,7 +205,7 @@ void NodeAgent::on_renewed(const Result<Object>& lease) {
 
 void NodeAgent::create_lease() {
   Object owner = node();
-  if (!owner) return renewed_.reset();  // retried with the next heartbeat, once the Node exists
+  if (!owner) return renewed_.reset();  // retried at the next check, once the Node exists
   json::object meta{
       {"name", report_.name},
       {"ownerReferences",

@@ -22,7 +22,7 @@ struct NodeOptions {
   std::string stream_endpoint, stream_key;  // empty: no byte stream server
   std::string state_dir;                    // "" : none
   std::string cni_conf_dir;  // where a network plugin is expected to write its configuration
-  // The interval of Lease renewals; heartbeats are sent every ten seconds regardless.
+  // The interval of Lease renewals; heartbeats are sent every second regardless.
   bus::Duration renew_every = std::chrono::seconds(10);
   std::string ipv6_address = {};  // of the node; "" : none
 };
@@ -32,7 +32,9 @@ class NodeAgent {
   // All must outlive it.
   NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recorder, Runtime& runtime,
             NodeOptions options);
-  void start();
+  // `pods_checked` returns whether the store calls only those Pods ready that are. It is called
+  // with each heartbeat until it returns true.
+  void start(std::function<bool()> pods_checked);
   // Reports whether what Pods need (the sandbox image) is available: until then the node isn't
   // Ready.
   void set_prepared(Status prepared);
@@ -56,6 +58,7 @@ class NodeAgent {
   void refresh_images();
   void on_runtime_status(Result<RuntimeState> state);
   void on_heartbeat_timeout();
+  void on_lease_timeout();
   void renew_lease();
   void on_renewed(const Result<Object>& lease);
   void create_lease();
@@ -83,8 +86,11 @@ class NodeAgent {
   bus::Instant images_listed_;
   bus::Duration renew_every_;
   std::optional<bus::Instant> renewed_;
+  std::function<bool()> pods_checked_;  // null once they are
+  bus::Instant started_;
   bool images_known_ = false;
-  std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_;
+  std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_, lease_timer_;
+  std::unique_ptr<bus::Subscription> bus_state_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -13,6 +13,7 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/endpointslice/plan.h"
+#include "services/controllers/nodelifecycle/plan.h"
 
 namespace kubus::controllers::endpointslice {
 namespace {
@@ -113,11 +114,13 @@ void EndpointSlices::on_pod(const kit::Informer::Change& change) {
   }
 }
 
-// A node that moved to another zone takes its endpoints along. Before the first list is complete,
-// the Services' own events mark them.
+// Endpoints depend on their node's zone, and on whether its machine is reachable. Before the first
+// list is complete, the Services' own events mark them.
 void EndpointSlices::on_node(const kit::Informer::Change& change) {
-  auto zone = [](const Object& node) { return node ? node.label(kZone) : std::nullopt; };
-  if (!nodes_.synced() || zone(change.before) == zone(change.now)) return;
+  auto state = [](const Object& node) {
+    return std::pair(node ? node.label(kZone) : std::nullopt, nodelifecycle::is_unreachable(node));
+  };
+  if (!nodes_.synced() || state(change.before) == state(change.now)) return;
   std::string_view name = (change.now ? change.now : change.before).name();
   for (const auto& [key, pod] : pods_.all()) {
     const auto* spec = pod.as<core::v1::Pod>()->spec();
@@ -218,6 +221,7 @@ void EndpointSlices::reconcile(kit::Pass& pass) {
     Object node = nodes_.find("", spec ? text_of(spec->node_name()) : "");
     if (auto zone = node ? node.label(kZone) : std::nullopt)
       observed.zones[std::string(node.name())] = *zone;
+    if (nodelifecycle::is_unreachable(node)) observed.unreachable.emplace(node.name());
     observed.pods.push_back(std::move(pod));
   }
   Plan next = plan(observed);

@@ -104,6 +104,7 @@ class Planner {
 
   void run() {
     build_endpoints();
+    if (!o_.unreachable.empty()) avoid_unreachable();
     for (auto& [ports, endpoints] : wanted_) {
       for (auto& [uid, endpoint] : endpoints) place(&endpoint);
     }
@@ -138,6 +139,38 @@ class Planner {
     }
     // A Service without endpoints has one empty slice.
     if (wanted_.empty()) wanted_[json::serialize(canonical_ports({}))];
+  }
+
+  void avoid_unreachable() {
+    auto unreachable = [this](const json::object& endpoint) {
+      return o_.unreachable.contains(text_in(endpoint, "nodeName"));
+    };
+    std::set<std::string> served;  // names of ports
+    for (const auto& [ports, endpoints] : wanted_) {
+      bool serves = std::ranges::any_of(endpoints, [&](const auto& e) {
+        const json::object& conditions = object_in(e.second, "conditions");
+        return !unreachable(e.second) && flag_in(conditions, "ready");
+      });
+      if (serves) served.merge(port_names(ports));
+    }
+    for (auto& [ports, endpoints] : wanted_) {
+      if (!std::ranges::includes(served, port_names(ports))) continue;
+      for (auto& [uid, endpoint] : endpoints) {
+        if (!unreachable(endpoint)) continue;
+        json::object& conditions = endpoint["conditions"].as_object();
+        conditions["ready"] = flag_in(spec_, "publishNotReadyAddresses");
+        conditions["serving"] = false;
+      }
+    }
+  }
+
+  // An endpoint without ports counts as one with an unnamed port.
+  static std::set<std::string> port_names(const std::string& ports) {
+    std::set<std::string> out;
+    json::value list = json::parse(ports);
+    for (const json::value& port : list.as_array()) out.emplace(text_in(port.as_object(), "name"));
+    if (out.empty()) out.emplace();
+    return out;
   }
 
   void place(json::object* endpoint) const {

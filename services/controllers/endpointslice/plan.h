@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ struct Observed {
   std::vector<Object> pods;    // that its selector matches
   std::vector<Object> slices;  // of this Service and this controller
   std::map<std::string, std::string, std::less<>> zones = {};  // by node, where the node has one
+  // Nodes whose Pods count as not ready, except those without which a port had no ready endpoint.
+  std::set<std::string, std::less<>> unreachable = {};
 };
 
 struct Plan {

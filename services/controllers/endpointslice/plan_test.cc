@@ -15,6 +15,10 @@ namespace {
 
 namespace json = boost::json;
 
+json::value codec_value(const Object& slice) {
+  return codec::to_value(slice.kind(), slice.bytes());
+}
+
 // Executes plans on a store in memory.
 struct EndpointSlicePlan : ::testing::Test {
   void service(const std::string& spec) {
@@ -53,7 +57,7 @@ struct EndpointSlicePlan : ::testing::Test {
   }
   Plan look(size_t max_endpoints = 100) {
     Object service = c.store.find(kit::testing::key("services", "d", "web"));
-    return plan({service, all("pods"), all("endpointslices"), zones}, max_endpoints);
+    return plan({service, all("pods"), all("endpointslices"), zones, unreachable}, max_endpoints);
   }
   // Executes the plan. Returns the number of writes.
   size_t act(const Plan& p) {
@@ -81,9 +85,6 @@ struct EndpointSlicePlan : ::testing::Test {
     EXPECT_EQ(act(look(max_endpoints)), 0u) << "a second look wants something";
     return writes;
   }
-  static json::value codec_value(const Object& slice) {
-    return codec::to_value(slice.kind(), slice.bytes());
-  }
   json::value slice(size_t i = 0) {
     auto found = all("endpointslices");
     return i < found.size() ? codec_value(found[i]) : json::value();
@@ -95,8 +96,48 @@ struct EndpointSlicePlan : ::testing::Test {
   }
   kit::testing::Cluster c;
   std::map<std::string, std::string, std::less<>> zones;
+  std::set<std::string, std::less<>> unreachable;
   int made = 0;
 };
+
+TEST_F(EndpointSlicePlan, PodsOfUnreachableMachinesAreNotReadyUnlessTheyAreTheLast) {
+  auto with = [this](const char* condition) {
+    settle();
+    std::set<std::string> nodes;
+    for (const json::value& e : endpoints()) {
+      if (e.at("conditions").at(condition) == true) nodes.emplace(e.at("nodeName").as_string());
+    }
+    return nodes;
+  };
+  const std::set<std::string> first{"n1"}, second{"n2"}, both{"n1", "n2"};
+  plain();
+  pod({.name = "a", .spec = R"(,"nodeName":"n1")"});
+  pod({.name = "b", .spec = R"(,"nodeName":"n2")"});
+  unreachable = {"n1"};
+  EXPECT_EQ(with("ready"), second);
+  EXPECT_EQ(with("serving"), second);
+  unreachable = {"n1", "n2"};
+  EXPECT_EQ(with("ready"), both);
+  unreachable = {"n1"};
+  pod({.name = "b", .spec = R"(,"nodeName":"n2")", .ready = false});
+  EXPECT_EQ(with("ready"), first);
+  service(R"({"selector":{"app":"web"},"clusterIP":"None"})");
+  EXPECT_EQ(with("ready"), first);
+  service(R"({"selector":{"app":"web"},"clusterIP":"None","publishNotReadyAddresses":true})");
+  EXPECT_EQ(with("ready"), both);
+}
+
+TEST_F(EndpointSlicePlan, TheLastPodWithANamedPortStaysOnAnUnreachableMachine) {
+  service(R"({"selector":{"app":"web"},"ports":[{"name":"admin","port":81,"targetPort":"admin"},
+                                                {"name":"http","port":80}]})");
+  c.put("pods", "d", R"({"metadata":{"name":"a"},"spec":{"nodeName":"n1","containers":[
+      {"name":"c","image":"i","ports":[{"name":"admin","containerPort":9000}]}]},
+      "status":{"podIP":"10.0.0.2","conditions":[{"type":"Ready","status":"True"}]}})");
+  pod({.name = "b", .spec = R"(,"nodeName":"n2")"});
+  EXPECT_EQ(settle(), 2U);
+  unreachable = {"n1"};
+  EXPECT_EQ(settle(), 0U);
+}
 
 TEST_F(EndpointSlicePlan, OneSliceOfAPodAndItsPorts) {
   plain();

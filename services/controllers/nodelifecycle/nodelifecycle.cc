@@ -1,6 +1,6 @@
-// Monitors nodes: sets the conditions of silent ones to Unknown, maintains the taints that follow
-// from conditions, and evicts Pods that don't tolerate taints with the effect NoExecute. Loop
-// thread only.
+// Monitors nodes: marks dead machines as unreachable, sets the conditions of silent nodes to
+// Unknown, maintains the taints that follow from conditions, and evicts Pods that don't tolerate
+// taints with the effect NoExecute. Loop thread only.
 #include <memory>
 #include <set>
 #include <string>
@@ -63,6 +63,8 @@ class NodeLifecycle : public Controller {
   void start_listening();
 
   void reconcile_node(kit::Pass& pass);
+  // Returns whether it writes.
+  bool report_reach(kit::Pass& pass, const Object& node);
   EvictionState eviction_state(const Object& node);
   void request_permit(kit::Pass& pass, const Object& node);
   void wake_pods(std::string_view node, Revision revision);
@@ -84,6 +86,7 @@ class NodeLifecycle : public Controller {
   bus::Instant last_tick_;
   kit::Recorder recorder_;
   kit::Reconciler node_reconciler_, pod_reconciler_;
+  std::optional<Reachability> reachability_;  // with a prober
   std::unique_ptr<bus::Timer> tick_timer_;
   std::unique_ptr<bus::Subscription> heartbeat_subscription_, bus_state_;
 };
@@ -105,6 +108,10 @@ NodeLifecycle::NodeLifecycle(Shared& shared)
                        [this](kit::Pass& pass) { reconcile_node(pass); }),
       pod_reconciler_(shared.ports, shared.client, {.name = "taint-eviction"}, {&nodes_, &pods_},
                       [this](kit::Pass& pass) { reconcile_pod(pass); }) {
+  if (settings_.prober) {
+    reachability_.emplace(ports_, *settings_.prober,
+                          [this](const std::string& node) { node_reconciler_.add(node); });
+  }
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
   leases_.on_change([this](const kit::Informer::Change& c) { on_lease(c); });
@@ -125,6 +132,8 @@ void NodeLifecycle::set_fence(std::optional<kit::Fence> fence) {
 void NodeLifecycle::on_bus(bus::BusState state) {
   if (state == bus::BusState::kConnected) start_listening();
   if (state == bus::BusState::kDisconnected) heartbeats_.end();
+  if (reachability_ && state != bus::BusState::kLossy)
+    reachability_->set_listening(state == bus::BusState::kConnected);
 }
 
 void NodeLifecycle::start_listening() {
@@ -142,7 +151,9 @@ void NodeLifecycle::on_tick_timeout() {
 
 void NodeLifecycle::on_heartbeat(const bus::Message& message) {
   auto node = bus::unescape_token(message.subject.substr(message.subject.rfind('.') + 1));
-  if (node) heard(*node);
+  if (!node) return;
+  heard(*node);
+  if (reachability_) reachability_->heard(*node, as_text(message.payload.view()));
 }
 
 void NodeLifecycle::on_lease(const kit::Informer::Change& change) {
@@ -175,12 +186,14 @@ void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   if (!change.now) {
     if (!change.before) return;
     heartbeats_.erase(change.before.name());
+    if (reachability_) reachability_->erase(change.before.name());
     ages_.forget(change.before.name());
     permitted_.erase(std::string(change.before.name()));
     return;
   }
   const Object& node = change.now;
   heartbeats_.put(node.name(), zone_of(node), condition_of(node, "Ready") == "True", now);
+  if (reachability_) reachability_->put(node.name(), facts_of(node));
   note_writer(change);
   if (!change.before) {
     for (const std::string& name : control_plane_nodes(settings_.control_plane))
@@ -237,12 +250,25 @@ void NodeLifecycle::request_permit(kit::Pass& pass, const Object& node) {
   node_reconciler_.add(std::string(node.name()));
 }
 
+bool NodeLifecycle::report_reach(kit::Pass& pass, const Object& node) {
+  Reach verdict = reachability_ ? reachability_->verdict(node.name()) : Reach::kUndecided;
+  bool unreachable = verdict == Reach::kUnreachable;
+  if (verdict == Reach::kUndecided || unreachable == is_unreachable(node)) return false;
+  ReachChange change = reach_change(node, unreachable, ports_.clock.wall_seconds());
+  recorder_.record(unreachable ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal, node,
+                   change.reason, change.message, "", pass.cause());
+  pass.merge_patch(node.key(), std::move(change.status_patch), "status", node.uid(),
+                   node.revision());
+  return true;
+}
+
 void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   Object node = nodes_.find("", pass.key());
   if (!node) return;
   bus::Instant now = ports_.clock.now();
   Presence presence = heartbeats_.presence(node.name(), now);
   if (presence != Presence::kSilent) pass.again_after(heartbeats_.until_silent(node.name(), now));
+  if (report_reach(pass, node)) return;
   EvictionState evict = eviction_state(node);
   Plan next = plan(node, presence, evict, ports_.clock.wall_seconds());
   if (!next.status_patch.empty()) {

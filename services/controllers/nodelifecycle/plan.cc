@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/controllers/values.h"
 
@@ -18,6 +19,7 @@ namespace json = boost::json;
 
 constexpr std::string_view kNoSchedule = "NoSchedule", kNoExecute = "NoExecute";
 constexpr std::string_view kUnschedulable = "node.kubernetes.io/unschedulable";
+constexpr std::string_view kMachineUnreachable = "MachineUnreachable";
 // The conditions that a kubelet reports.
 constexpr std::array<std::string_view, 4> kKubeletConditions = {"Ready", "MemoryPressure",
                                                                 "DiskPressure", "PIDPressure"};
@@ -146,6 +148,49 @@ Plan plan(const Object& node, Presence presence, EvictionState eviction_state, i
   bool should_evict = (ready == "False" && presence == Presence::kHeard) ||
                       (ready == "Unknown" && presence == Presence::kSilent);
   out.needs_permit = should_evict && !evicting;
+  return out;
+}
+
+bool is_unreachable(const Object& node) {
+  return node && condition_of(node, kMachineUnreachable) == "True";
+}
+
+Reachability::Facts facts_of(const Object& node) {
+  Reachability::Facts out{.marked = is_unreachable(node),
+                          .given_up = condition_of(node, "Ready") == "Unknown"};
+  const auto* status = node.as<core::v1::Node>()->status();
+  if (!status || !status->addresses()) return out;
+  for (const auto* address : *status->addresses()) {
+    if (text_of(address->type()) == "InternalIP" && out.target.address.empty())
+      out.target.address = text_of(address->address());
+  }
+  const auto* daemons = status->daemon_endpoints();
+  if (daemons && daemons->kubelet_endpoint())
+    out.target.port = static_cast<uint16_t>(daemons->kubelet_endpoint()->port().value_or(0));
+  return out;
+}
+
+ReachChange reach_change(const Object& node, bool unreachable, int64_t now) {
+  ReachChange out{"MachineReachable", "The machine answers again: Services use its Pods", ""};
+  if (unreachable) {
+    out.reason = kMachineUnreachable;
+    out.message = "The kubelet's heartbeats have stopped, and " + facts_of(node).target.address +
+                  " answers no probe: Services avoid its Pods";
+  }
+  json::object condition{{"type", kMachineUnreachable},
+                         {"status", unreachable ? "True" : "False"},
+                         {"reason", out.reason},
+                         {"message", out.message},
+                         {"lastTransitionTime", time_text(now)}};
+  json::value whole = codec::to_value(node.kind(), node.bytes());
+  json::array list = array_in(object_in(whole.as_object(), "status"), "conditions");
+  if (json::object* known = find_condition(list, kMachineUnreachable)) {
+    *known = std::move(condition);
+  } else {
+    list.push_back(std::move(condition));
+  }
+  out.status_patch =
+      json::serialize(json::object{{"status", json::object{{"conditions", std::move(list)}}}});
   return out;
 }
 

@@ -7,6 +7,7 @@
 
 #include "schemas/lib/object.h"
 #include "services/controllers/nodelifecycle/heartbeats.h"
+#include "services/controllers/nodelifecycle/reachability.h"
 
 namespace kubus::controllers::nodelifecycle {
 
@@ -28,6 +29,15 @@ struct Plan {
 };
 
 Plan plan(const Object& node, Presence presence, EvictionState eviction_state, int64_t now);
+
+// Whether the condition MachineUnreachable is True: Services avoid the node's Pods.
+bool is_unreachable(const Object& node);
+Reachability::Facts facts_of(const Object& node);
+// A change of that condition.
+struct ReachChange {
+  std::string reason, message, status_patch;
+};
+ReachChange reach_change(const Object& node, bool unreachable, int64_t now);
 
 // The status of a condition; "" : the node lacks it.
 std::string_view condition_of(const Object& node, std::string_view type);

@@ -18,6 +18,8 @@ step() { say "[$SECONDS s] $*"; }
 leader() { on "$1" kubus member list | awk '$3 == "leader" { print $1; found = 1 } END { exit !found }'; }
 other() { printf '%s\n' a b c | grep -vxF "$(printf '%s\n' "$@")" | sed -n 1p; }
 followers() { on "$1" kubus member list | grep -c follower; }
+# leading_controllers: the machine whose controllers lead.
+leading_controllers() { on a kubus get lease kube-controller-manager -n kube-system -o json | jq -r '.spec.holderIdentity | sub(".*@"; "")'; }
 # power_off HOST, power_on HOST
 power_off() { kill_host "$1" eth0 lan; }
 power_on() {

@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 
 #include "agents/kubelet/kubelet.h"
+#include "schemas/lib/base/check.h"
+#include "schemas/lib/base/ip.h"
 #include "services/controllers/controllers.h"
 #include "services/scheduler/scheduler.h"
 #include "services/store/store.h"
@@ -27,13 +30,47 @@ std::string make_directory() {
   return ::mkdtemp(pattern.data()) ? pattern : "";
 }
 
+namespace lifecycle = controllers::nodelifecycle;
+
+class SimProbe : public lifecycle::Probe {
+ public:
+  SimProbe(Cluster& cluster, const Machine& machine) : cluster_(cluster), machine_(machine) {}
+  void send() override {
+    if (!machine_.works() || machine_.probe_filters > 0 || machine_.isolations > 0) return;
+    bool listens = cluster_.process("kubelet-" + machine_.name).runs();
+    result_ = listens ? lifecycle::ProbeResult::kPortOpen : lifecycle::ProbeResult::kPortClosed;
+  }
+  lifecycle::ProbeResult result() override { return result_; }
+
+ private:
+  Cluster& cluster_;
+  const Machine& machine_;
+  lifecycle::ProbeResult result_ = lifecycle::ProbeResult::kNothing;
+};
+
+class SimProber : public lifecycle::Prober {
+ public:
+  explicit SimProber(Cluster& cluster) : cluster_(cluster) {}
+  std::unique_ptr<lifecycle::Probe> open(const lifecycle::ProbeTarget& target) override {
+    auto machine = std::ranges::find(cluster_.machines(), target.address, &Machine::address);
+    KUBUS_CHECK(machine != cluster_.machines().end());
+    return std::make_unique<SimProbe>(cluster_, **machine);
+  }
+
+ private:
+  Cluster& cluster_;
+};
+
 }  // namespace
 
 Machine::Machine(bus::sim::World& world, const std::string& n)
     : name(n), host(world.add_host("machine-" + n)) {}
 
 Cluster::Cluster(uint64_t seed, ClusterSpec spec)
-    : world(seed), spec_(spec), directory_(make_directory()) {
+    : world(seed),
+      spec_(spec),
+      directory_(make_directory()),
+      prober_(std::make_unique<SimProber>(*this)) {
   choose_from_ranges();
   keys.add_newest(secrets::make_key(world.random(), ""));
   world.faults().connect_most = std::chrono::milliseconds(500);
@@ -50,7 +87,9 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
     std::string name = "controllers-" + std::to_string(i);
     add(name, [this, name](bus::Ports ports) {
       return std::make_shared<controllers::Controllers>(
-          ports, controllers::Options{.client = client_options("controllers"), .identity = name});
+          ports, controllers::Options{.client = client_options("controllers"),
+                                      .identity = name,
+                                      .settings = {.prober = prober_.get()}});
     });
   }
   for (int i = 0; i < spec_.gateways; ++i) {
@@ -62,6 +101,7 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
     machines_.push_back(std::make_unique<Machine>(world, "n" + std::to_string(i)));
     Machine& machine = *machines_.back();
     machine.directory = directory_ + "/" + machine.name;
+    machine.address = ip::text_of(*ip::parse_address("198.18.0.0") + static_cast<unsigned>(i));
     equip(machine);
     add("kubelet-" + machine.name,
         [this, &machine](bus::Ports ports) { return make_kubelet(ports, machine); });
@@ -139,7 +179,18 @@ void Cluster::power_off(Machine& machine) {
   process("kubelet-" + machine.name).kill();
   machine.runtime.reset();
   machine.network.reset();
+  machine.powered = false;
   equip(machine);
+}
+
+void Cluster::power_on(Machine& machine) {
+  machine.powered = true;
+  process("kubelet-" + machine.name).start();
+}
+
+void Cluster::rewire(Machine& machine) {
+  if (bus::sim::Host* host = process("kubelet-" + machine.name).host())
+    host->cut(!machine.plugged || machine.isolations > 0);
 }
 
 bus::sim::Host& Cluster::outside(const std::string& name) {
@@ -197,9 +248,10 @@ std::shared_ptr<void> Cluster::make_store(bus::Ports ports) {
 }
 
 std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) {
+  rewire(machine);
   kubelet::KubeletOptions options;
   options.client = client_options("kubelet:" + machine.name);
-  options.node = {machine.name, "192.0.2.1", "v1", {}, "", "", ""};
+  options.node = {machine.name, machine.address, "v1", {}, "", "", ""};
   options.node.machine.hostname = machine.name;
   options.node.machine.architecture = "amd64";
   options.node.machine.cpus = spec_.cpus;

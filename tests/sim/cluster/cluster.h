@@ -17,6 +17,7 @@
 #include "bus/kit/client.h"
 #include "bus/sim/world.h"
 #include "services/common/secrets/keyring.h"
+#include "services/controllers/nodelifecycle/prober.h"
 #include "services/store/engine/memory.h"
 #include "services/store/journal/memory.h"
 #include "tests/sim/cluster/process.h"
@@ -66,7 +67,12 @@ struct Machine {
   bus::sim::Host& host;  // with the machine's own clock
   std::unique_ptr<kubelet::FakeRuntime> runtime;
   std::unique_ptr<kubelet::FakeNetwork> network;
-  std::string directory;
+  std::string directory, address;
+  bool powered = true, plugged = true;
+  // Rules of firewalls that drop probes, and everything between it and the control plane.
+  int probe_filters = 0, isolations = 0;
+
+  bool works() const { return powered && plugged; }
 };
 
 class Cluster {
@@ -80,8 +86,12 @@ class Cluster {
   const std::vector<std::unique_ptr<Process>>& processes() const { return processes_; }
   Process& process(const std::string& name);
   const std::vector<std::unique_ptr<Machine>>& machines() const { return machines_; }
-  // The machine loses power, which ends its kubelet and containers, and restarts.
+  // The machine loses power, which ends its kubelet and containers.
   void power_off(Machine& machine);
+  void power_on(Machine& machine);
+  // Cuts its kubelet off from the bus or joins it again, after a change of `plugged` or
+  // `isolations`.
+  void rewire(Machine& machine);
 
   // The simulated process of an outside client: a user, an observer, "follower-0". It is never
   // killed.
@@ -121,6 +131,7 @@ class Cluster {
   std::unique_ptr<Members> members_;
   std::unique_ptr<BridgeTargets> bridge_targets_;
   std::vector<std::unique_ptr<Machine>> machines_;
+  std::unique_ptr<controllers::nodelifecycle::Prober> prober_;
   std::vector<std::unique_ptr<Process>> processes_;
 };
 

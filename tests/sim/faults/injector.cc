@@ -85,6 +85,9 @@ std::vector<Process*> Injector::processes(const std::string& which, bool running
 void Injector::strike(const Step& step) {
   if (step.word == "kill") return kill(step);
   if (step.word == "power-off") return power_off(step);
+  if (step.word == "unplug") return unplug(step);
+  if (step.word == "firewall") return filter_probes(step);
+  if (step.word == "isolate") return isolate(step);
   if (step.word == "containers") return end_container(step);
   if (step.word == "runtime") return runtime(step);
   if (step.word == "disk-full") return disk_full(step);
@@ -180,7 +183,50 @@ void Injector::power_off(const Step& step) {
   if (!kubelet.runs()) return;
   count(step, machine.name);
   cluster_.power_off(machine);
-  repair_later(step, [&kubelet] { kubelet.start(); });
+  repair_later(step, [this, &machine] { cluster_.power_on(machine); });
+}
+
+void Injector::unplug(const Step& step) {
+  const auto& machines = cluster_.machines();
+  if (machines.empty()) return;
+  Machine& machine = *machines[ports().random.below(machines.size())];
+  if (!std::exchange(machine.plugged, false)) return;
+  count(step, machine.name);
+  cluster_.rewire(machine);
+  repair_later(step, [this, &machine] {
+    story_.log("faults", machine.name + " is plugged in");
+    machine.plugged = true;
+    cluster_.rewire(machine);
+  });
+}
+
+// "firewall n1": drops probes, but nothing else.
+void Injector::filter_probes(const Step& step) {
+  for (const auto& machine : cluster_.machines()) {
+    if (machine->name != step.name()) continue;
+    count(step, machine->name);
+    ++machine->probe_filters;
+    repair_later(step, [m = machine.get()] { --m->probe_filters; });
+  }
+}
+
+// The control plane is cut off from two or more machines, which keep working.
+void Injector::isolate(const Step& step) {
+  const auto& machines = cluster_.machines();
+  if (machines.size() < 2) return;
+  size_t first = ports().random.below(machines.size());
+  size_t many = 2 + ports().random.below(machines.size() - 1);
+  auto cut = std::make_shared<std::vector<Machine*>>();
+  for (size_t i = 0; i < many; ++i) cut->push_back(machines[(first + i) % machines.size()].get());
+  count(step, std::to_string(many) + " machines from " + cut->front()->name + " on");
+  auto change = [this, cut](int by) {
+    for (Machine* machine : *cut) {
+      machine->isolations += by;
+      cluster_.rewire(*machine);
+    }
+  };
+  change(1);
+  repair_later(step, [change] { change(-1); });
 }
 
 // A container exits.

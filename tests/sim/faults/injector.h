@@ -38,6 +38,9 @@ class Injector {
   void kill(const Step& step);
   void on_host(const Step& step);
   void power_off(const Step& step);
+  void unplug(const Step& step);
+  void filter_probes(const Step& step);
+  void isolate(const Step& step);
   void end_container(const Step& step);
   void runtime(const Step& step);
   void disk_full(const Step& step);

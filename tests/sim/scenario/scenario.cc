@@ -27,6 +27,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"deployment", {P::kSetup, {}, {"replicas", "cpu", "unavailable", "surge"}}},
       {"statefulset", {P::kSetup, {}, {"replicas", "cpu"}}},
       {"daemonset", {P::kSetup, {}, {"cpu"}}},
+      {"service", {P::kSetup, {}, {}}},
       {"cronjob", {P::kSetup, {"deadline"}, {}}},
       {"jobs", {P::kWorkload, {"every"}, {"completions", "parallelism"}}},
       {"label", {P::kWorkload, {"every"}, {}}},
@@ -48,6 +49,9 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"disconnect", {P::kFault, {"every", "for"}, {}}},
       {"overrun", {P::kFault, {"every"}, {}}},
       {"power-off", {P::kFault, {"every", "for"}, {}}},
+      {"unplug", {P::kFault, {"every", "for"}, {}}},
+      {"firewall", {P::kFault, {"every", "for"}, {}}},
+      {"isolate", {P::kFault, {"every", "for"}, {}}},
       {"restart-bus", {P::kFault, {"every", "for"}, {}}},
       {"containers", {P::kFault, {"every"}, {}}},
       {"runtime", {P::kFault, {"every", "for"}, {}}},
@@ -62,6 +66,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"lose", {P::kFault, {}, {"permille"}}},
       {"double", {P::kFault, {}, {"permille"}}},
       {"slow", {P::kFault, {"for"}, {"permille"}}},
+      {"endpoints", {P::kExpect, {"within"}, {}}},
       {"evictions", {P::kExpect, {}, {"most"}}},
   };
   return all;

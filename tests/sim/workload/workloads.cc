@@ -21,10 +21,17 @@ class Deployer : public User {
     auto object = step_.word == "statefulset" ? stateful_set
                   : step_.word == "daemonset" ? daemon_set
                                               : deployment;
-    create("apps", step_.word + "s", "default", object(step_.name(), "web:1", step_),
+    bool service = step_.word == "service";
+    create(service ? "" : "apps", step_.word + "s", "default",
+           service ? service_for(step_.name()) : object(step_.name(), "web:1", step_),
            [this](const Result<Object>& made) {
              if (!made && made.error().code != Code::kAlreadyExists) retry();
            });
+  }
+  static boost::json::value service_for(const std::string& app) {
+    boost::json::object spec{{"selector", boost::json::object{{"app", app}}},
+                             {"ports", boost::json::array{boost::json::object{{"port", 80}}}}};
+    return {{"metadata", {{"name", app}}}, {"spec", std::move(spec)}};
   }
   void retry() {
     again_ = ports_.clock.after(std::chrono::seconds(1), [this] { act(); });

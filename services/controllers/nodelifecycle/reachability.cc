@@ -1,0 +1,225 @@
+#include "services/controllers/nodelifecycle/reachability.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "bus/node_heartbeat.h"
+
+namespace kubus::controllers::nodelifecycle {
+namespace {
+
+using Millis = std::chrono::milliseconds;
+
+// A late heartbeat only causes a probe.
+constexpr Millis kOverdue = bus::kNodeHeartbeatInterval + Millis(200);
+// Rounds count ticks instead of time, so a starved process waits longer and sends no less.
+constexpr Millis kProbeTick{100};
+constexpr int kResendTicks = 3, kBlockedTicks = 2, kMissedTicks = 6, kVerdictTicks = 12,
+              kMaxTicks = 18;
+// The pauses after an answer of a silent machine: in service, and out of service.
+constexpr Millis kProbeAgain{900}, kProbeReturn{400};
+// A kubelet that starts has this long from opening its port to its first heartbeat.
+constexpr Millis kOpenFor{500};
+// Tests of whether probes get through: the least interval, and the time for each machine.
+constexpr Millis kTestInterval{2000}, kTestSpacing{50};
+// After a fault of the bus or the network, machines don't return at the same moment.
+constexpr Millis kHoldFor{5000};
+constexpr size_t kMaxRounds = 64;  // each has up to seven sockets
+constexpr size_t kOneFailureIn = 5;
+
+}  // namespace
+
+bool Reachability::Machine::out() const {
+  return verdict == Reach::kUndecided ? facts.marked : verdict == Reach::kUnreachable;
+}
+
+bool Reachability::Machine::silent(bus::Instant now) const {
+  return (fast || out()) && now - heard >= kOverdue;
+}
+
+size_t Reachability::Census::limit() const {
+  return std::max<size_t>(1, all / kOneFailureIn);
+}
+
+Reachability::Reachability(bus::Ports ports, Prober& prober, OnVerdict on_verdict)
+    : ports_(ports), prober_(prober), on_verdict_(std::move(on_verdict)) {}
+
+void Reachability::set_listening(bool listening) {
+  timer_.reset();
+  for (auto& [name, machine] : machines_) {
+    machine.round.reset();
+    machine.verdict = Reach::kUndecided;
+  }
+  held_until_ = ports_.clock.now() + kHoldFor;
+  if (listening) on_tick_timeout();
+}
+
+void Reachability::put(std::string_view node, Facts facts) {
+  auto [at, fresh] = machines_.try_emplace(std::string(node));
+  Machine& machine = at->second;
+  if (fresh) {
+    machine.name = node;
+    machine.heard = machine.reached = ports_.clock.now();
+  }
+  if (facts.target != machine.facts.target) {
+    machine.answers = false;
+    machine.probed.reset();
+    machine.round.reset();
+  }
+  machine.facts = std::move(facts);
+}
+
+void Reachability::erase(std::string_view node) {
+  machines_.erase(std::string(node));
+}
+
+void Reachability::heard(std::string_view node, std::string_view heartbeat) {
+  auto at = machines_.find(node);
+  if (at == machines_.end()) return;
+  Machine& machine = at->second;
+  machine.heard = machine.reached = ports_.clock.now();
+  machine.has_kubelet = true;
+  machine.fast = !heartbeat.empty();
+  machine.starting = heartbeat == bus::kNodeStarting;
+  machine.missed = false;
+  machine.open_since.reset();
+  if (machine.round && machine.round->after_silence) machine.round.reset();
+  if (machine.round && machine.round->ticks >= kBlockedTicks) machine.answers = false;
+  if (!machine.starting) decide(machine, Reach::kReachable);
+}
+
+Reach Reachability::verdict(std::string_view node) const {
+  auto at = machines_.find(node);
+  return at == machines_.end() ? Reach::kUndecided : at->second.verdict;
+}
+
+void Reachability::decide(Machine& machine, Reach verdict) {
+  if (std::exchange(machine.verdict, verdict) != verdict) on_verdict_(machine.name);
+}
+
+// ---- probes ----
+
+void Reachability::on_tick_timeout() {
+  bus::Instant now = ports_.clock.now();
+  for (auto& [name, machine] : machines_) {
+    if (machine.round) collect(machine, now);
+  }
+  Census census = take_census(now);
+  if (census.missed > census.limit()) hold(now);
+  for (auto& [name, machine] : machines_) {
+    if (machine.round) advance(machine, census, now);
+  }
+  timer_ = ports_.clock.after(start_rounds(census, now), [this] { on_tick_timeout(); });
+}
+
+void Reachability::collect(Machine& machine, bus::Instant now) {
+  Round& round = *machine.round;
+  ProbeResult result = round.probe->result();
+  if (result != ProbeResult::kNothing) {
+    machine.round.reset();
+    machine.probed = now;
+    if (result != ProbeResult::kNotSent) on_answer(machine, result, now);
+    return;
+  }
+  if (!round.after_silence && machine.silent(now)) return machine.round.reset();
+  if (++round.ticks < kMissedTicks || now - machine.reached < kOverdue) return;
+  machine.missed = true;
+  machine.open_since.reset();
+  // Another leader may find it unreachable, and that must not be reverted without a sign of life.
+  if (machine.verdict == Reach::kReachable) machine.verdict = Reach::kUndecided;
+}
+
+// A machine whose cable is back answers long before TCP repeats its kubelet's heartbeats. One that
+// has rebooted answers too, but its Pods don't run: its port is closed, or its kubelet says so.
+void Reachability::on_answer(Machine& machine, ProbeResult result, bus::Instant now) {
+  machine.reached = now;
+  machine.answers = true;
+  machine.missed = machine.warned = false;
+  if (!machine.out()) return;
+  if (result == ProbeResult::kPortClosed) machine.starting = true;
+  if (result != ProbeResult::kPortOpen || machine.starting) return;
+  if (!machine.open_since) machine.open_since = now;
+  if (now - *machine.open_since >= kOpenFor) decide(machine, Reach::kReachable);
+}
+
+Reachability::Census Reachability::take_census(bus::Instant now) const {
+  Census census;
+  for (const auto& [name, machine] : machines_) {
+    if (machine.facts.given_up || !(machine.fast || machine.answers || machine.out())) continue;
+    ++census.all;
+    if (machine.out()) {
+      ++census.out;
+      continue;
+    }
+    if (now - machine.reached >= kOverdue) ++census.unconfirmed;
+    if (machine.missed) ++census.missed;
+  }
+  return census;
+}
+
+void Reachability::advance(Machine& machine, const Census& census, bus::Instant now) {
+  Round& round = *machine.round;
+  bool suspect = round.after_silence && machine.answers && !machine.out() && now >= held_until_;
+  bool few =
+      census.unconfirmed <= census.limit() && 2 * (census.out + census.unconfirmed) <= census.all;
+  // Other machines get some more time to answer.
+  if (round.ticks < (suspect && !few ? kMaxTicks : kVerdictTicks)) {
+    if (round.ticks % kResendTicks == 0) round.probe->send();
+    return;
+  }
+  if (suspect) few ? decide(machine, Reach::kUnreachable) : hold(now);
+  bool blocked = !round.after_silence && machine.fast && !machine.answers;
+  if (blocked && !std::exchange(machine.warned, true)) {
+    ports_.log.warn("node " + machine.name + " answers neither pings nor on " +
+                    machine.facts.target.address + " port " +
+                    std::to_string(machine.facts.target.port) +
+                    ": if it fails, Services use its Pods until it is NotReady; check firewalls");
+  }
+  machine.round.reset();
+  machine.probed = now;
+}
+
+void Reachability::hold(bus::Instant now) {
+  if (now >= held_until_)
+    ports_.log.warn("too many nodes don't answer: their Pods stay in service until NotReady");
+  held_until_ = now + kHoldFor;
+}
+
+std::optional<bus::Instant> Reachability::next_probe(const Machine& machine,
+                                                     const Census& census) const {
+  bool watched = (machine.has_kubelet || machine.out()) && !machine.facts.given_up;
+  if (!watched || machine.facts.target.address.empty() || machines_.size() < 2) return std::nullopt;
+  bus::Duration interval = std::max(kTestInterval, kTestSpacing * std::ssize(machines_));
+  bus::Instant test = machine.probed ? *machine.probed + interval : machine.heard;
+  bus::Instant again = machine.reached + (machine.out() ? kProbeReturn : kProbeAgain);
+  if (machine.fast || machine.out())
+    return std::min(test, std::max(again, machine.heard + kOverdue));
+  // Only a probe shows in time whether the node of an older kubelet is cut off, too.
+  return census.missed > 0 && machine.answers ? std::min(test, again) : test;
+}
+
+bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now) {
+  std::vector<Machine*> due;
+  size_t running = 0;
+  bus::Duration wait = kOverdue;
+  for (auto& [name, machine] : machines_) {
+    if (machine.round) {
+      ++running;
+    } else if (auto next = next_probe(machine, census); next && *next <= now) {
+      due.push_back(&machine);
+    } else if (next) {
+      wait = std::min(wait, *next - now);
+    }
+  }
+  auto rank = [now](const Machine* m) { return std::pair(!m->silent(now), m->probed); };
+  std::stable_sort(due.begin(), due.end(), [&](auto* a, auto* b) { return rank(a) < rank(b); });
+  due.resize(std::min(due.size(), kMaxRounds - running));
+  for (Machine* machine : due) {
+    machine->round = Round{prober_.open(machine->facts.target), machine->silent(now)};
+    machine->round->probe->send();
+  }
+  return running + due.size() > 0 ? kProbeTick : std::max<bus::Duration>(wait, kProbeTick);
+}
+
+}  // namespace kubus::controllers::nodelifecycle

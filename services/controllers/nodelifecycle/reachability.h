@@ -1,0 +1,95 @@
+// Finds dead machines within seconds: the kubelet's heartbeats stop, and the kernel stops answering
+// probes that it answered before. In doubt there is no verdict. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "bus/ports/ports.h"
+#include "services/controllers/nodelifecycle/prober.h"
+
+namespace kubus::controllers::nodelifecycle {
+
+enum class Reach : uint8_t {
+  kUndecided,  // the Node stays as it is
+  kReachable,  // and the status of its Pods isn't from before a reboot
+  kUnreachable,
+};
+
+class Reachability {
+ public:
+  // What a Node says.
+  struct Facts {
+    ProbeTarget target = {};
+    bool marked = false;    // as unreachable
+    bool given_up = false;  // it was silent for the grace period: only a heartbeat brings it back
+  };
+  using OnVerdict = std::function<void(const std::string& node)>;
+
+  // `prober` must outlive it. Does nothing until set_listening(true).
+  Reachability(bus::Ports ports, Prober& prober, OnVerdict on_verdict);
+
+  // Whether heartbeats can arrive. Each call drops all verdicts.
+  void set_listening(bool listening);
+  void put(std::string_view node, Facts facts);
+  void erase(std::string_view node);
+  void heard(std::string_view node, std::string_view heartbeat);
+  Reach verdict(std::string_view node) const;
+
+ private:
+  // One probe with its repetitions.
+  struct Round {
+    std::unique_ptr<Probe> probe;
+    bool after_silence = false;  // otherwise it only tests whether the machine answers probes
+    int ticks = 0;
+  };
+  struct Machine {
+    std::string name;
+    Facts facts;
+    Reach verdict = Reach::kUndecided;
+    bool has_kubelet = false;  // a heartbeat has arrived
+    bool fast = false;         // the last one was of a kubelet that sends one each second
+    bool starting = false;     // it may have rebooted
+    bool answers = false;      // probes get through
+    bool warned = false;       // that they don't
+    bool missed = false;       // it has been silent, and has missed several requests
+    bus::Instant heard;
+    bus::Instant reached;  // by a heartbeat or an answer
+    std::optional<bus::Instant> probed, open_since;
+    std::optional<Round> round;
+
+    bool out() const;
+    bool silent(bus::Instant now) const;
+  };
+  // Of the machines from which signs of life can be expected.
+  struct Census {
+    size_t all = 0, out = 0;
+    size_t unconfirmed = 0, missed = 0;  // of those in service
+    // How many may fail at the same time before the network is the likelier cause.
+    size_t limit() const;
+  };
+
+  void on_tick_timeout();
+  void collect(Machine& machine, bus::Instant now);
+  void on_answer(Machine& machine, ProbeResult result, bus::Instant now);
+  Census take_census(bus::Instant now) const;
+  void advance(Machine& machine, const Census& census, bus::Instant now);
+  void hold(bus::Instant now);
+  std::optional<bus::Instant> next_probe(const Machine& machine, const Census& census) const;
+  // Returns the time until the next tick.
+  bus::Duration start_rounds(const Census& census, bus::Instant now);
+  void decide(Machine& machine, Reach verdict);
+
+  bus::Ports ports_;
+  Prober& prober_;
+  OnVerdict on_verdict_;
+  std::map<std::string, Machine, std::less<>> machines_;
+  bus::Instant held_until_;  // no machine is found unreachable before
+  std::unique_ptr<bus::Timer> timer_;
+};
+
+}  // namespace kubus::controllers::nodelifecycle
