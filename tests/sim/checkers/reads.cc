@@ -45,6 +45,9 @@ size_t check_page(Cluster& cluster, Chronicle& chronicle, Past& past, Story& sto
     return 0;
   }
   const auto* events = (*answer)->outcome().events();
+  // The reply can overtake the event of a Lease that was just renewed.
+  size_t end = *at + (events ? events->size() : 0);
+  cluster.world.run_until([&] { return chronicle.events().size() >= end; }, kPatience);
   for (size_t i = 0; events && i < events->size(); ++i, ++*at) {
     const auto* bytes = events->Get(i)->bytes();
     ByteView read(bytes->data(), bytes->size());
