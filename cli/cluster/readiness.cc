@@ -132,8 +132,9 @@ Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int s
   Status ready = Readiness(**session, config, seconds).wait();
   if (!config.joined() || (!ready && ready.error().code == Code::kTimeout)) return ready;
   // Agents of a release that the control plane refuses stop, while their Node may still be Ready.
-  Status accepted = report_release(**session, config.node);
-  return accepted ? ready : accepted;
+  auto accepted = (*session)->await<Object>(
+      [&](auto done) { report_release((*session)->client(), config.node, "", std::move(done)); });
+  return accepted ? ready : Status(accepted.error());
 }
 
 }  // namespace kubus::cli

@@ -34,20 +34,21 @@ KnownNode known_node(const Object& object) {
 
 // Returns whether the file changed.
 template <class T>
-Result<bool> update(const Layout& layout, const std::vector<T>& now,
+Result<bool> update(Disk& disk, const Layout& layout, const std::vector<T>& now,
                     Result<std::vector<T>> (*read)(const Layout&),
-                    Status (*write)(const Layout&, const std::vector<T>&)) {
+                    Status (*write)(const Layout&, const std::vector<T>&, Disk&)) {
   auto before = read(layout);
   if (before && *before == now) return false;
-  Status s = write(layout, now);
+  Status s = write(layout, now, disk);
   return s ? Result<bool>(true) : s.error();
 }
 
 }  // namespace
 
-UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Layout layout,
+UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout layout,
                        std::function<void()> on_written)
     : ports_(ports),
+      disk_(disk),
       layout_(std::move(layout)),
       on_written_(std::move(on_written)),
       users_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "users")}),
@@ -76,7 +77,7 @@ Result<bool> UserKeeper::update_needs() {
     needs.volumes |=
         text_of(c.as<storage::v1::StorageClass>()->provisioner()) == storage::kNfsProvisioner;
   if (needs == read_needs(layout_)) return false;
-  Status s = write_needs(layout_, needs);
+  Status s = write_needs(layout_, needs, disk_);
   return s ? Result<bool>(true) : s.error();
 }
 
@@ -90,8 +91,8 @@ void UserKeeper::write() {
   for (const auto& [key, object] : nodes_.all()) {
     if (!object.terminating()) nodes.push_back(known_node(object));
   }
-  auto new_users = update(layout_, users, read_known_users, write_known_users);
-  auto new_nodes = update(layout_, nodes, read_known_nodes, write_known_nodes);
+  auto new_users = update(disk_, layout_, users, read_known_users, write_known_users);
+  auto new_nodes = update(disk_, layout_, nodes, read_known_nodes, write_known_nodes);
   auto new_needs = update_needs();
   if (!new_users || !new_nodes || !new_needs) {
     ports_.log.error((!new_users ? new_users : !new_nodes ? new_nodes : new_needs).error().message);

@@ -14,7 +14,7 @@ namespace kubus::machine {
 class UserKeeper {
  public:
   // Calls `on_written` once at the start and after each change: the bus server must reload.
-  UserKeeper(bus::Ports ports, kit::Client& client, Layout layout,
+  UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout layout,
              std::function<void()> on_written);
 
  private:
@@ -23,6 +23,7 @@ class UserKeeper {
   Result<bool> update_needs();
 
   bus::Ports ports_;
+  Disk& disk_;
   Layout layout_;
   std::function<void()> on_written_;
   kit::Informer users_, nodes_, queues_, classes_, volumes_;

@@ -5,6 +5,8 @@
 #include "agents/machine/members/keeper.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
+#include "bus/host/host.h"
+#include "bus/nats/nats_bus.h"
 #include "schemas/lib/options/program.h"
 #include "services/common/os/files.h"
 
@@ -25,15 +27,27 @@ Status keep_member(const Layout& layout) {
   auto credentials = bus::read_credentials(layout.credentials("supervisor"));
   if (!credentials) return credentials.error();
   bus::Host host({.component = "member", .credentials = *std::move(credentials)});
-  MemberKeeper keeper(host, {.layout = layout,
-                             .cluster = config->name,
-                             .secret = *std::move(secret),
-                             .plane = **plane,
-                             .machines = *std::move(machines),
-                             .status = {own_machine(*config, **plane), version(), *digest,
-                                        comparable_settings(*config)},
-                             .on_written = [&] { signal_supervisor(layout.lock(), SIGHUP); },
-                             .on_removed = [&] { signal_supervisor(layout.lock(), SIGTERM); }});
+  auto connect = [&](const std::string& url) -> std::shared_ptr<bus::Bus> {
+    return host.connect({.cluster = config->name,
+                         .actor = kPeerUser,
+                         .servers = {url},
+                         .user = kPeerUser,
+                         .password = (*plane)->peer_password,
+                         .ca_file = layout.pki("ca.crt")});
+  };
+  MemberKeeper keeper(host.ports(),
+                      {.disk = real_disk(),
+                       .lease = lease_api_address,
+                       .connect = connect,
+                       .on_written = [&] { signal_supervisor(layout.lock(), SIGHUP); },
+                       .on_removed = [&] { signal_supervisor(layout.lock(), SIGTERM); }},
+                      {.layout = layout,
+                       .cluster = config->name,
+                       .secret = *std::move(secret),
+                       .plane = **plane,
+                       .machines = *std::move(machines),
+                       .status = {own_machine(*config, **plane), version(), *digest,
+                                  comparable_settings(*config)}});
   host.run();
   return {};
 }

@@ -24,7 +24,7 @@ Status keep_users(const Layout& layout) {
   std::optional<UserKeeper> keeper;
   auto start =
       host.ports().clock.after(is_replicated(layout) ? kSubscribeFirst : bus::Duration(), [&] {
-        keeper.emplace(host.ports(), client, layout,
+        keeper.emplace(host.ports(), client, real_disk(), layout,
                        [&] { signal_supervisor(layout.lock(), SIGHUP); });
       });
   host.run();

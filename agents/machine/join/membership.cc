@@ -17,13 +17,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr int64_t kRenewNodeSeconds = int64_t{183} * 86400;  // before the certificate's end
-
-Result<Object> patch_credential(Session& session, const std::string& node,
-                                const json::object& patch) {
-  return session.await<Object>([&](auto done) {
-    session.client().merge_patch(credential_key(node), json::serialize(patch), {}, std::move(done));
-  });
-}
+constexpr int kCertificateMode = 0644;
 
 Result<std::string> certificate_at(const Result<Object>& answer, const char* pointer) {
   if (!answer) return answer.error();
@@ -46,17 +40,32 @@ Status adopt_next_pair(const Layout& layout) {
   return Error(Code::kInternal, "cannot replace " + layout.pki("node.crt") + ": " + code.message());
 }
 
-Status replace_pair(Session& session, const std::string& node) {
-  const Layout& layout = session.layout();
+void replace_pair(kit::Client& client, Disk& disk, const Layout& layout, const std::string& node,
+                  const kit::Client::Done<bool>& done) {
   auto request = pki::make_request("system:node:" + node);
-  if (!request) return request.error();
-  auto certificate = certificate_at(
-      patch_credential(session, node, {{"spec", {{"request", request->certificate_pem}}}}),
-      "/status/certificate");
-  if (!certificate) return certificate.error();
-  if (Status s = write_file(layout.pki("next.key"), request->key_pem, kSecretMode); !s) return s;
-  if (Status s = write_file(layout.pki("next.crt"), *certificate); !s) return s;
-  return adopt_next_pair(layout);
+  if (!request) return done(request.error());
+  auto on_signed = [&disk, layout, key = request->key_pem, done](const Result<Object>& answer) {
+    auto certificate = certificate_at(answer, "/status/certificate");
+    if (!certificate) return done(certificate.error());
+    Status s = disk.write(layout.pki("next.key"), key, kSecretMode);
+    if (s) s = disk.write(layout.pki("next.crt"), *certificate, kCertificateMode);
+    if (s) s = adopt_next_pair(layout);
+    done(s ? Result<bool>(true) : s.error());
+  };
+  json::object patch{{"spec", {{"request", request->certificate_pem}}}};
+  client.merge_patch(credential_key(node), json::serialize(patch), {}, on_signed);
+}
+
+Status adopt_authority(Disk& disk, const Layout& layout, const std::string& present,
+                       const Result<Object>& answer) {
+  auto ca = certificate_at(answer, "/data/ca.crt");
+  if (!ca) return ca.error();
+  if (!pki::is_signed_by(present, *ca))
+    return Error(Code::kConflict, "the cluster's CA has another key; this machine must join again");
+  if (pki::end_of(present) >= pki::end_of(*ca))
+    return Error(Code::kExpired,
+                 "the CA expires as early; see `kubus status` on the control plane");
+  return disk.write(layout.pki("ca.crt"), *ca, kCertificateMode);
 }
 
 }  // namespace
@@ -87,32 +96,26 @@ Status check_membership(const Layout& layout, const ClusterConfig& config, int64
   return {};
 }
 
-Result<bool> renew_membership(Session& session, const std::string& node) {
-  const Layout& layout = session.layout();
-  if (Status s = adopt_next_pair(layout); !s) return s.error();
+void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
+                      const std::string& node, int64_t now, const kit::Client::Done<bool>& done) {
+  if (Status s = adopt_next_pair(layout); !s) return done(s.error());
   auto present = read_file(layout.pki("node.crt"));
-  if (!present) return present.error();
-  int64_t end = pki::end_of(*present);
-  if (end > session.host().ports().clock.wall_seconds() + kRenewNodeSeconds) return false;
-  auto ca = certificate_at(session.get({&schema::builtin_kind("", "configmaps"),
-                                        token::kAuthorityNamespace, "kube-root-ca.crt"}),
-                           "/data/ca.crt");
-  if (!ca) return ca.error();
-  if (!pki::is_signed_by(*present, *ca))
-    return Error(Code::kConflict, "the cluster's CA has another key; this machine must join again");
-  if (end >= pki::end_of(*ca))
-    return Error(Code::kExpired,
-                 "the CA expires as early; see `kubus status` on the control plane");
-  if (Status s = write_file(layout.pki("ca.crt"), *ca); !s) return s.error();
-  if (Status s = replace_pair(session, node); !s) return s.error();
-  return true;
+  if (!present) return done(present.error());
+  if (pki::end_of(*present) > now + kRenewNodeSeconds) return done(false);
+  client.get(
+      {&schema::builtin_kind("", "configmaps"), token::kAuthorityNamespace, "kube-root-ca.crt"},
+      [=, &client, &disk](const Result<Object>& answer) {
+        if (Status s = adopt_authority(disk, layout, *present, answer); !s) return done(s.error());
+        replace_pair(client, disk, layout, node, done);
+      });
 }
 
-Status report_release(Session& session, const std::string& node, const std::string& digest) {
+void report_release(kit::Client& client, const std::string& node, const std::string& digest,
+                    kit::Client::Done<Object> done) {
   json::object annotations{{token::kReleaseAnnotation, version()}};
   if (!digest.empty()) annotations[token::kProgramsAnnotation] = digest;
-  auto answer = patch_credential(session, node, {{"metadata", {{"annotations", annotations}}}});
-  return answer ? Status() : Status(answer.error());
+  json::object patch{{"metadata", {{"annotations", annotations}}}};
+  client.merge_patch(credential_key(node), json::serialize(patch), {}, std::move(done));
 }
 
 }  // namespace kubus::machine

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "agents/machine/session/session.h"
+#include "agents/machine/state/disk.h"
 
 namespace kubus::machine {
 
@@ -18,11 +19,14 @@ Status check_membership(const Layout& layout, const ClusterConfig& config,
                         int64_t now_unix_seconds);
 
 // Replaces the node's key and certificate if less than half a year remains, and takes over a
-// renewed certificate of the CA. Returns whether the node's is new.
-Result<bool> renew_membership(Session& session, const std::string& node);
+// renewed certificate of the CA. `done` gets whether the node's is new, perhaps at once.
+void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
+                      const std::string& node, int64_t now_unix_seconds,
+                      const kit::Client::Done<bool>& done);
 
 // Records the version of this program in the NodeCredential, and `digest` unless it is empty.
 // kInvalid: the control plane doesn't work with this release.
-Status report_release(Session& session, const std::string& node, const std::string& digest = "");
+void report_release(kit::Client& client, const std::string& node, const std::string& digest,
+                    kit::Client::Done<Object> done);
 
 }  // namespace kubus::machine

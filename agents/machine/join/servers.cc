@@ -1,7 +1,6 @@
 #include "agents/machine/join/servers.h"
 
 #include <boost/json.hpp>
-#include <cstdio>
 
 #include "agents/machine/members/messages.h"
 #include "bus/machine_subjects.h"
@@ -13,45 +12,45 @@ namespace {
 
 namespace json = boost::json;
 
-Status set_servers(const std::string& path, const std::vector<std::string>& servers) {
+Status set_servers(Disk& disk, const std::string& path, const std::vector<std::string>& servers) {
   auto text = read_file(path);
   if (!text) return text.error();
   boost::system::error_code code;
   json::value credentials = json::parse(*text, code);
   if (!credentials.is_object()) return Error(Code::kBadRequest, path + " isn't a JSON object");
   credentials.get_object()["servers"] = json::array(servers.begin(), servers.end());
-  return write_file(path, json::serialize(credentials) + "\n", kSecretMode);
+  return disk.write(path, json::serialize(credentials) + "\n", kSecretMode);
 }
 
-Status write_servers(const Layout& layout, const MachineList& list) {
+Status write_servers(Disk& disk, const Layout& layout, const MachineList& list) {
   auto config = read_config(layout);
   if (!config) return config.error();
   for (const bus::BusUser& user : bus::node_users(config->node, config->ingress)) {
     std::string path = layout.credentials(user.actor);
-    if (Status s = exists(path) ? set_servers(path, list.nodes_urls()) : Status(); !s) return s;
+    if (Status s = exists(path) ? set_servers(disk, path, list.nodes_urls()) : Status(); !s)
+      return s;
   }
   config->server = list.machines.front().address + ":" + std::to_string(config->api_port);
   if (Status s = write_config(layout, *config); !s) return s;
   // Last: with it, the others count as written.
-  return write_machine_list(layout, list);
+  return write_machine_list(layout, list, disk);
 }
 
 }  // namespace
 
-ServerKeeper::ServerKeeper(Session& session) : layout_(session.layout()) {
+ServerKeeper::ServerKeeper(bus::Ports ports, const bus::Subjects& subjects, Disk& disk,
+                           Layout layout)
+    : ports_(ports), disk_(disk), layout_(std::move(layout)) {
   if (auto kept = read_machine_list(layout_)) known_ = *std::move(kept);
-  lists_ = session.host().ports().bus.subscribe(
-      bus::Pattern::given(bus::machine_list(session.client().subjects()).str()),
-      [this](const bus::Message& message) { on_list(message); });
+  lists_ = ports_.bus.subscribe(bus::Pattern::given(bus::machine_list(subjects).str()),
+                                [this](const bus::Message& message) { on_list(message); });
 }
 
 void ServerKeeper::on_list(const bus::Message& message) {
   auto list = decode_machine_list(message.payload.view());
   if (!list || *list == known_ || list->epoch < known_.epoch) return;
-  if (Status s = write_servers(layout_, *list); !s) {
-    std::fprintf(stderr, "bus servers not updated: %s\n", s.error().message.c_str());
-    return;
-  }
+  if (Status s = write_servers(disk_, layout_, *list); !s)
+    return ports_.log.error("bus servers not updated: " + s.error().message);
   known_ = *std::move(list);
 }
 

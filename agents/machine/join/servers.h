@@ -4,19 +4,21 @@
 
 #include <memory>
 
-#include "agents/machine/session/session.h"
 #include "agents/machine/state/control_plane.h"
+#include "bus/ports/ports.h"
 
 namespace kubus::machine {
 
 class ServerKeeper {
  public:
-  explicit ServerKeeper(Session& session);
+  ServerKeeper(bus::Ports ports, const bus::Subjects& subjects, Disk& disk, Layout layout);
   ServerKeeper(const ServerKeeper&) = delete;
 
  private:
   void on_list(const bus::Message& message);
 
+  bus::Ports ports_;
+  Disk& disk_;
   Layout layout_;
   MachineList known_;
   std::unique_ptr<bus::Subscription> lists_;

@@ -22,19 +22,19 @@ Result<agents::AttachedNetwork> network_of(const std::string& text) {
   return Error(Code::kBadRequest, text + " is in no Ethernet network of this machine");
 }
 
-Status take(const std::string& text, bool announce) {
+}  // namespace
+
+Status lease_api_address(const std::string& text, uint32_t seconds, bool announce) {
   auto network = network_of(text);
   if (!network) return network.error();
   ip::Address address = *ip::parse_address(text);
-  Status leased = agents::lease_address(network->interface, address, kLeaseSeconds);
+  Status leased = agents::lease_address(network->interface, address, seconds);
   if (!leased || !announce) return leased;
   auto socket = agents::NeighbourSocket::open(address.family);
   if (!socket) return socket.error();
   (*socket)->send(network->interface, {address, network->mac}, true);
   return {};
 }
-
-}  // namespace
 
 Status check_api_address(const std::string& address) {
   if (auto network = network_of(address); !network) return network.error();
@@ -52,16 +52,15 @@ void ApiAddress::hold() {
   renewed_ = now;
   bool announce = renewals_ < kFirstAnnouncements || renewals_ % kAnnounceEvery == 0;
   ++renewals_;
-  if (Status s = take(address_, announce); !s && announce) ports_.log.error(s.error().message);
+  if (Status s = lease_(address_, kLeaseSeconds, announce); !s && announce)
+    ports_.log.error(s.error().message);
 }
 
 void ApiAddress::release() {
   if (!renewed_) return;
   renewed_.reset();
   renewals_ = 0;
-  auto network = network_of(address_);
-  Status s = network ? agents::lease_address(network->interface, *ip::parse_address(address_), 0)
-                     : Status(network.error());
+  Status s = lease_(address_, 0, false);
   ports_.log.info(s ? "has released the API's address" : s.error().message);
 }
 

@@ -2,6 +2,7 @@
 // seconds if this process dies. Needs root. Loop thread only.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -14,9 +15,14 @@ namespace kubus::machine {
 // machine's own.
 Status check_api_address(const std::string& address);
 
+// Gives this machine the address for that time; 0 removes it. `announce`: to the neighbours.
+Status lease_api_address(const std::string& address, uint32_t seconds, bool announce);
+
 class ApiAddress {
  public:
-  ApiAddress(bus::Ports ports, std::string address) : ports_(ports), address_(std::move(address)) {}
+  using Lease = std::function<decltype(lease_api_address)>;
+  ApiAddress(bus::Ports ports, Lease lease, std::string address)
+      : ports_(ports), lease_(std::move(lease)), address_(std::move(address)) {}
   ~ApiAddress() { release(); }
   ApiAddress(const ApiAddress&) = delete;
 
@@ -26,6 +32,7 @@ class ApiAddress {
 
  private:
   bus::Ports ports_;
+  Lease lease_;
   std::string address_;
   std::optional<bus::Instant> renewed_;  // nullopt: not held
   int renewals_ = 0;

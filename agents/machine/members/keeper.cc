@@ -24,15 +24,16 @@ bus::Pattern exactly(const bus::Subject& subject) {
 
 }  // namespace
 
-MemberKeeper::MemberKeeper(bus::Host& host, MemberKeeperOptions options)
-    : host_(host),
-      ports_(host.ports()),
+MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeeperOptions options)
+    : ports_(ports),
+      edges_(std::move(edges)),
       options_(std::move(options)),
       subjects_(ClusterName(options_.cluster)),
       roster_(ports_, subjects_, [this] { on_member_status(); }),
       started_(ports_.clock.now()),
       leader_seen_(started_) {
-  if (!options_.plane.api_address.empty()) address_.emplace(ports_, options_.plane.api_address);
+  if (!options_.plane.api_address.empty())
+    address_.emplace(ports_, edges_.lease, options_.plane.api_address);
   if (auto id = read_file(PlaneFiles(options_.layout).member_id())) member_id_ = *id;
   lists_ = ports_.bus.subscribe(exactly(bus::machine_list(subjects_)),
                                 [this](const bus::Message& m) { on_list(m, false); });
@@ -66,7 +67,7 @@ void MemberKeeper::on_list(const bus::Message& message, bool from_peer) {
 void MemberKeeper::on_keys(const bus::Message& message) {
   auto file = decode_key_file(message.payload.view());
   if (!file) return;
-  if (Status s = accept_keys(options_.layout, *file); !s)
+  if (Status s = accept_keys(options_.layout, *file, edges_.disk); !s)
     ports_.log.error("keys not replaced: " + s.error().message);
   report();
 }
@@ -103,11 +104,11 @@ void MemberKeeper::publish_list() {
 
 void MemberKeeper::keep(const MachineList& list) {
   if (list == options_.machines) return;
-  if (Status s = write_machine_list(options_.layout, list); !s)
+  if (Status s = write_machine_list(options_.layout, list, edges_.disk); !s)
     return ports_.log.error(s.error().message);
   options_.machines = list;
   ports_.log.info("machines of the control plane: " + std::to_string(list.machines.size()));
-  options_.on_written();
+  edges_.on_written();
 }
 
 void MemberKeeper::check_membership() {
@@ -118,7 +119,9 @@ void MemberKeeper::check_membership() {
     // The leader may still list a predecessor with this name, which is silent.
     if (listed == nullptr || roster_.member(listed->id) == nullptr) return;
     member_id_ = std::to_string(listed->id);
-    if (Status s = write_file(PlaneFiles(options_.layout).member_id(), member_id_); !s)
+    if (Status s =
+            edges_.disk.write(PlaneFiles(options_.layout).member_id(), member_id_, kSecretMode);
+        !s)
       ports_.log.error(s.error().message);
   }
   if (listed != nullptr && std::to_string(listed->id) == member_id_) return unlisted_since_.reset();
@@ -133,12 +136,7 @@ void MemberKeeper::watch_silent_machines() {
     std::string url = machine.nodes_url();
     Peer& peer = watched[url] = std::move(peers_[url]);
     if (peer.connection) continue;
-    peer.connection = host_.connect({.cluster = options_.cluster,
-                                     .actor = kPeerUser,
-                                     .servers = {url},
-                                     .user = kPeerUser,
-                                     .password = options_.plane.peer_password,
-                                     .ca_file = options_.layout.pki("ca.crt")});
+    peer.connection = edges_.connect(url);
     peer.lists = peer.connection->subscribe(exactly(bus::machine_list(subjects_)),
                                             [this](const bus::Message& m) { on_list(m, true); });
   }
@@ -150,11 +148,12 @@ void MemberKeeper::update_isolation() {
   if (roster_.leader() != nullptr) {
     leader_seen_ = ports_.clock.now();
     std::error_code ignored;
-    if (std::filesystem::remove(path, ignored)) options_.on_written();
+    if (std::filesystem::remove(path, ignored)) edges_.on_written();
   } else if (ports_.clock.now() - leader_seen_ >= kIsolatedAfter && !exists(path)) {
-    if (Status s = write_file(path, ""); !s) return ports_.log.error(s.error().message);
+    if (Status s = edges_.disk.write(path, "", kSecretMode); !s)
+      return ports_.log.error(s.error().message);
     ports_.log.warn("no leader is reachable; nodes must use another machine");
-    options_.on_written();
+    edges_.on_written();
   }
 }
 
@@ -169,9 +168,9 @@ void MemberKeeper::leave(const std::string& reason) {
   if (std::exchange(left_, true)) return;
   ports_.log.error("this machine is no longer part of the control plane: " + reason);
   update_address();
-  if (Status s = write_file(PlaneFiles(options_.layout).removed(), reason); !s)
+  if (Status s = edges_.disk.write(PlaneFiles(options_.layout).removed(), reason, kSecretMode); !s)
     ports_.log.error(s.error().message);
-  options_.on_removed();
+  edges_.on_removed();
 }
 
 }  // namespace kubus::machine

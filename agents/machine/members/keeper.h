@@ -10,8 +10,6 @@
 
 #include "agents/machine/members/api_address.h"
 #include "agents/machine/members/roster.h"
-#include "bus/host/host.h"
-#include "bus/nats/nats_bus.h"
 
 namespace kubus::machine {
 
@@ -21,20 +19,27 @@ struct MemberKeeperOptions {
   std::string secret;  // that all machines of the control plane have, and no node
   ControlPlane plane;
   MachineList machines;
-  MachineStatus status;              // without the keys
+  MachineStatus status;  // without the keys
+};
+
+struct MemberKeeperEdges {
+  Disk& disk;
+  ApiAddress::Lease lease;
+  // Connects to another machine's bus server for nodes, as kPeerUser.
+  std::function<std::shared_ptr<bus::Bus>(const std::string& url)> connect;
   std::function<void()> on_written;  // the components must be configured again
   std::function<void()> on_removed;  // the machine's components must stop
 };
 
 class MemberKeeper {
  public:
-  MemberKeeper(bus::Host& host, MemberKeeperOptions options);
+  MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeeperOptions options);
   MemberKeeper(const MemberKeeper&) = delete;
 
  private:
   // A connection to a machine that isn't on the bus. It may have founded the control plane again.
   struct Peer {
-    std::unique_ptr<bus::NatsBus> connection;
+    std::shared_ptr<bus::Bus> connection;
     std::unique_ptr<bus::Subscription> lists;
   };
 
@@ -53,8 +58,8 @@ class MemberKeeper {
   void update_address();
   void leave(const std::string& reason);
 
-  bus::Host& host_;
   bus::Ports ports_;
+  MemberKeeperEdges edges_;
   MemberKeeperOptions options_;
   bus::Subjects subjects_;
   Roster roster_;

@@ -18,8 +18,8 @@ using secrets::KeyRing;
 constexpr auto kKeysPatience = std::chrono::seconds(10);
 constexpr auto kRepeatKeysEvery = std::chrono::milliseconds(100);
 
-Status write_keys(const Layout& layout, const KeyRing& keys) {
-  if (Status s = write_file(layout.pki("secrets.keys"), keys.render(), kSecretMode); !s) return s;
+Status write_keys(const Layout& layout, const KeyRing& keys, Disk& disk = real_disk()) {
+  if (Status s = disk.write(layout.pki("secrets.keys"), keys.render(), kSecretMode); !s) return s;
   // A key must survive a power failure before anything is encrypted with it.
   int directory = ::open(layout.pki("").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   bool synced = directory >= 0 && ::fsync(directory) == 0;
@@ -105,19 +105,19 @@ std::vector<uint64_t> key_ids(const KeyRing& keys) {
   return out;
 }
 
-Status accept_keys(const Layout& layout, const KeyFile& file) {
+Status accept_keys(const Layout& layout, const KeyFile& file, Disk& disk) {
   auto present = read_keys(layout), next = KeyRing::parse(file.text);
   if (!present || !next) return present ? next.error() : present.error();
   if (next->empty()) return Error(Code::kBadRequest, "the new file has no keys");
   std::vector<uint64_t> ids = key_ids(*present);
   if (ids == key_ids(*next)) return {};
   bool keeps_all = std::ranges::all_of(ids, [&](uint64_t id) { return next->find(id) != nullptr; });
-  if (keeps_all || ids == file.replaces) return write_keys(layout, *next);
+  if (keeps_all || ids == file.replaces) return write_keys(layout, *next, disk);
   KeyRing all = *present;
   for (const secrets::Key& key : next->keys()) {
     if (all.find(key.id) == nullptr) all = with_spare(all, key);
   }
-  if (Status s = all.size() > ids.size() ? write_keys(layout, all) : Status(); !s) return s;
+  if (Status s = all.size() > ids.size() ? write_keys(layout, all, disk) : Status(); !s) return s;
   return Error(Code::kConflict,
                "this machine has a key that the sender lacks; run `kubus secrets rotate` here");
 }

@@ -5,6 +5,7 @@
 
 #include "agents/machine/members/messages.h"
 #include "agents/machine/session/session.h"
+#include "agents/machine/state/disk.h"
 #include "services/common/secrets/keyring.h"
 
 namespace kubus::machine {
@@ -14,7 +15,7 @@ std::vector<uint64_t> key_ids(const secrets::KeyRing& keys);
 
 // Replaces this machine's file. kConflict: it would lose a key that the sender doesn't expect here;
 // it then only adds the sender's, so a rotation on this machine can succeed.
-Status accept_keys(const Layout& layout, const KeyFile& file);
+Status accept_keys(const Layout& layout, const KeyFile& file, Disk& disk = real_disk());
 
 // These change the file on every machine. kUnavailable names one that doesn't confirm it.
 // All machines have the new key before it becomes the newest on any.

@@ -27,9 +27,10 @@ Result<T> read_json(const std::string& path, T (*convert)(const json::value&)) {
   }
 }
 
-Status write_json(const Layout& layout, const std::string& path, const json::object& content) {
+Status write_json(const Layout& layout, const std::string& path, const json::object& content,
+                  Disk& disk = real_disk()) {
   if (Status s = make_directories(PlaneFiles(layout).dir); !s) return s;
-  return write_file(path, json::serialize(content) + "\n", kSecretMode);
+  return disk.write(path, json::serialize(content) + "\n", kSecretMode);
 }
 
 std::optional<ControlPlane> to_control_plane(const json::value& v) {
@@ -88,7 +89,7 @@ Result<MachineList> read_machine_list(const Layout& layout) {
   return exists(path) ? read_json(path, to_machine_list) : MachineList();
 }
 
-Status write_machine_list(const Layout& layout, const MachineList& list) {
+Status write_machine_list(const Layout& layout, const MachineList& list, Disk& disk) {
   json::array machines;
   for (const PlaneMachine& m : list.machines) {
     machines.push_back({{"name", m.name},
@@ -97,7 +98,7 @@ Status write_machine_list(const Layout& layout, const MachineList& list) {
                         {"routePort", m.route_port}});
   }
   return write_json(layout, PlaneFiles(layout).machines(),
-                    {{"epoch", list.epoch}, {"machines", std::move(machines)}});
+                    {{"epoch", list.epoch}, {"machines", std::move(machines)}}, disk);
 }
 
 PlaneMachine own_machine(const ClusterConfig& config, const ControlPlane& plane) {

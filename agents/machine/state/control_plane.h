@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agents/machine/state/config.h"
+#include "agents/machine/state/disk.h"
 
 namespace kubus::machine {
 
@@ -68,7 +69,7 @@ Status write_control_plane(const Layout& layout, const ControlPlane& plane);
 
 // Empty if there is no file. kBadRequest: it is malformed.
 Result<MachineList> read_machine_list(const Layout& layout);
-Status write_machine_list(const Layout& layout, const MachineList& list);
+Status write_machine_list(const Layout& layout, const MachineList& list, Disk& disk = real_disk());
 
 PlaneMachine own_machine(const ClusterConfig& config, const ControlPlane& plane);
 // Returns 4226 if that port of the address is free, else another one.

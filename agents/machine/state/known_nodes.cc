@@ -36,13 +36,13 @@ Result<std::vector<KnownNode>> read_known_nodes(const Layout& layout) {
   return out;
 }
 
-Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes) {
+Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes, Disk& disk) {
   json::array all;
   for (const KnownNode& node : nodes) {
     all.push_back(
         {{"name", node.name}, {"passwordHash", node.password_hash}, {"ingress", node.ingress}});
   }
-  return write_file(layout.bus_nodes(), json::serialize(all) + "\n", kSecretMode);
+  return disk.write(layout.bus_nodes(), json::serialize(all) + "\n", kSecretMode);
 }
 
 }  // namespace kubus::machine

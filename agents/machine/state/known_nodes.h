@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/machine/state/disk.h"
 #include "agents/machine/state/layout.h"
 #include "schemas/lib/base/result.h"
 
@@ -19,6 +20,7 @@ struct KnownNode {
 
 // Empty if there is no file yet. kBadRequest if it is malformed.
 Result<std::vector<KnownNode>> read_known_nodes(const Layout& layout);
-Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes);
+Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes,
+                         Disk& disk = real_disk());
 
 }  // namespace kubus::machine

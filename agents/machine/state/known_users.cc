@@ -48,7 +48,7 @@ Result<std::vector<KnownUser>> read_known_users(const Layout& layout) {
   return out;
 }
 
-Status write_known_users(const Layout& layout, const std::vector<KnownUser>& users) {
+Status write_known_users(const Layout& layout, const std::vector<KnownUser>& users, Disk& disk) {
   json::array all;
   for (const KnownUser& user : users) {
     json::array may;
@@ -56,7 +56,7 @@ Status write_known_users(const Layout& layout, const std::vector<KnownUser>& use
     all.push_back(
         {{"name", user.name}, {"passwordHash", user.password_hash}, {"may", std::move(may)}});
   }
-  return write_file(layout.bus_users(), json::serialize(all) + "\n", kSecretMode);
+  return disk.write(layout.bus_users(), json::serialize(all) + "\n", kSecretMode);
 }
 
 bus::BusUser bus_user(const KnownUser& user) {

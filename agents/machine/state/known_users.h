@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/machine/state/disk.h"
 #include "agents/machine/state/layout.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/result.h"
@@ -21,7 +22,8 @@ struct KnownUser {
 
 // Empty if there is no file yet. kBadRequest if it is malformed.
 Result<std::vector<KnownUser>> read_known_users(const Layout& layout);
-Status write_known_users(const Layout& layout, const std::vector<KnownUser>& users);
+Status write_known_users(const Layout& layout, const std::vector<KnownUser>& users,
+                         Disk& disk = real_disk());
 
 // The user's permissions on the bus. Ignores malformed rights.
 bus::BusUser bus_user(const KnownUser& user);

@@ -16,9 +16,10 @@ Needs read_needs(const Layout& layout) {
   return {.queues = has(kNeedsQueues), .volumes = has(kNeedsVolumes)};
 }
 
-Status write_needs(const Layout& layout, const Needs& needs) {
-  return write_file(layout.dir + kNeedsFile, std::string(needs.queues ? kNeedsQueues : "") +
-                                                 (needs.volumes ? kNeedsVolumes : ""));
+Status write_needs(const Layout& layout, const Needs& needs, Disk& disk) {
+  std::string text =
+      std::string(needs.queues ? kNeedsQueues : "") + (needs.volumes ? kNeedsVolumes : "");
+  return disk.write(layout.dir + kNeedsFile, text, kSecretMode);
 }
 
 }  // namespace kubus::machine

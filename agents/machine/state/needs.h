@@ -2,6 +2,7 @@
 // from which the supervisor chooses the components.
 #pragma once
 
+#include "agents/machine/state/disk.h"
 #include "agents/machine/state/layout.h"
 #include "schemas/lib/base/result.h"
 
@@ -15,6 +16,6 @@ struct Needs {
 };
 
 Needs read_needs(const Layout& layout);
-Status write_needs(const Layout& layout, const Needs& needs);
+Status write_needs(const Layout& layout, const Needs& needs, Disk& disk = real_disk());
 
 }  // namespace kubus::machine

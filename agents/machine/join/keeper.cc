@@ -1,0 +1,63 @@
+#include "agents/machine/join/keeper.h"
+
+#include "agents/machine/join/membership.h"
+#include "agents/machine/upgrade/order.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr std::chrono::seconds kRepeatAfter{1}, kRenewAgainAfter{60}, kCheckEvery{3600};
+
+}  // namespace
+
+NodeKeeper::NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOptions options)
+    : ports_(ports),
+      edges_(std::move(edges)),
+      options_(std::move(options)),
+      client_(ports, options_.client),
+      nodes_(ports, client_,
+             {.kind = node_key(options_.node).kind,
+              .field_selector = "metadata.name=" + options_.node,
+              .node = options_.node}) {
+  nodes_.on_progress([this] {
+    if (!upgrading_) check_order();
+  });
+  // On the control plane's machines the supervisor renews the certificates.
+  if (!options_.joined) {
+    nodes_.start();
+    return;
+  }
+  servers_.emplace(ports, client_.subjects(), edges_.disk, options_.layout);
+  announce();
+}
+
+void NodeKeeper::announce() {
+  report_release(client_, options_.node, options_.digest, [this](const Result<Object>& answer) {
+    if (answer) {
+      nodes_.start();
+      return renew();
+    }
+    if (answer.error().code == Code::kInvalid) return edges_.on_refused(answer.error());
+    next_ = ports_.clock.after(kRepeatAfter, [this] { announce(); });
+  });
+}
+
+void NodeKeeper::renew() {
+  auto done = [this](const Result<bool>& renewed) {
+    if (!renewed) ports_.log.error("certificate not renewed: " + renewed.error().message);
+    if (renewed && *renewed) ports_.log.info("certificate renewed");
+    next_ = ports_.clock.after(renewed ? kCheckEvery : kRenewAgainAfter, [this] { renew(); });
+  };
+  renew_membership(client_, edges_.disk, options_.layout, options_.node,
+                   ports_.clock.wall_seconds(), done);
+}
+
+void NodeKeeper::check_order() {
+  Object own = nodes_.find("", options_.node);
+  if (!own || !own.annotation(kUpgradeOrder)) return upgrading_.reset();
+  if (Status s = edges_.start_upgrade(); !s)
+    ports_.log.error("upgrade not started: " + s.error().message);
+  upgrading_ = ports_.clock.after(kRepeatAfter, [this] { check_order(); });
+}
+
+}  // namespace kubus::machine

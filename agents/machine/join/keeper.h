@@ -1,0 +1,45 @@
+// Starts the upgrades that are ordered in this machine's Node. On a machine that has joined, it
+// first reports the release, and keeps the certificate and the bus servers current. Loop thread
+// only.
+#pragma once
+
+#include <optional>
+
+#include "agents/machine/join/servers.h"
+#include "bus/kit/informer.h"
+
+namespace kubus::machine {
+
+struct NodeKeeperEdges {
+  Disk& disk;
+  std::function<Status()> start_upgrade;  // repeated each second until the order is removed
+  std::function<void(Error)> on_refused;  // the control plane doesn't work with this release
+};
+
+struct NodeKeeperOptions {
+  kit::ClientOptions client;
+  Layout layout;
+  std::string node;
+  bool joined = false;
+  std::string digest;  // of the programs
+};
+
+class NodeKeeper {
+ public:
+  NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOptions options);
+
+ private:
+  void announce();
+  void renew();
+  void check_order();
+
+  bus::Ports ports_;
+  NodeKeeperEdges edges_;
+  NodeKeeperOptions options_;
+  kit::Client client_;
+  kit::Informer nodes_;
+  std::optional<ServerKeeper> servers_;
+  std::unique_ptr<bus::Timer> next_, upgrading_;
+};
+
+}  // namespace kubus::machine
