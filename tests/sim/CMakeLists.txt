@@ -6,9 +6,11 @@ component(sim
        checkers/acknowledged.cc checkers/api_watcher.cc checkers/batch_rules.cc checkers/bridge_rules.cc checkers/chronicle.cc checkers/followers.cc checkers/past.cc checkers/pod_rules.cc
        checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
-  TESTS cluster/members_test.cc scenario/scenario_test.cc
+       checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
+  TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
+  TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim
-  DEPS kubus_sim_exchange kubus_sim_variety kubus_linearizable kubus_retention kubus_history_fetch kubus_bridge_route kubus_cloudevents kubus_bus_sim kubus_bus_kit kubus_controllers kubus_gateway kubus_kubelet kubus_kubelet_fake kubus_scheduler kubus_store kubus_store_member kubus_store_replication_testing kubus_store_check kubus_store_replay_testing
+  DEPS kubus_sim_exchange kubus_sim_variety kubus_linearizable kubus_retention kubus_history_fetch kubus_bridge_route kubus_cloudevents kubus_bus_sim kubus_bus_kit kubus_controllers kubus_gateway kubus_kubelet kubus_kubelet_fake kubus_machine kubus_scheduler kubus_store kubus_store_member kubus_store_replication_testing kubus_store_check kubus_store_replay_testing
        kubus_schema_api kubus_quantity kubus_options Boost::json)
 use_tcmalloc(kubus-sim)
 target_compile_definitions(kubus-sim PRIVATE KUBUS_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
@@ -20,6 +22,8 @@ foreach(scenario ${scenarios})
   set(seeds 3)
   if(name STREQUAL mixed OR name STREQUAL replication)
     set(seeds 40)
+  elseif(name STREQUAL keepers)
+    set(seeds 10)
   endif()
   add_test(NAME sim_${name} COMMAND kubus-sim --scenario ${name} --seeds ${seeds})
   set_tests_properties(sim_${name} PROPERTIES LABELS sim TIMEOUT 300)

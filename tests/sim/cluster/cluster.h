@@ -84,6 +84,7 @@ class Cluster {
   // "store" or "store-0", "scheduler-0", "controllers-1", "gateway-0", "kubelet-n1" and "bridge",
   // in this order.
   const std::vector<std::unique_ptr<Process>>& processes() const { return processes_; }
+  void add(const std::string& name, Process::Make make);
   Process& process(const std::string& name);
   const std::vector<std::unique_ptr<Machine>>& machines() const { return machines_; }
   // The machine loses power, which ends its kubelet and containers.
@@ -116,7 +117,6 @@ class Cluster {
  private:
   void choose_from_ranges();
   void add_stores();
-  void add(const std::string& name, Process::Make make);
   std::shared_ptr<void> make_store(bus::Ports ports);
   std::shared_ptr<void> make_kubelet(bus::Ports ports, Machine& machine);
   void equip(Machine& machine);

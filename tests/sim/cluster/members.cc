@@ -162,6 +162,7 @@ void Members::wipe(MemberMachine& machine) {
   machine.log = std::make_shared<store::testing::MemoryDisk>();
   machine.failure.clear();
   machine.to_be_removed = false;
+  if (machine.on_wiped) machine.on_wiped();
 }
 
 Status Members::found(MemberMachine& machine) {

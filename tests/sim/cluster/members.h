@@ -26,6 +26,7 @@ struct MemberMachine {
   size_t copies = 0;    // of a leader's tables
   std::string failure;  // why it ended last; "": it was killed
   bool to_be_removed = false;
+  std::function<void()> on_wiped;  // can be empty
   std::unique_ptr<bus::Timer> ending;
 };
 

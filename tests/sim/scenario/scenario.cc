@@ -41,6 +41,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"people", {P::kWorkload, {"every", "patience"}, {"clients"}}},
       {"secrets", {P::kWorkload, {"every"}, {"clients"}}},
       {"sources", {P::kWorkload, {"every"}, {}}},
+      {"machines", {P::kWorkload, {"every"}, {}}},
       {"rekey", {P::kWorkload, {"every"}, {}}},
       {"pods", {P::kWorkload, {"every", "life"}, {"most"}}},
       {"kill", {P::kFault, {"every", "for"}, {}}},
@@ -233,6 +234,8 @@ Status take(Step step, Scenario* out) {
   auto found = words().find(step.word);
   if (found == words().end()) return at(step.line, "\"" + step.word + "\" is not a known word");
   if (Status s = check_step(step, found->second); !s) return s;
+  if (step.word == "machines" && out->cluster.members < 2)
+    return at(step.line, "machines needs a cluster with several members");
   auto& list = found->second.place == Word::Place::kSetup      ? out->setup
                : found->second.place == Word::Place::kWorkload ? out->workload
                : found->second.place == Word::Place::kFault    ? out->faults

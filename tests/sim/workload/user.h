@@ -94,6 +94,8 @@ std::unique_ptr<User> make_person(Stage& stage, const Step& step, int number);
 std::vector<std::unique_ptr<User>> make_keepers(Stage& stage, const Step& step);
 // A user that checks which content of a ConfigMap and a Secret its Pods get.
 std::unique_ptr<User> make_source_user(Stage& stage, const Step& step);
+// A user that runs and checks the keepers of machines. The cluster must have members.
+std::unique_ptr<User> make_machine_administrator(Stage& stage, const Step& step);
 // A user that rotates the encryption key of Secrets.
 std::unique_ptr<User> make_locksmith(Stage& stage, const Step& step);
 // A user that creates Jobs, and one that adds and removes the label that DaemonSets select.

@@ -284,6 +284,7 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "label") out.push_back(make_labeller(stage, step));
   if (step.word == "secrets") out = make_keepers(stage, step);
   if (step.word == "sources") out.push_back(make_source_user(stage, step));
+  if (step.word == "machines") out.push_back(make_machine_administrator(stage, step));
   if (step.word == "rekey") out.push_back(make_locksmith(stage, step));
   if (step.word == "backup") out.push_back(make_saver(stage, step));
   for (int i = 1; step.word == "past" && i <= step.number("clients", 1); ++i)
