@@ -95,8 +95,12 @@ struct Informer::Impl {
     failures = 0;
     rereads.erase(key);
     if (!object) return;  // deleted meanwhile: its event follows
-    if (!selected(*object)) return erase(key, nullptr);
-    if (object->revision() > newest_of(key)) set(detached(*object), nullptr);
+    std::weak_ptr<bool> weak = alive;
+    if (!selected(*object))
+      erase(key, nullptr);
+    else if (object->revision() > newest_of(key))
+      set(detached(*object), nullptr);
+    if (!weak.expired()) progressed();
   }
 
   // ---- actions ----

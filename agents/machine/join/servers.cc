@@ -18,7 +18,8 @@ Status set_servers(Disk& disk, const std::string& path, const std::vector<std::s
   boost::system::error_code code;
   json::value credentials = json::parse(*text, code);
   if (!credentials.is_object()) return Error(Code::kBadRequest, path + " isn't a JSON object");
-  credentials.get_object()["servers"] = json::array(servers.begin(), servers.end());
+  json::array now(servers.begin(), servers.end());
+  if (std::exchange(credentials.get_object()["servers"], now) == now) return {};
   return disk.write(path, json::serialize(credentials) + "\n", kSecretMode);
 }
 
@@ -30,10 +31,12 @@ Status write_servers(Disk& disk, const Layout& layout, const MachineList& list) 
     if (Status s = exists(path) ? set_servers(disk, path, list.nodes_urls()) : Status(); !s)
       return s;
   }
-  config->server = list.machines.front().address + ":" + std::to_string(config->api_port);
-  if (Status s = write_config(layout, *config); !s) return s;
-  // Last: with it, the others count as written.
-  return write_machine_list(layout, list, disk);
+  std::string server = list.machines.front().address + ":" + std::to_string(config->api_port);
+  if (std::exchange(config->server, server) != server) {
+    if (Status s = write_config(layout, *config); !s) return s;
+  }
+  auto kept = read_machine_list(layout);
+  return kept && *kept == list ? Status() : write_machine_list(layout, list, disk);
 }
 
 }  // namespace
@@ -41,7 +44,7 @@ Status write_servers(Disk& disk, const Layout& layout, const MachineList& list) 
 ServerKeeper::ServerKeeper(bus::Ports ports, const bus::Subjects& subjects, Disk& disk,
                            Layout layout)
     : ports_(ports), disk_(disk), layout_(std::move(layout)) {
-  if (auto kept = read_machine_list(layout_)) known_ = *std::move(kept);
+  if (auto kept = read_machine_list(layout_)) known_.epoch = kept->epoch;
   lists_ = ports_.bus.subscribe(bus::Pattern::given(bus::machine_list(subjects).str()),
                                 [this](const bus::Message& message) { on_list(message); });
 }
@@ -49,6 +52,7 @@ ServerKeeper::ServerKeeper(bus::Ports ports, const bus::Subjects& subjects, Disk
 void ServerKeeper::on_list(const bus::Message& message) {
   auto list = decode_machine_list(message.payload.view());
   if (!list || *list == known_ || list->epoch < known_.epoch) return;
+  known_.machines.clear();
   if (Status s = write_servers(disk_, layout_, *list); !s)
     return ports_.log.error("bus servers not updated: " + s.error().message);
   known_ = *std::move(list);

@@ -20,7 +20,7 @@ class ServerKeeper {
   bus::Ports ports_;
   Disk& disk_;
   Layout layout_;
-  MachineList known_;
+  MachineList known_;  // without machines until all files are known to have them
   std::unique_ptr<bus::Subscription> lists_;
 };
 

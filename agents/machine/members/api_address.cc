@@ -9,8 +9,7 @@ namespace {
 
 constexpr auto kRenewEvery = std::chrono::milliseconds(900);
 constexpr uint32_t kLeaseSeconds = 4;
-// An announcement can be lost, so the first renewals repeat it, and some later ones.
-constexpr int kFirstAnnouncements = 3, kAnnounceEvery = 10;
+constexpr int kLogFailureEvery = 10;  // renewals
 
 Result<agents::AttachedNetwork> network_of(const std::string& text) {
   auto address = ip::parse_address(text);
@@ -24,12 +23,12 @@ Result<agents::AttachedNetwork> network_of(const std::string& text) {
 
 }  // namespace
 
-Status lease_api_address(const std::string& text, uint32_t seconds, bool announce) {
+Status lease_api_address(const std::string& text, uint32_t seconds) {
   auto network = network_of(text);
   if (!network) return network.error();
   ip::Address address = *ip::parse_address(text);
   Status leased = agents::lease_address(network->interface, address, seconds);
-  if (!leased || !announce) return leased;
+  if (!leased || seconds == 0) return leased;
   auto socket = agents::NeighbourSocket::open(address.family);
   if (!socket) return socket.error();
   (*socket)->send(network->interface, {address, network->mac}, true);
@@ -50,17 +49,16 @@ void ApiAddress::hold() {
   if (renewed_ && now - *renewed_ < kRenewEvery) return;
   if (!renewed_) ports_.log.info("takes the API's address " + address_);
   renewed_ = now;
-  bool announce = renewals_ < kFirstAnnouncements || renewals_ % kAnnounceEvery == 0;
-  ++renewals_;
-  if (Status s = lease_(address_, kLeaseSeconds, announce); !s && announce)
-    ports_.log.error(s.error().message);
+  // Each renewal announces it: a former leader may have done so since the last one.
+  Status s = lease_(address_, kLeaseSeconds);
+  if (renewals_++ % kLogFailureEvery == 0 && !s) ports_.log.error(s.error().message);
 }
 
 void ApiAddress::release() {
   if (!renewed_) return;
   renewed_.reset();
   renewals_ = 0;
-  Status s = lease_(address_, 0, false);
+  Status s = lease_(address_, 0);
   ports_.log.info(s ? "has released the API's address" : s.error().message);
 }
 

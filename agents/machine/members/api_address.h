@@ -15,8 +15,8 @@ namespace kubus::machine {
 // machine's own.
 Status check_api_address(const std::string& address);
 
-// Gives this machine the address for that time; 0 removes it. `announce`: to the neighbours.
-Status lease_api_address(const std::string& address, uint32_t seconds, bool announce);
+// Gives this machine the address for that time, and announces it to the neighbours. 0 removes it.
+Status lease_api_address(const std::string& address, uint32_t seconds);
 
 class ApiAddress {
  public:

@@ -30,8 +30,7 @@ MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeep
       options_(std::move(options)),
       subjects_(ClusterName(options_.cluster)),
       roster_(ports_, subjects_, [this] { on_member_status(); }),
-      started_(ports_.clock.now()),
-      leader_seen_(started_) {
+      started_(ports_.clock.now()) {
   if (!options_.plane.api_address.empty())
     address_.emplace(ports_, edges_.lease, options_.plane.api_address);
   if (auto id = read_file(PlaneFiles(options_.layout).member_id())) member_id_ = *id;
@@ -46,6 +45,9 @@ void MemberKeeper::on_tick_timeout() {
   tick_ = ports_.clock.after(kTick, [this] { on_tick_timeout(); });
   report();
   if (++ticks_ % 2 == 0 && leads()) publish_list();
+  // The last process may have ended between a change of a file and its signal.
+  if (ticks_ == kStartCaution / kTick) edges_.on_written();
+  if (id_unsaved_) save_member_id();
   watch_silent_machines();
   update_isolation();
   update_address();
@@ -119,14 +121,18 @@ void MemberKeeper::check_membership() {
     // The leader may still list a predecessor with this name, which is silent.
     if (listed == nullptr || roster_.member(listed->id) == nullptr) return;
     member_id_ = std::to_string(listed->id);
-    if (Status s =
-            edges_.disk.write(PlaneFiles(options_.layout).member_id(), member_id_, kSecretMode);
-        !s)
-      ports_.log.error(s.error().message);
+    save_member_id();
   }
   if (listed != nullptr && std::to_string(listed->id) == member_id_) return unlisted_since_.reset();
   if (!unlisted_since_) unlisted_since_ = ports_.clock.now();
   if (ports_.clock.now() - *unlisted_since_ >= kRemovedAfter) leave("its member was removed");
+}
+
+// Without the file, the next process wouldn't notice a removal.
+void MemberKeeper::save_member_id() {
+  Status s = edges_.disk.write(PlaneFiles(options_.layout).member_id(), member_id_, kSecretMode);
+  if (!s && !id_unsaved_) ports_.log.error(s.error().message);
+  id_unsaved_ = !s;
 }
 
 void MemberKeeper::watch_silent_machines() {
@@ -143,13 +149,14 @@ void MemberKeeper::watch_silent_machines() {
   peers_ = std::move(watched);
 }
 
+// Counts ticks: a process that was stalled has not listened for a leader meanwhile.
 void MemberKeeper::update_isolation() {
   std::string path = PlaneFiles(options_.layout).isolated();
   if (roster_.leader() != nullptr) {
-    leader_seen_ = ports_.clock.now();
+    ticks_without_leader_ = 0;
     std::error_code ignored;
     if (std::filesystem::remove(path, ignored)) edges_.on_written();
-  } else if (ports_.clock.now() - leader_seen_ >= kIsolatedAfter && !exists(path)) {
+  } else if (++ticks_without_leader_ * kTick > kIsolatedAfter && !exists(path)) {
     if (Status s = edges_.disk.write(path, "", kSecretMode); !s)
       return ports_.log.error(s.error().message);
     ports_.log.warn("no leader is reachable; nodes must use another machine");

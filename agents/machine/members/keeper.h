@@ -53,6 +53,7 @@ class MemberKeeper {
   void publish_list();
   void keep(const MachineList& list);
   void check_membership();
+  void save_member_id();
   void watch_silent_machines();
   void update_isolation();
   void update_address();
@@ -65,10 +66,11 @@ class MemberKeeper {
   Roster roster_;
   std::optional<ApiAddress> address_;
   std::string member_id_;  // "" : the leader hasn't listed this store yet
-  bus::Instant started_, leader_seen_;
+  bool id_unsaved_ = false;
+  bus::Instant started_;
   std::optional<bus::Instant> unlisted_since_;
   std::map<std::string, Peer> peers_;  // by URL
-  uint64_t ticks_ = 0;
+  int64_t ticks_ = 0, ticks_without_leader_ = 0;
   bool left_ = false;
   std::unique_ptr<bus::Subscription> lists_, keys_;
   std::unique_ptr<bus::Timer> tick_;
