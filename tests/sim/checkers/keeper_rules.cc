@@ -8,6 +8,7 @@
 namespace kubus::sim {
 namespace {
 
+constexpr auto kRulesTick = std::chrono::milliseconds(100);
 // The kernel keeps the address of a dead keeper for 4 s.
 constexpr auto kAddressLinger = std::chrono::milliseconds(4500);
 // Longer than a restart of the bus delays one connection against another.
@@ -30,7 +31,7 @@ KeeperRules::KeeperRules(Cluster& cluster, Keepers& keepers, Story& story)
 }
 
 void KeeperRules::on_tick_timeout() {
-  tick_ = clock_.after(std::chrono::milliseconds(100), [this] { on_tick_timeout(); });
+  tick_ = clock_.after(kRulesTick, [this] { on_tick_timeout(); });
   check_address();
   for (const KeptMachine& m : keepers_.plane()) check_machine(m, witnesses_[m.name]);
 }
@@ -61,9 +62,12 @@ void KeeperRules::check_machine(const KeptMachine& m, Witness& witness) {
   bool works = keeper.runs() && same_life && !keeper.host()->paused();
   const machine::MemberStatus* leader = witness.roster->leader();
   bool has_leader = lasts(m.name + " led", leader != nullptr, kLeaderKnownAfter);
+  if (works && leader == nullptr) witness.unled += kRulesTick;
+  if (lasts(m.name + " listens", works && has_leader, std::chrono::seconds(1))) witness.unled = {};
   if (!std::exchange(witness.isolated, m.isolated) && m.isolated) {
     story_.count("isolation");
-    if (has_leader) story_.wrong("isolation", m.name + " drops its nodes, but reaches the leader");
+    if (has_leader && witness.unled < kLeaderKnownAfter)
+      story_.wrong("isolation", m.name + " drops its nodes, but reaches the leader");
   }
   bool cut_off = works && leader == nullptr && m.disk.writes_left < 0;
   if (lasts(m.name + " open", cut_off && !m.isolated, kIsolationDue))

@@ -19,6 +19,7 @@ class KeeperRules {
     std::unique_ptr<machine::Roster> roster;
     bool isolated = false, stopped = false;
     size_t life = 0;
+    bus::Duration unled{};  // for which the keeper has run since it last had a leader
   };
   void on_tick_timeout();
   void check_address();

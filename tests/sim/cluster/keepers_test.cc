@@ -146,8 +146,8 @@ TEST_F(KeptPlane, FormerMembersStopAfterARecovery) {
 
 TEST_F(KeptPlane, AUserReachesEveryBusServerOverASlowNetwork) {
   world_.faults().latency_least = world_.faults().latency_most = milliseconds(15);
-  world_.run_for(seconds(5));
   kit::Client admin(cluster_.outside("admin").ports(), cluster_.client_options("admin"));
+  world_.run_for(seconds(5));
   for (std::string name : {"a", "b", "c"}) {
     boost::json::value user{
         {"metadata", {{"name", name}}},
