@@ -2,6 +2,7 @@
 
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/state/config.h"
+#include "agents/machine/supervisor/stop_pods.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
 #include "cli/command/verb.h"

@@ -5,17 +5,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <chrono>
-#include <cstdio>
 #include <cstring>
-#include <thread>
 #include <vector>
 
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/setup/usual_paths.h"
-#include "agents/machine/supervisor/background.h"
-#include "agents/machine/supervisor/supervisor.h"
 #include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
@@ -53,33 +48,6 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
 }
 
 }  // namespace
-
-Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
-  // For a kubelet that is starting, and for hooks and sidecars that end after the grace period.
-  constexpr std::chrono::seconds kMargin{15};
-  constexpr std::chrono::milliseconds kPoll{50};
-  if (agents::shims_of(layout.containerd()).empty()) return {};
-  if (Status s = request->send(seconds); !s) return s;
-  if (agents::shims_of(layout.containerd()).empty()) return {};  // another `down` came first
-  if (lock_owner(layout.lock()) == 0) {
-    if (Status s = start_supervisor(layout); !s) return s;
-  }
-  auto deadline = std::chrono::steady_clock::now() + kMargin;
-  bool answered = false;
-  while (std::chrono::steady_clock::now() < deadline && lock_owner(layout.lock()) != 0) {
-    std::optional<int64_t> running = request->answer();
-    if (running == 0) return {};
-    if (running && !std::exchange(answered, true)) {
-      deadline = std::chrono::steady_clock::now() + std::chrono::seconds(seconds) + kMargin;
-      std::printf("waiting up to %ld s for %ld Pod%s to end; --force kills them\n", seconds,
-                  *running, *running == 1 ? "" : "s");
-      std::fflush(stdout);
-    }
-    std::this_thread::sleep_for(kPoll);
-  }
-  return Error(Code::kTimeout,
-               answered ? "some Pods haven't ended in time" : "the kubelet doesn't answer");
-}
 
 Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (config.node.empty()) return {};

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "services/common/os/files.h"
+#include "services/common/os/program_output.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {
@@ -41,13 +42,6 @@ bool exchange_files(const std::string& a, const std::string& b) {
 std::string own_installation() {
   std::error_code ignored;
   return fs::read_symlink("/proc/self/exe", ignored).parent_path().parent_path().string();
-}
-
-Result<std::string> output_of_program(const std::vector<std::string>& argv) {
-  auto ended = run_program(argv);
-  if (!ended) return ended.error();
-  if (ended->succeeded()) return ended->output;
-  return Error(Code::kInternal, ended->output.empty() ? argv[0] + " failed" : ended->output);
 }
 
 Result<std::string> digest_of_file(const std::string& path) {

@@ -16,8 +16,6 @@ inline constexpr const char* kComponentsFile = "/bin/kubus-components";
 std::string own_installation();
 // Returns the file's SHA-256 in hexadecimal digits.
 Result<std::string> digest_of_file(const std::string& path);
-// Runs a program to its end. Returns its output, which is the error's message if it fails.
-Result<std::string> output_of_program(const std::vector<std::string>& argv);
 // Returns the installation's programs and sandbox image as a tar archive.
 Result<std::string> pack_programs(const std::string& installation, const Layout& layout);
 

@@ -75,7 +75,7 @@ expect HTTPS_PROXY xargs -0 -a "/proc/$(pgrep -x containerd | grep -xFf <(proces
 refuse "" in_b grep -q XDG_RUNTIME_DIR "/proc/$(supervisor)/environ"
 
 say "another state directory gets a service of its own"
-other='/root/an other%h$HOME'
+other="/root/an other%h\$HOME"
 unit=$(in_b kubus up --no-node --state "$other" | awk '$1 == "service" { print $2 }')
 in_b systemctl restart "$unit"
 expect "process $(in_b systemctl show -p MainPID --value "$unit")" in_b kubus status --state "$other"

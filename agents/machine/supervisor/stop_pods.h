@@ -1,0 +1,17 @@
+// The graceful part of `kubus down`.
+#pragma once
+
+#include <cstdint>
+
+#include "agents/machine/state/layout.h"
+#include "schemas/lib/base/result.h"
+#include "services/common/os/stop_request.h"
+
+namespace kubus::machine {
+
+// Has the kubelet stop the Pods of a private containerd, with grace periods of up to `seconds`, and
+// waits for that. They stay stopped as long as `request` lives. Starts the supervisor if the Pods
+// run without one. An error means that some may still run.
+Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request);
+
+}  // namespace kubus::machine
