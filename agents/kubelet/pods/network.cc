@@ -57,6 +57,21 @@ DnsConfig cluster_dns(std::string_view ns, const ClusterDns& cluster, const DnsC
   return out;
 }
 
+// Loopback addresses, and those that name an interface of the node.
+bool is_for_node_only(const std::string& server) {
+  return server.starts_with("127.") || server == "::1" || server == "0.0.0.0" ||
+         server.find('%') != std::string::npos;
+}
+
+// The node's resolver for a Pod with a network of its own. The cluster's server runs on the node's
+// network, and passes questions on to the servers that Pods can't reach.
+DnsConfig reachable_dns(DnsConfig node, const ClusterDns& cluster) {
+  if (cluster.server.empty() && std::ranges::all_of(node.servers, is_for_node_only)) return node;
+  std::erase_if(node.servers, is_for_node_only);
+  if (node.servers.empty()) node.servers = {cluster.server};
+  return node;
+}
+
 // Drops what resolvers ignore: servers and search domains beyond their limits.
 void limit(DnsConfig* config) {
   if (config->servers.size() > kMaxServers) config->servers.resize(kMaxServers);
@@ -93,9 +108,7 @@ std::string full_name(const Object& pod, const ClusterDns& cluster) {
 
 DnsConfig read_node_dns() {
   DnsConfig usual = agents::parse_resolv_conf(read_all("/etc/resolv.conf"));
-  bool loopback = std::all_of(usual.servers.begin(), usual.servers.end(),
-                              [](const std::string& s) { return s.rfind("127.", 0) == 0; });
-  if (!loopback) return usual;
+  if (!std::ranges::all_of(usual.servers, is_for_node_only)) return usual;
   DnsConfig behind = agents::parse_resolv_conf(read_all("/run/systemd/resolve/resolv.conf"));
   return behind.servers.empty() ? usual : behind;
 }
@@ -107,8 +120,11 @@ std::optional<DnsConfig> dns_of(const Object& pod, const ClusterDns& cluster,
   bool first = policy == "ClusterFirstWithHostNet" ||
                ((policy == "ClusterFirst" || policy.empty()) && !on_node_network(spec));
   DnsConfig out;
-  if (policy != "None")
-    out = first && !cluster.server.empty() ? cluster_dns(pod.ns(), cluster, node) : node;
+  if (first && !cluster.server.empty()) {
+    out = cluster_dns(pod.ns(), cluster, node);
+  } else if (policy != "None") {
+    out = on_node_network(spec) ? node : reachable_dns(node, cluster);
+  }
   if (spec.dns_config()) add_config(*spec.dns_config(), &out);
   limit(&out);
   if (out.servers.empty() && out.searches.empty() && out.options.empty()) return std::nullopt;

@@ -43,6 +43,23 @@ TEST(Dns, PolicySelectsTheResolver) {
       ElementsAre("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "example.org"));
 }
 
+TEST(Dns, TheRootIsNoSearchDomain) {
+  DnsConfig node = agents::parse_resolv_conf("nameserver 192.0.2.53\nsearch . a.org. a.org\n");
+  EXPECT_THAT(dns_of(pod_with(""), kOne, node)->searches,
+              ElementsAre("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "a.org"));
+}
+
+TEST(Dns, PodsGetServersThatTheyReach) {
+  auto servers = [](const char* spec, std::vector<std::string> of_node) {
+    return dns_of(pod_with(spec), kOne, {std::move(of_node), {}, {}})->servers;
+  };
+  const char* own = R"("dnsPolicy":"Default",)";
+  EXPECT_THAT(servers(own, {"127.0.0.1", "::1", "fe80::1%eth0"}), ElementsAre("10.96.0.10"));
+  EXPECT_THAT(servers(own, {}), ElementsAre("10.96.0.10"));
+  EXPECT_THAT(servers(own, {"127.0.0.1", "192.0.2.53"}), ElementsAre("192.0.2.53"));
+  EXPECT_THAT(servers(R"("hostNetwork":true,)", {"127.0.0.1"}), ElementsAre("127.0.0.1"));
+}
+
 TEST(Dns, DnsConfigAddsAndOverrides) {
   const std::string config =
       R"("dnsConfig":{"nameservers":["192.0.2.1"],"searches":["a"],"options":[{"name":"ndots","value":"2"},{"name":"edns0"}]},)";

@@ -76,6 +76,8 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   supply_.find_dns(worker.known_since, [this, uid, pod = *worker.pod,
                                         attempt = action.attempt](const std::string& dns) {
     identity_.dns.server = dns;
+    // DHCP may write the node's file after the kubelet has started.
+    if (identity_.on_disk()) identity_.node_dns = read_node_dns();
     supply_.find_handler(pod, [this, uid, pod, attempt](const Result<std::string>& handler) {
       if (!handler) return on_sandbox_run(uid, handler.error());
       SandboxConfig config = sandbox_config(pod, identity_, attempt);

@@ -15,7 +15,9 @@ DnsConfig parse_resolv_conf(const std::string& text) {
     while (words >> word) {
       if (word[0] == '#' || word[0] == ';') break;
       if (keyword == "nameserver") out.servers.push_back(word);
-      if (keyword == "search" || keyword == "domain") out.searches.push_back(word);
+      // systemd-resolved writes "search .", with which older musl finds no name.
+      if ((keyword == "search" || keyword == "domain") && word != ".")
+        out.searches.push_back(word.ends_with('.') ? word.substr(0, word.size() - 1) : word);
       if (keyword == "options") out.options.push_back(word);
     }
   }
