@@ -12,7 +12,8 @@ namespace kubus::cli {
 struct Check {
   std::string subject;  // "disk"
   std::vector<Finding> problems = {};
-  std::string summary = {};  // shown if there is no problem
+  std::string summary = {};      // shown if there is no problem
+  bool store_is_silent = false;  // requests for objects would only time out
 };
 
 // Checks processes, disk, certificates, and backups or the connection of a machine that has joined.
@@ -21,5 +22,15 @@ std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& co
                                    int64_t now_unix_seconds);
 // Checks the control plane, nodes, Pods and claims by their objects.
 std::vector<Check> check_objects(Session& session);
+// Sends a request to each component of this machine that takes some, and to the agents of other
+// nodes. `session`: null if the store is known to be out of reach.
+Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session);
+// Tries connections from this machine's Pods to other Pods, Services, DNS and the API.
+Check check_pod_network(Session& session, const ClusterConfig& config);
+
+// Whether a signal or a debugger has stopped the process.
+bool is_stopped(pid_t pid);
+// Returns up to 16 other nodes that are ready, real, and run this machine's release.
+std::vector<Object> other_working_nodes(Session& session, const ClusterConfig& config);
 
 }  // namespace kubus::cli

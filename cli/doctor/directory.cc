@@ -18,8 +18,19 @@
 namespace kubus::cli {
 namespace {
 
+Finding finding_of_stopped(const std::string& name, pid_t pid) {
+  return {fmt::format("{} doesn't answer: its process is stopped", name),
+          fmt::format("`kill -CONT {}`", pid)};
+}
+
 void check_process(const ChildState& c, const Layout& layout, Check* check) {
   constexpr int kManyRestarts = 5;
+  if (is_stopped(c.pid)) {
+    check->problems.push_back(finding_of_stopped(c.name, c.pid));
+    check->store_is_silent |=
+        c.name == "nats-server" || (c.name == "store" && !is_replicated(layout));
+    return;
+  }
   if (!c.has_failed() && c.restarts < kManyRestarts) return;
   std::string state =
       c.has_failed() ? " is down" : " was restarted " + std::to_string(c.restarts) + " times";
@@ -38,6 +49,7 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
         {"the cluster is not running", member ? "`kubus up`" : member.error().message});
     return out;
   }
+  if (is_stopped(supervisor)) out.problems.push_back(finding_of_stopped("supervisor", supervisor));
   if (runs_replaced_program(supervisor))
     out.problems.push_back(
         {"Kubus was replaced after the cluster's start", "`kubus up --restart`"});
@@ -139,6 +151,12 @@ Check check_connection(const Layout& layout, const ClusterConfig& config, int64_
 }
 
 }  // namespace
+
+bool is_stopped(pid_t pid) {
+  auto status = read_file(fmt::format("/proc/{}/status", pid));
+  return status && (status->find("\nState:\tT") != std::string::npos ||
+                    status->find("(tracing stop)") != std::string::npos);
+}
 
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
   std::vector<Check> out{check_processes(layout, config), check_disk(layout, config),

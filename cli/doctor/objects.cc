@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "cli/doctor/checks.h"
 #include "schemas/core/v1/componentstatus_generated.h"
 #include "schemas/core/v1/node_generated.h"
@@ -115,6 +117,26 @@ constexpr CheckedKind kCheckedKinds[] = {{"control plane", "componentstatuses", 
                                          {"claims", "persistentvolumeclaims", diagnose_claim}};
 
 }  // namespace
+
+std::vector<Object> other_working_nodes(Session& session, const ClusterConfig& config) {
+  constexpr size_t kMaxNodes = 16;
+  auto release_of = [](const Object& node) {
+    const auto* status = node.as<core::v1::Node>()->status();
+    return status && status->node_info() ? string_of(status->node_info()->kubelet_version()) : "";
+  };
+  std::vector<Object> out;
+  auto all = session.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+  if (!all) return out;
+  auto own = std::ranges::find(all->items, config.node, &Object::name);
+  for (const Object& node : all->items) {
+    bool other_release = own != all->items.end() && release_of(*own) != release_of(node);
+    bool simulated = node.name().starts_with(std::string(kHollowPrefix) + "-");
+    if (node.name() == config.node || other_release || simulated || diagnose_node(node, 0))
+      continue;
+    if (out.size() < kMaxNodes) out.push_back(node);
+  }
+  return out;
+}
 
 std::vector<Check> check_objects(Session& session) {
   std::vector<Check> out;

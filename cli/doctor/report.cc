@@ -108,26 +108,38 @@ void report_volumes(Session& session, const ClusterConfig& config, DoctorReport*
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   DoctorReport out;
-  bool connected = false;
+  bool silent = false;
   for (const Check& check : check_directory(layout, config, ::time(nullptr))) {
     add_to_report(check, &out);
-    if (check.subject == "connection") connected = check.problems.empty();
+    silent |= check.store_is_silent || (check.subject == "connection" && !check.problems.empty());
   }
-  if (connected) {
-    if (auto session = open_as_node(layout, config)) report_volumes(**session, config, &out);
-  }
-  if (config.joined() || lock_owner(layout.lock()) == 0) return out;
-  auto session = Session::open(layout);
+  bool runs = lock_owner(layout.lock()) != 0;
+  if (silent && runs) add_to_report(check_answers(layout, config, nullptr), &out);
+  if (silent || (!runs && !config.joined())) return out;
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   if (!session) {
     add_to_report(
         {"credentials", {{session.error().message, "`kubus up --restart` creates missing ones"}}},
         &out);
     return out;
   }
+  if (runs) {
+    Check answers = check_answers(layout, config, session->get());
+    add_to_report(answers, &out);
+    if (answers.store_is_silent && !is_replicated(layout)) return out;
+  }
+  auto check_node = [&] {
+    report_volumes(**session, config, &out);
+    if (runs && !config.node.empty()) add_to_report(check_pod_network(**session, config), &out);
+  };
+  if (config.joined()) {
+    check_node();
+    return out;
+  }
   if (is_replicated(layout)) add_to_report(check_members(**session), &out);
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);
-  if (checks.back().subject != "store") report_volumes(**session, config, &out);
+  if (checks.back().subject != "store") check_node();
   if (auto writes = check_writes(**session)) add_to_report(*writes, &out);
   return out;
 }

@@ -25,10 +25,10 @@ extern const Verb kVerb{
     .summary = "Check the cluster, and name a remedy for each problem",
     .usage = {"doctor"},
     .details =
-        "Checks this machine's processes, disk, volumes and certificates and, on the control "
-        "plane, "
-        "backups, control plane, nodes, Pods, claims and writes without end. Changes nothing. The "
-        "exit code is 1 if there is a problem.",
+        "Checks this machine's processes and their answers, disk, volumes and certificates, and "
+        "connects from its Pods to other Pods, Services, DNS and the API. On the control plane it "
+        "also checks backups, control plane, nodes, Pods, claims and writes without end. Changes "
+        "nothing. The exit code is 1 if there is a problem.",
     .examples = {{"kubus doctor"}},
     .run = run,
 };

@@ -87,6 +87,19 @@ traffic
 on user ip route add "$ip_b" via 10.77.0.2
 refuse "timed out" get user "$ip_b:8080"
 
+say "doctor tries the paths, and names a stopped process and a closed firewall"
+doctor() { on "$1" kubus doctor || true; }
+expect "Pods reach Pods on b, the API, the Service default/web, the DNS server" doctor a
+expect "Pods reach the API, the Service default/web, the DNS server" doctor b
+proxy=$(KUBUS_STATE=$work/b pid_of proxy)
+kill -STOP "$proxy"
+on b nft flush chain inet filter input \; add rule inet filter input iifname '{ lo, eth0 }' accept
+report=$(doctor a & doctor b; wait)
+kill -CONT "$proxy"
+for line in "proxy on b doesn't answer" "proxy doesn't answer: its process is stopped" "the DNS server: this machine's firewall drops"; do
+  expect "$line" echo "$report"
+done
+
 say "all rules return after a reload, also for a proxy that has started without a control plane"
 eventually 20 "$ip_b" sh -c "cat $work/b/proxy/rules.*"
 store=$(pid_of store)
