@@ -1,12 +1,13 @@
 #include "agents/proxy/firewall/filter.h"
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 #include <cctype>
 #include <iomanip>
 #include <set>
 #include <sstream>
 
-#include "agents/proxy/firewall/json_parts.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::proxy {
 namespace {
@@ -39,25 +40,32 @@ FilterRule iptables_rule(std::istream& words, const Filter& filter) {
   return out;
 }
 
-FilterRule nftables_rule(const boost::json::value& rule) {
+// Whether a statement without a verdict lets all packets go on to the next one.
+bool is_for_all(const boost::json::value& statement) {
+  JsonFields s(statement);
+  const boost::json::object& match = object_in(s, "match");
+  return s.find("counter") || (s.find("limit") && !flag_in(s.find("limit"), "inv")) ||
+         (text_in(object_in(object_in(match, "left"), "meta"), "key") == "pkttype" &&
+          text_in(match, "right") == "host");
+}
+
+FilterRule nftables_rule(JsonFields rule) {
   FilterRule out;
-  out.comment = word_at(rule, "/comment");
-  out.handle = word_at(rule, "/handle");
-  for (const boost::json::value& s : items_at(rule, "/expr")) {
-    if (part_at(s, "/drop") || part_at(s, "/reject")) {
+  out.comment = string_in(rule, "comment");
+  out.handle = std::to_string(number_in(rule, "handle"));
+  for (const boost::json::value& statement : array_in(rule, "expr")) {
+    JsonFields s(statement);
+    if (s.find("drop") || s.find("reject")) {
       out.action = Action::kDrop;
-    } else if (part_at(s, "/accept") || part_at(s, "/return")) {
-      out.action = part_at(s, "/return") ? Action::kReturn : Action::kOther;
-    } else if (part_at(s, "/jump") || part_at(s, "/goto")) {
+    } else if (s.find("accept") || s.find("return")) {
+      out.action = s.find("return") ? Action::kReturn : Action::kOther;
+    } else if (s.find("jump") || s.find("goto")) {
       out.action = Action::kJump;
-      out.target = word_at(s, "/jump/target") + word_at(s, "/goto/target");
-    } else if (part_at(s, "/log")) {
+      out.target = string_in(s.find(s.find("jump") ? "jump" : "goto"), "target");
+    } else if (s.find("log")) {
       out.action = Action::kLog;
     } else {
-      bool for_all =
-          part_at(s, "/counter") || (part_at(s, "/limit") && !part_at(s, "/limit/inv")) ||
-          (word_at(s, "/match/left/meta/key") == "pkttype" && word_at(s, "/match/right") == "host");
-      out.conditional |= !for_all;
+      out.conditional |= !is_for_all(statement);
     }
   }
   return out;
@@ -99,12 +107,12 @@ std::vector<Filter> parse_nftables_filters(const std::string& json) {
   options.max_depth = kMaxDepth;
   boost::json::value all = boost::json::parse(json, code, {}, options);
   std::vector<Filter> out;
-  for (const boost::json::value& item : items_at(all, "/nftables")) {
-    const boost::json::value *rule = part_at(item, "/rule"),
-                             *part = rule ? rule : part_at(item, "/chain");
+  for (const boost::json::value& item : array_in(all, "nftables")) {
+    const boost::json::value *rule = JsonFields(item).find("rule"),
+                             *part = rule ? rule : JsonFields(item).find("chain");
     if (!part) continue;
-    std::string family = word_at(*part, "/family"), table = word_at(*part, "/table"),
-                name = word_at(*part, rule ? "/chain" : "/name");
+    std::string family = string_in(part, "family"), table = string_in(part, "table"),
+                name = string_in(part, rule ? "chain" : "name");
     if (family != "ip" && family != "ip6" && family != "inet") continue;
     if (!is_plain_name(table) || !is_plain_name(name)) continue;
     auto filter = std::ranges::find_if(
@@ -113,10 +121,10 @@ std::vector<Filter> parse_nftables_filters(const std::string& json) {
     FilterChain& chain = filter->chains[name];
     if (rule) {
       chain.rules.push_back(nftables_rule(*rule));
-    } else if (word_at(*part, "/type") == "filter") {
-      chain.drops_by_policy = word_at(*part, "/policy") == "drop";
-      if (word_at(*part, "/hook") == "input") chain.hook = Hook::kInput;
-      if (word_at(*part, "/hook") == "forward") chain.hook = Hook::kForward;
+    } else if (string_in(part, "type") == "filter") {
+      chain.drops_by_policy = string_in(part, "policy") == "drop";
+      if (string_in(part, "hook") == "input") chain.hook = Hook::kInput;
+      if (string_in(part, "hook") == "forward") chain.hook = Hook::kForward;
     }
   }
   return out;

@@ -2,17 +2,18 @@
 
 #include <fmt/format.h>
 
-#include "agents/proxy/firewall/json_parts.h"
+#include <boost/json/parse.hpp>
+
 #include "agents/proxy/nft/family.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::proxy {
 namespace {
 
 // 0: it isn't a port.
-uint16_t port_at(const boost::json::value& mapping, std::string_view pointer) {
-  const boost::json::value* part = part_at(mapping, pointer);
-  int64_t n = part && part->is_int64() ? part->get_int64() : 0;
+uint16_t port_at(const boost::json::value& mapping, std::string_view key) {
+  int64_t n = number_in(mapping, key);
   return n > 0 && n <= UINT16_MAX ? static_cast<uint16_t>(n) : uint16_t{0};
 }
 
@@ -63,16 +64,17 @@ std::vector<HostPort> parse_host_ports(const std::string& cached) {
   boost::system::error_code code;
   boost::json::value all = boost::json::parse(cached, code);
   std::vector<HostPort> out;
-  for (const boost::json::value& mapping : items_at(all, "/capabilityArgs/portMappings")) {
-    std::string host = word_at(mapping, "/HostIP");
-    HostPort p{to_lower(word_at(mapping, "/Protocol")), ip::parse_address(host),
-               port_at(mapping, "/HostPort"), ip::Address(), port_at(mapping, "/ContainerPort")};
+  for (const boost::json::value& mapping :
+       array_in(object_in(all, "capabilityArgs"), "portMappings")) {
+    std::string host = string_in(mapping, "HostIP");
+    HostPort p{to_lower(string_in(mapping, "Protocol")), ip::parse_address(host),
+               port_at(mapping, "HostPort"), ip::Address(), port_at(mapping, "ContainerPort")};
     if (p.protocol != "tcp" && p.protocol != "udp" && p.protocol != "sctp") continue;
     if (p.port == 0 || p.pod_port == 0 || (!host.empty() && !p.address)) continue;
-    for (const boost::json::value& interface : items_at(all, "/result/interfaces"))
-      p.sandbox += word_at(interface, "/sandbox");
-    for (const boost::json::value& given : items_at(all, "/result/ips")) {
-      std::string cidr = word_at(given, "/address");
+    for (const boost::json::value& interface : array_in(object_in(all, "result"), "interfaces"))
+      p.sandbox += string_in(interface, "sandbox");
+    for (const boost::json::value& given : array_in(object_in(all, "result"), "ips")) {
+      std::string cidr = string_in(given, "address");
       auto pod = ip::parse_address(cidr.substr(0, cidr.find('/')));
       if (!pod || (p.address && p.address->family != pod->family)) continue;
       out.push_back(p);

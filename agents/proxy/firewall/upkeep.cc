@@ -4,8 +4,6 @@
 #include <sys/vfs.h>
 
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <set>
 #include <utility>
 
@@ -14,6 +12,7 @@
 #include "agents/proxy/nft/family.h"
 #include "agents/proxy/nft/localnet.h"
 #include "agents/proxy/nft/nftables.h"
+#include "services/common/os/files.h"
 
 namespace kubus::proxy {
 namespace {
@@ -77,8 +76,7 @@ class Upkeep::Check {
     }
     std::vector<HostPort> ports;
     for (const fs::path& file : files) {
-      std::ifstream in(file);
-      for (HostPort& p : parse_host_ports(std::string(std::istreambuf_iterator<char>(in), {}))) {
+      for (HostPort& p : parse_host_ports(read_or_empty(file))) {
         // Files outlive a reboot, after which other Pods may have the addresses.
         struct statfs info {};
         if (::statfs(p.sandbox.c_str(), &info) == 0 && info.f_type == NSFS_MAGIC)
