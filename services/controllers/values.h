@@ -10,14 +10,12 @@
 #include <string_view>
 #include <vector>
 
+#include "schemas/lib/base/json_fields.h"
+
 namespace kubus::controllers {
 
-// Absent fields and those of another type read as empty.
-const boost::json::object& object_in(const boost::json::object& o, std::string_view key);
-boost::json::array array_in(const boost::json::object& o, std::string_view key);
-std::string_view text_in(const boost::json::object& o, std::string_view key);
+// nullopt: the field is absent or no whole number.
 std::optional<int64_t> int_in(const boost::json::object& o, std::string_view key);
-bool flag_in(const boost::json::object& o, std::string_view key);
 // A number, or a percentage of `total`, rounded up if `up`. `otherwise`: the text if it's absent.
 int64_t share_in(const boost::json::object& o, std::string_view key, int64_t total, bool up,
                  std::string_view otherwise);

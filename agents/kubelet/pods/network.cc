@@ -1,11 +1,10 @@
 #include "agents/kubelet/pods/network.h"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -14,11 +13,6 @@ using core::v1::PodSpec;
 
 constexpr size_t kMaxHostname = 63, kMaxFullName = 64;
 constexpr size_t kMaxServers = 3, kMaxSearches = 32, kMaxSearchSize = 2048;
-
-std::string read_all(const char* path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
 
 const PodSpec& spec_of(const Object& pod) {
   return *pod.as<core::v1::Pod>()->spec();
@@ -107,9 +101,9 @@ std::string full_name(const Object& pod, const ClusterDns& cluster) {
 }  // namespace
 
 DnsConfig read_node_dns() {
-  DnsConfig usual = agents::parse_resolv_conf(read_all("/etc/resolv.conf"));
+  DnsConfig usual = agents::parse_resolv_conf(read_or_empty("/etc/resolv.conf"));
   if (!std::ranges::all_of(usual.servers, is_for_node_only)) return usual;
-  DnsConfig behind = agents::parse_resolv_conf(read_all("/run/systemd/resolve/resolv.conf"));
+  DnsConfig behind = agents::parse_resolv_conf(read_or_empty("/run/systemd/resolve/resolv.conf"));
   return behind.servers.empty() ? usual : behind;
 }
 

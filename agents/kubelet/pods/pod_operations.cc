@@ -2,8 +2,6 @@
 // answers, it clears the mark, keeps an error, and has the Pod planned again.
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
 #include "agents/kubelet/pods/container_status.h"
 #include "agents/kubelet/pods/desired.h"
@@ -16,6 +14,7 @@
 #include "agents/kubelet/volumes/read_only.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "services/common/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -30,11 +29,6 @@ Status make_directory(const std::string& path) {
   fs::create_directories(path, code);
   if (code) return Error(Code::kInternal, "can't create " + path + ": " + code.message());
   return {};
-}
-
-std::string read_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
 }
 
 ContainerStatus status_of_new(const ContainerConfig& config, const std::string& sandbox) {
@@ -267,15 +261,10 @@ Status PodWorkers::write_hosts(const std::string& uid) const {
   std::string path = identity_.hosts_path(uid);
   PodFacts facts = facts_of(uid);
   std::string text = hosts_text(*workers_.at(uid).pod, {facts.pod_ip, facts.second_pod_ip},
-                                identity_.dns, read_file("/etc/hosts"));
+                                identity_.dns, read_or_empty("/etc/hosts"));
   text += node_host_lines(*workers_.at(uid).pod, facts.host_ip);
-  if (read_file(path) == text) return {};
-  std::ofstream out(path, std::ios::trunc);
-  out << text;
-  out.close();
-  std::error_code code;
-  fs::permissions(path, fs::perms(0644), code);
-  return out && !code ? Status() : Status(Error(Code::kInternal, "can't write " + path));
+  if (read_or_empty(path) == text) return {};
+  return write_in_place(path, text, {.mode = 0644, .exact = true});
 }
 
 // Creates the files that the kubelet mounts into the container: /etc/hosts and the termination log.
@@ -286,9 +275,7 @@ Status PodWorkers::write_files(const std::string& uid, const Action& action) con
   if (Status s = make_directory(identity_.log_dir(uid) + "/" + action.container); !s) return s;
   std::string words = termination_path(identity_, uid, action.container, action.attempt);
   if (Status s = make_directory(fs::path(words).parent_path()); !s) return s;
-  std::ofstream(words).flush();
-  std::error_code code;
-  fs::permissions(words, fs::perms(0666), code);
+  (void)write_in_place(words, "", {.mode = 0666, .exact = true});
   return {};
 }
 

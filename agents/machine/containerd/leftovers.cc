@@ -1,18 +1,15 @@
 #include <net/if.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <set>
 #include <sstream>
@@ -20,6 +17,8 @@
 #include "agents/machine/containerd/leftovers.h"
 
 #include "agents/machine/containerd/containerd.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::agents {
 namespace {
@@ -27,11 +26,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kKillTimeoutMs = 5000;
-
-std::string read_all(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
 
 std::set<pid_t> all_processes() {
   std::set<pid_t> out;
@@ -45,7 +39,7 @@ std::set<pid_t> all_processes() {
 }
 
 pid_t parent_of(pid_t pid) {
-  std::string stat = read_all("/proc/" + std::to_string(pid) + "/stat");
+  std::string stat = read_or_empty("/proc/" + std::to_string(pid) + "/stat");
   size_t end = stat.rfind(')');
   if (end == std::string::npos) return 0;
   std::istringstream rest(stat.substr(end + 2));
@@ -57,7 +51,7 @@ pid_t parent_of(pid_t pid) {
 
 // A shim's command line has the socket of its containerd.
 bool is_our_shim(pid_t pid, const std::string& socket) {
-  std::string command = read_all("/proc/" + std::to_string(pid) + "/cmdline");
+  std::string command = read_or_empty("/proc/" + std::to_string(pid) + "/cmdline");
   return command.find("containerd-shim-runc-v2") != std::string::npos &&
          command.find(socket) != std::string::npos;
 }
@@ -86,8 +80,7 @@ void kill_and_wait(pid_t pid) {
 // Returns the mount points at and below a directory, deepest first.
 std::vector<std::string> mounts_below(const std::string& dir) {
   std::vector<std::string> out;
-  std::ifstream in("/proc/self/mounts");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines("/proc/self/mounts")) {
     std::istringstream fields(line);
     std::string device, point;
     fields >> device >> point;
@@ -95,32 +88,6 @@ std::vector<std::string> mounts_below(const std::string& dir) {
   }
   std::sort(out.rbegin(), out.rend());
   return out;
-}
-
-// Runs a program to its end with `input` as its standard input. Returns its exit code, and its
-// output in `output`.
-int run(const std::vector<std::string>& argv, const std::string& input = "",
-        std::string* output = nullptr) {
-  int in = ::memfd_create("input", MFD_CLOEXEC), out = ::memfd_create("output", MFD_CLOEXEC);
-  bool prepared = in >= 0 && out >= 0 &&
-                  ::write(in, input.data(), input.size()) == static_cast<ssize_t>(input.size()) &&
-                  ::lseek(in, 0, SEEK_SET) == 0;
-  pid_t pid = prepared ? ::fork() : -1;
-  if (pid == 0) {
-    ::dup2(in, 0);
-    if (output) ::dup2(out, 1);
-    std::vector<char*> args;
-    for (const std::string& a : argv) args.push_back(const_cast<char*>(a.c_str()));
-    args.push_back(nullptr);
-    ::execvp(args[0], args.data());
-    ::_exit(127);
-  }
-  int status = -1;
-  if (pid > 0) ::waitpid(pid, &status, 0);
-  if (output) *output = read_all("/proc/self/fd/" + std::to_string(out));
-  ::close(in);
-  ::close(out);
-  return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : 128;
 }
 
 ino_t inode_of(const std::string& path) {
@@ -141,7 +108,7 @@ std::set<ino_t> namespaces_of(const std::set<pid_t>& processes) {
 std::set<std::string> cgroups_of(const std::set<pid_t>& processes) {
   std::set<std::string> out;
   for (pid_t pid : processes) {
-    std::istringstream in(read_all("/proc/" + std::to_string(pid) + "/cgroup"));
+    std::istringstream in(read_or_empty("/proc/" + std::to_string(pid) + "/cgroup"));
     for (std::string line; std::getline(in, line);) {
       std::string path = line.substr(line.rfind(':') + 1);
       if (path.starts_with("/k8s.io/") || path.starts_with("/kubus/")) out.insert(path);
@@ -181,10 +148,11 @@ void remove_namespaces(const std::set<ino_t>& ours) {
 // Removes NAT rules that the network plugins couldn't remove.
 void remove_rules(const std::string& network) {
   for (const std::string program : {"iptables", "ip6tables"}) {
-    std::string saved;
-    if (run({program + "-save", "-t", "nat"}, "", &saved) != 0) continue;
-    std::string undo = undo_rules(saved, network);
-    if (!undo.empty()) run({program + "-restore", "--noflush"}, undo);
+    auto saved = run_program({program + "-save", "-t", "nat"}, Capture::kStdout);
+    if (!saved || !saved->succeeded()) continue;
+    std::string undo = undo_rules(saved->output, network);
+    if (!undo.empty())
+      (void)run_program({program + "-restore", "--noflush"}, Capture::kNothing, undo);
   }
 }
 
@@ -197,7 +165,7 @@ void remove_traces(const std::string& dir, const std::string& network) {
   }
   std::string tasks = dir + "/state/io.containerd.runtime.v2.task/k8s.io";
   for (const auto& entry : fs::directory_iterator(tasks, code)) {
-    std::string address = read_all(entry.path().string() + "/address");
+    std::string address = read_or_empty(entry.path().string() + "/address");
     if (address.rfind("unix://", 0) == 0) ::unlink(address.substr(7).c_str());
   }
 }
@@ -264,7 +232,10 @@ Status remove_leftovers(const std::string& dir, const std::string&) {
   if (Status s = unmount_below(dir); !s) return s;
   remove_namespaces(namespaces);
   std::string bridge = bridge_name(dir);
-  if (::if_nametoindex(bridge.c_str()) != 0 && run({"ip", "link", "delete", bridge}) != 0) {
+  auto deleted = ::if_nametoindex(bridge.c_str()) == 0
+                     ? Result<Ended>(Ended())
+                     : run_program({"ip", "link", "delete", bridge}, Capture::kNothing);
+  if (!deleted || !deleted->succeeded()) {
     return Error(Code::kInternal, "cannot remove the bridge " + bridge);
   }
   remove_rules(bridge);

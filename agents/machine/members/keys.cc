@@ -1,8 +1,5 @@
 #include "agents/machine/members/keys.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "agents/machine/members/roster.h"
@@ -21,10 +18,8 @@ constexpr auto kRepeatKeysEvery = std::chrono::milliseconds(100);
 Status write_keys(const Layout& layout, const KeyRing& keys, Disk& disk = real_disk()) {
   if (Status s = disk.write(layout.pki("secrets.keys"), keys.render(), kSecretMode); !s) return s;
   // A key must survive a power failure before anything is encrypted with it.
-  int directory = ::open(layout.pki("").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  bool synced = directory >= 0 && ::fsync(directory) == 0;
-  if (directory >= 0) ::close(directory);
-  return synced ? Status() : Error(Code::kInternal, "cannot sync " + layout.pki(""));
+  return sync_directory(layout.pki("")) ? Status()
+                                        : Error(Code::kInternal, "cannot sync " + layout.pki(""));
 }
 
 // The ring with a further key that can decrypt, but isn't the newest.

@@ -1,11 +1,7 @@
 #include "agents/machine/setup/leftovers.h"
 
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
 #include <vector>
 
 #include "agents/machine/containerd/containerd.h"
@@ -18,28 +14,20 @@ namespace kubus::machine {
 namespace {
 
 // Runs a program to its end. `doing`: what fails if it fails.
-Status run_program(const std::string& name, std::vector<std::string> words, const char* doing) {
-  std::string program = find_program(name);
-  words.insert(words.begin(), program);
-  std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  pid_t pid = 0;
-  int error = ::posix_spawn(&pid, program.c_str(), nullptr, nullptr, argv.data(), environ);
-  if (error != 0) return Error(Code::kInternal, program + ": " + std::strerror(error));
-  int status = 0;
-  while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-  }
-  if (status == 0) return {};
+Status run_remover(const std::string& name, std::vector<std::string> words, const char* doing) {
+  words.insert(words.begin(), find_program(name));
+  auto ended = run_program(words, Capture::kNothing);
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return {};
   return Error(Code::kInternal, std::string("cannot ") + doing + "; see above");
 }
 
 Status remove_network(const ClusterConfig& config, const Layout& layout) {
-  Status rules = run_program("kubus-proxy", {"--remove", config.name, "--id", layout.id()},
+  Status rules = run_remover("kubus-proxy", {"--remove", config.name, "--id", layout.id()},
                              "remove the nftables rules of Services");
-  Status address = run_program("kubus-dns", {"--remove", "--interface", layout.dns_interface()},
+  Status address = run_remover("kubus-dns", {"--remove", "--interface", layout.dns_interface()},
                                "remove the address of the cluster's DNS");
-  Status routes = run_program(
+  Status routes = run_remover(
       "kubus-network",
       {"--remove", "--interface", layout.vxlan_interface(), "--pod-cidr", config.pod_cidr},
       "remove the routes to other machines' Pods");
@@ -63,7 +51,7 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
 
 Status stop_haproxy(const Layout& layout) {
   if (!exists(layout.ingress())) return {};
-  return run_program("kubus-ingress", {"--remove", "--state", layout.ingress()},
+  return run_remover("kubus-ingress", {"--remove", "--state", layout.ingress()},
                      "stop the haproxy of Ingresses");
 }
 

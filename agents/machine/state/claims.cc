@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 
 #include "agents/machine/state/ranges.h"
 #include "services/common/os/files.h"
@@ -78,8 +77,7 @@ std::string range_claim(const std::string& cidr) {
 
 std::vector<std::string> claimed_ranges(const std::string& cidr) {
   std::vector<std::string> out;
-  std::ifstream in("/proc/net/unix");
-  for (std::string line; std::getline(in, line);) {
+  for (const std::string& line : read_lines("/proc/net/unix")) {
     size_t at = line.find("@" + std::string(kRange));
     if (at == std::string::npos) continue;
     std::string range = line.substr(at + 1 + kRange.size());

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "agents/proxy/iptables/frame.h"
-#include "services/common/image/run_program.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::proxy {
 namespace {
@@ -16,7 +16,7 @@ constexpr const char* kLane = "iptables";
 constexpr size_t kMaxErrorBytes = 600;
 
 Result<std::string> run_iptables(std::vector<std::string> argv) {
-  auto ended = agents::run_program(argv);
+  auto ended = run_program(argv);
   if (!ended) return ended.error();
   if (ended->succeeded()) return std::move(ended->output);
   return Error(Code::kInvalid, argv[0] + ": " + ended->output.substr(0, kMaxErrorBytes));

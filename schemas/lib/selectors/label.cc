@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <charconv>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/lib/validation/validation.h"
 
@@ -204,14 +205,10 @@ Error bad_value(std::string field, std::string message) {
 Result<Requirement> expression(const boost::json::value& item, const std::string& path) {
   const boost::json::object* o = item.if_object();
   if (o == nullptr) return bad_value(path, "must be an object");
-  auto text = [&](std::string_view name) {
-    const boost::json::value* v = o->if_contains(name);
-    return v != nullptr && v->is_string() ? std::string(v->get_string()) : std::string();
-  };
-  Requirement r{text("key"), Op::kExists, {}};
+  Requirement r{string_in(item, "key"), Op::kExists, {}};
   if (std::string bad = validation::check_qualified_name(r.key); !bad.empty())
     return bad_value(path + ".key", bad);
-  std::string op = text("operator");
+  std::string op = string_in(item, "operator");
   bool listed = op == "In" || op == "NotIn";
   if (!listed && op != "Exists" && op != "DoesNotExist") {
     return bad_value(path + ".operator", "must be In, NotIn, Exists or DoesNotExist");
@@ -220,14 +217,11 @@ Result<Requirement> expression(const boost::json::value& item, const std::string
          : op == "NotIn"  ? Op::kNotIn
          : op == "Exists" ? Op::kExists
                           : Op::kNotExists;
-  const boost::json::value* values = o->if_contains("values");
-  if (values != nullptr && values->is_array()) {
-    for (const boost::json::value& v : values->get_array()) {
-      if (!v.is_string()) return bad_value(path + ".values", "must be strings");
-      if (std::string bad = validation::check_label_value(v.get_string()); !bad.empty())
-        return bad_value(path + ".values", bad);
-      r.values.emplace_back(v.get_string());
-    }
+  for (const boost::json::value& v : array_in(*o, "values")) {
+    if (!v.is_string()) return bad_value(path + ".values", "must be strings");
+    if (std::string bad = validation::check_label_value(v.get_string()); !bad.empty())
+      return bad_value(path + ".values", bad);
+    r.values.emplace_back(v.get_string());
   }
   if (listed == r.values.empty()) {
     return bad_value(path + ".values", listed ? "must not be empty for In and NotIn"
@@ -254,24 +248,18 @@ Result<LabelSelector> LabelSelector::from_value(const boost::json::value& select
     out.nothing_ = true;
     return out;
   }
-  const boost::json::value* labels = o->if_contains("matchLabels");
-  if (labels != nullptr && labels->is_object()) {
-    for (const auto& [key, v] : labels->get_object()) {
-      if (!v.is_string()) return bad_value("matchLabels", "must be strings");
-      std::string bad = validation::check_qualified_name(key);
-      if (bad.empty()) bad = validation::check_label_value(v.get_string());
-      if (!bad.empty()) return bad_value("matchLabels", bad);
-      out.requirements_.push_back({std::string(key), Op::kIn, {std::string(v.get_string())}});
-    }
+  for (const auto& [key, v] : object_in(*o, "matchLabels")) {
+    if (!v.is_string()) return bad_value("matchLabels", "must be strings");
+    std::string bad = validation::check_qualified_name(key);
+    if (bad.empty()) bad = validation::check_label_value(v.get_string());
+    if (!bad.empty()) return bad_value("matchLabels", bad);
+    out.requirements_.push_back({std::string(key), Op::kIn, {std::string(v.get_string())}});
   }
-  const boost::json::value* list = o->if_contains("matchExpressions");
-  if (list != nullptr && list->is_array()) {
-    size_t i = 0;
-    for (const boost::json::value& item : list->get_array()) {
-      Result<Requirement> r = expression(item, "matchExpressions[" + std::to_string(i++) + "]");
-      if (!r) return std::move(r).error();
-      out.requirements_.push_back(*std::move(r));
-    }
+  size_t i = 0;
+  for (const boost::json::value& item : array_in(*o, "matchExpressions")) {
+    Result<Requirement> r = expression(item, "matchExpressions[" + std::to_string(i++) + "]");
+    if (!r) return std::move(r).error();
+    out.requirements_.push_back(*std::move(r));
   }
   return out;
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/bound_pods.h"
@@ -45,12 +46,6 @@ void for_each_container(const Object& pod, F f) {
     if (!list) continue;
     for (const auto* c : *list) f(*c);
   }
-}
-
-json::object& child(json::object& parent, std::string_view key) {
-  json::value& v = parent[key];
-  if (!v.is_object()) v = json::object();
-  return v.get_object();
 }
 
 // Containers learn their index from a variable, unless they define it themselves.
@@ -123,13 +118,13 @@ IndexFailures failures_before(const Object& pod) {
 json::object new_pod(const Object& job, const json::object& value) {
   const json::object& spec = object_in(value, "spec");
   json::object pod = pod_from_template(job, object_in(spec, "template"), "");
-  json::object& meta = child(pod, "metadata");
+  json::object& meta = make_object(pod, "metadata");
   json::array finalizers = array_in(meta, "finalizers");
   finalizers.emplace_back(kTracking);
   meta["finalizers"] = std::move(finalizers);
   // The template has the labels already if the store generated the selector.
   if (flag_in(spec, "manualSelector")) return pod;
-  json::object& labels = child(meta, "labels");
+  json::object& labels = make_object(meta, "labels");
   for (std::string_view key : {kJobName, std::string_view("job-name")}) labels[key] = job.name();
   for (std::string_view key : {kControllerUid, std::string_view("controller-uid")})
     labels[key] = job.uid();
@@ -139,16 +134,16 @@ json::object new_pod(const Object& job, const json::object& value) {
 json::object new_pod(const Object& job, const json::object& value, int64_t index,
                      const std::optional<IndexFailures>& failures) {
   json::object pod = new_pod(job, value);
-  json::object& meta = child(pod, "metadata");
+  json::object& meta = make_object(pod, "metadata");
   std::string number = std::to_string(index), suffix = "-" + number;
-  child(meta, "labels")[kIndex] = number;
-  json::object& annotations = child(meta, "annotations");
+  make_object(meta, "labels")[kIndex] = number;
+  json::object& annotations = make_object(meta, "annotations");
   annotations[kIndex] = number;
   if (failures) annotations[kFailures] = std::to_string(failures->counted);
   if (failures && failures->ignored > 0)
     annotations[kIgnoredFailures] = std::to_string(failures->ignored);
   meta["generateName"] = std::string(job.name()) + suffix + "-";
-  json::object& spec = child(pod, "spec");
+  json::object& spec = make_object(pod, "spec");
   spec["hostname"] = std::string(job.name()).substr(0, kMaxHostname - suffix.size()) + suffix;
   add_index_variable(spec, number);
   return pod;

@@ -68,9 +68,7 @@ std::optional<Verdict> judge_success(const json::object& spec_value, const Spec&
 }  // namespace
 
 const json::object* true_condition(const json::object& status, std::string_view type) {
-  const json::value* conditions = status.if_contains("conditions");
-  if (!conditions || !conditions->is_array()) return nullptr;
-  for (const json::value& v : conditions->get_array()) {
+  for (const json::value& v : array_in(status, "conditions")) {
     const json::object& c = v.as_object();
     if (text_in(c, "type") == type && text_in(c, "status") == "True") return &c;
   }

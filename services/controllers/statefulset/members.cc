@@ -31,11 +31,11 @@ json::array volumes_of(const Object& set, const json::object& value, int64_t ord
     out.push_back(json::object{{"name", template_name(templates[i])},
                                {"persistentVolumeClaim", json::object{{"claimName", names[i]}}}});
   }
-  for (json::value& volume : array_in(pod_spec, "volumes")) {
+  for (const json::value& volume : array_in(pod_spec, "volumes")) {
     bool replaced = std::any_of(templates.begin(), templates.end(), [&](const json::value& t) {
       return volume.is_object() && text_in(volume.get_object(), "name") == template_name(t);
     });
-    if (!replaced) out.push_back(std::move(volume));
+    if (!replaced) out.push_back(volume);
   }
   return out;
 }

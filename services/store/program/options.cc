@@ -1,10 +1,9 @@
 #include "services/store/program/options.h"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 
 #include "services/common/history/retention.h"
+#include "services/common/os/files.h"
 
 namespace kubus::store {
 namespace {
@@ -81,16 +80,10 @@ void declare_options(Options* options) {
 
 namespace {
 
-Result<std::string> read_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return Error(Code::kBadRequest, "cannot read " + path);
-  return std::string(std::istreambuf_iterator<char>(in), {});
-}
-
 // Reads the file each time the store needs the keys: it may have a newer one.
 std::function<Result<secrets::KeyRing>()> reader_of(const std::string& path) {
   return [path]() -> Result<secrets::KeyRing> {
-    auto text = read_file(path);
+    auto text = read_file(path, Code::kBadRequest);
     if (!text) return text.error();
     auto keys = secrets::KeyRing::parse(*text);
     if (!keys) return Error(keys.error().code, path + ", " + keys.error().message);
@@ -132,7 +125,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
        {std::pair("ca-file", &store.cluster_ca), std::pair("ca-key-file", &store.ca_key),
         std::pair("service-account-key", &store.token_key)}) {
     if (!given.has(name)) continue;
-    auto text = read_file(given.text(name));
+    auto text = read_file(given.text(name), Code::kBadRequest);
     if (!text) return text.error();
     *content = *std::move(text);
   }

@@ -6,13 +6,11 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
 
 #include "services/common/history/file/file.h"
 #include "services/common/os/files.h"
 #include "services/store/engine/lmdb.h"
-#include "services/store/files/durable.h"
 #include "services/store/restore/rules.h"
 
 namespace kubus::store {
@@ -24,7 +22,7 @@ namespace fs = std::filesystem;
 constexpr const char* kUnfinished = "/unfinished";
 
 Error system_error(const std::string& what) {
-  return Error(Code::kUnavailable, what + ": " + std::strerror(errno));
+  return errno_error(what, Code::kUnavailable);
 }
 
 class Locked {
