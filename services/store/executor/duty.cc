@@ -1,7 +1,6 @@
 // The executor in a replicated store: what it does as leader, as follower and without a majority.
 #include <algorithm>
 
-#include "bus/actors.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/executor.h"
@@ -67,7 +66,8 @@ bool Executor::is_for_another(const Incoming& incoming) {
            pass_on_(incoming);
   }
   // Components must not act on a state that may be out of date.
-  if (bus::is_person(incoming.actor) && !has_write(*incoming.request, env_.ports.kinds) &&
+  bool from_people = incoming.actor == "admin" || incoming.actor == "gateway";
+  if (from_people && !has_write(*incoming.request, env_.ports.kinds) &&
       !follows_beyond(*incoming.request, env_.state.committed().revision()))
     return false;
   if (duty_ == Duty::kNoMajority)
