@@ -100,9 +100,7 @@ Status StagedPrograms::unpack(const std::string& archive, const std::string& dig
   if (auto r = output_of_program({dir_ + kComponentsFile, "--version"}); !r)
     return Error(Code::kInvalid, "the new programs don't run there: " + r.error().message);
   files_ = installed_files(dir_);
-  std::vector<std::string> sync{"sync"};
-  for (const std::string& file : files_) sync.push_back(dir_ + file);
-  auto synced = output_of_program(sync);
+  auto synced = output_of_program({"sync", "--file-system", dir_});
   return synced ? Status() : Status(synced.error());
 }
 
