@@ -76,6 +76,7 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   out.node = host_name();
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
+  if (Status s = check_node_name(out.node); !s) return s.error();
   if (Status s = check_settings(out); !s) return s.error();
   if (out.address.empty())
     return Error(Code::kUnavailable, "this machine has no route to " + server.host);

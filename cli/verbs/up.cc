@@ -21,6 +21,7 @@
 #include "cli/command/verb.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
+#include "services/common/os/stop_request.h"
 
 namespace kubus::cli::verb_up {
 namespace {
@@ -116,6 +117,7 @@ Result<ClusterConfig> new_config(const Invocation& call, const Layout& layout, C
   if (!c.node.empty()) {
     if (Status s = choose_stream_port(&c, claims); !s) return s.error();
   }
+  if (Status s = check_node_name(c.node); !s) return s.error();
   if (Status s = check_settings(c); !s) return s.error();
   auto ingress = choose_ingress(requested_ingress(call), &c, claims);
   if (!ingress) return ingress.error();
@@ -197,6 +199,7 @@ Status start(const Invocation& call, const Layout& layout, const ClusterConfig& 
 
 // A program that isn't ours may take a port before the new cluster does: then with other ports.
 Status create(const Invocation& call, const Layout& layout) {
+  auto restored = read_file(layout.restored_settings());  // each attempt uses it up
   for (int tries = 1;; ++tries) {
     Claims claims;
     auto config = new_config(call, layout, &claims);
@@ -205,6 +208,8 @@ Status create(const Invocation& call, const Layout& layout) {
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());
     if (Status stopped = stop_supervisor(lock_owner(layout.lock())); !stopped) return stopped;
+    if (restored) s = write_file(layout.restored_settings(), *restored);
+    if (restored && !s) return s;
   }
 }
 
@@ -229,6 +234,8 @@ Status run(const Invocation& call) {
     return prepared ? start_prepared(*prepared, layout, 0) : Status(prepared.error());
   }
   DirectoryLock lock(layout.dir);
+  if (read_stop_request(layout.kubelet())) note("waiting for `kubus down` to finish");
+  await_stop_request(layout.kubelet());
   auto config = read_config(layout);
   if (!config && config.error().code != Code::kNotFound) return config.error();
   ClusterConfig requested;

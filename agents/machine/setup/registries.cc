@@ -61,6 +61,8 @@ Status clear_registry(const std::filesystem::path& dir, bool needed) {
   bool ours = text->starts_with(kHostsHeading);
   std::error_code code, not_empty;
   if (!ours && needed) std::filesystem::rename(dir / "hosts.toml", dir / "hosts.toml.old", code);
+  if (!ours && needed && !code && exists(dir / "ca.pem"))
+    std::filesystem::rename(dir / "ca.pem", dir / "ca.pem.old", code);
   if (ours) std::filesystem::remove(dir / "ca.pem", code);
   if (ours && !needed && !code) std::filesystem::remove(dir / "hosts.toml", code);
   if (!needed) std::filesystem::remove(dir, not_empty);

@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "services/common/node/log_directories.h"
@@ -62,7 +63,11 @@ Status take_log_paths(const Layout& layout, const UsualPaths& paths) {
   // Another kubelet deletes the logs of Pods that it doesn't know.
   std::error_code code;
   std::string pods = paths.logs + "/pods";
-  if (fs::exists(pods, code) && !fs::is_empty(pods, code))
+  // Somebody who empties the directory also deletes the file that names its owner.
+  auto is_own = [&](const auto& pod) { return exists(layout.kubelet() + "/pods/" + pod.first); };
+  auto found = agents::pod_log_directories(paths.logs);
+  bool own = !found.empty() && std::ranges::all_of(found, is_own);
+  if (!own && fs::exists(pods, code) && !fs::is_empty(pods, code))
     return Error(Code::kConflict, pods + " has the logs of another kubelet");
   if (Status s = make_directories(paths.logs + "/containers"); !s) return s;
   if (Status s = make_directories(pods, 0750); !s) return s;

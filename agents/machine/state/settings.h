@@ -55,6 +55,8 @@ void declare_settings(Options* options, bool only_of_node = false);
 Result<Settings> apply_options(const OptionValues& options, ClusterConfig* config);
 // kBadRequest names options whose values contradict each other.
 Status check_settings(const ClusterConfig& config);
+// For new nodes only: an existing one can't change its name.
+Status check_node_name(const std::string& name);
 // kBadRequest names those of the `changed` settings that an existing cluster can't change.
 Status check_fixed_settings(const Settings& changed, const ClusterConfig& before,
                             const ClusterConfig& after);

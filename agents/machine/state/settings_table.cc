@@ -4,6 +4,8 @@
 #include <charconv>
 #include <filesystem>
 
+#include <fmt/format.h>
+
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/range_list.h"
@@ -321,12 +323,15 @@ const std::vector<Setting>& all_settings() {
   return kAll;
 }
 
+Status check_node_name(const std::string& name) {
+  std::string wrong = name.empty() ? "" : validation::check_dns1123_subdomain(name);
+  if (wrong.empty()) return {};
+  return Error(Code::kBadRequest,
+               fmt::format("the node's name \"{}\" {}; choose another with --node", name, wrong));
+}
+
 Status check_settings(const ClusterConfig& c) {
   using settings_table::unless;
-  if (std::string wrong = validation::check_dns1123_subdomain(c.node);
-      !c.node.empty() && !wrong.empty())
-    return Error(Code::kBadRequest,
-                 "the node's name \"" + c.node + "\" " + wrong + "; choose another with --node");
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   bool registries =

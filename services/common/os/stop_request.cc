@@ -62,6 +62,13 @@ std::optional<int64_t> read_stop_request(const std::string& kubelet_dir) {
   return held ? read_stop_number(path) : std::nullopt;
 }
 
+void await_stop_request(const std::string& kubelet_dir) {
+  int fd = ::open((kubelet_dir + kStopRequestFile).c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return;
+  ::flock(fd, LOCK_SH);
+  ::close(fd);
+}
+
 void answer_stop_request(const std::string& kubelet_dir, int64_t running_pods) {
   write_stop_number(kubelet_dir + kStopAnswerFile, running_pods);
 }

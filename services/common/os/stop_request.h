@@ -27,6 +27,9 @@ class StopRequest {
   int fd_ = -1;
 };
 
+// Blocks while a request lasts.
+void await_stop_request(const std::string& kubelet_dir);
+
 // For the kubelet. Returns the seconds of the request; nullopt: there is none.
 std::optional<int64_t> read_stop_request(const std::string& kubelet_dir);
 
