@@ -7,7 +7,7 @@
 namespace kubus::proxy {
 namespace {
 
-constexpr int kVxlanPort = 8472;
+constexpr int kVxlanPort = 8472, kDnsPort = 53;
 
 struct Condition {
   std::string iptables, nftables;
@@ -63,7 +63,11 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
     return out;
   }
   // Pods reach the node through Services, and its components. Its other programs stay closed.
-  out.insert(out.end(), {own_pods + to(ip::cidr_of(service_range)), own_pods + translated});
+  // The address of the DNS is the node's own, where all of them would answer.
+  const Condition to_service = own_pods + to(ip::cidr_of(service_range));
+  out.insert(out.end(),
+             {to_service + to_port("udp", kDnsPort),
+              t.ipvs ? to_service : to_service + to_port("tcp", kDnsPort), own_pods + translated});
   for (uint16_t port : t.ports) out.push_back(own_pods + to_port("tcp", port));
   if (pod_range.family() == ip::Family::kV6) return out;
   if (t.ipvs) {
