@@ -25,9 +25,9 @@ Status run(const Invocation& call) {
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
-  StopRequest request(layout.kubelet());
+  std::optional<StopRequest> request(layout.kubelet());
   if (!call.options.flag("force")) {
-    if (Status s = stop_pods(layout, call.options.number("grace-period"), &request); !s)
+    if (Status s = stop_pods(layout, call.options.number("grace-period"), &*request); !s)
       std::fprintf(stderr, "warning: %s; the Pods are killed\n", s.error().message.c_str());
   }
   pid_t pid = lock_owner(layout.lock());
@@ -35,7 +35,10 @@ Status run(const Invocation& call) {
     if (Status s = stop_supervisor(pid); !s) return s;
   }
   Status services = stop_services(layout);
-  if (Status s = stop_node(*config, layout); !s) return s;
+  Status node = stop_node(*config, layout);
+  request.reset();  // at a shutdown, the protection runs a `down` that waits for it
+  end_protection(layout);
+  if (!node) return node;
   if (!services) return services;
   std::printf(pid ? "stopped; `kubus up` starts it again with all its data\n"
                   : "was not running\n");

@@ -1,7 +1,5 @@
 #include "agents/machine/setup/leftovers.h"
 
-#include <unistd.h>
-
 #include <vector>
 
 #include "agents/machine/containerd/containerd.h"
@@ -35,11 +33,7 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
   return address ? routes : address;
 }
 
-}  // namespace
-
-Status stop_node(const ClusterConfig& config, const Layout& layout) {
-  if (config.node.empty()) return {};
-  if (Status s = remove_network(config, layout); !s) return s;
+Status stop_containers(const ClusterConfig& config, const Layout& layout) {
   if (Status s = stop_haproxy(layout); !s) return s;
   if (!config.runtime_endpoint.empty()) return give_up_usual_paths(layout);
   if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
@@ -47,6 +41,15 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (Status s = give_up_usual_paths(layout); !s) return s;
   // Volumes in memory, which no container uses any more.
   return agents::unmount_below(layout.kubelet());
+}
+
+}  // namespace
+
+Status stop_node(const ClusterConfig& config, const Layout& layout) {
+  if (config.node.empty()) return {};
+  // A firewall that can't be changed must not keep the containers running.
+  Status network = remove_network(config, layout), containers = stop_containers(config, layout);
+  return network ? containers : network;
 }
 
 Status stop_haproxy(const Layout& layout) {

@@ -265,10 +265,14 @@ Status protect_pods(const Layout& layout) {
   return started ? Status() : Status(started.error());
 }
 
+void end_protection(const Layout& layout) {
+  if (can_use_systemd() && controlled_service().empty())
+    (void)output_of_program({"systemctl", "stop", shutdown_service(layout)});
+}
+
 Status stop_services(const Layout& layout) {
   // The command of a service would wait for its own end.
   if (!can_use_systemd() || !controlled_service().empty()) return {};
-  (void)output_of_program({"systemctl", "stop", shutdown_service(layout)});
   ::unlink(handover_file(layout, "env").c_str());
   std::vector<std::string> stop{"systemctl", "stop"};
   if (is_packaged_cluster(layout)) stop.emplace_back(kPackagedService);

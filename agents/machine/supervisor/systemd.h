@@ -28,7 +28,9 @@ bool take_over_start(const Layout& layout);
 Variables service_variables(const Layout& layout);
 // For the command of a service: arranges `kubus down` for the machine's shutdown.
 Status protect_pods(const Layout& layout);
-// Stops the cluster's services, and removes those in /run.
+// Reverts protect_pods().
+void end_protection(const Layout& layout);
+// Stops the cluster's service, and removes it if it is in /run.
 Status stop_services(const Layout& layout);
 
 // Returns the unit file of a service that runs `program up` for the state directory.
