@@ -55,7 +55,9 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
                                         "; --address takes an IPv4 address of this machine");
   }
   std::string saved = std::exchange(c->address, primary_address());
-  if (!saved.empty() && (c->address.empty() || c->nodes_port != 0)) {
+  // A DHCP client takes a link-local address, with a default route, until its server answers.
+  bool offline = c->address.empty() || c->address.starts_with("169.254.");
+  if (!saved.empty() && (offline || c->nodes_port != 0)) {
     return Error(Code::kUnavailable, "this machine doesn't have the cluster's address " + saved +
                                          "; run `kubus up` again when the network is up, or "
                                          "choose another address with --address");

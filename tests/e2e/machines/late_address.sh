@@ -16,6 +16,9 @@ on a ip route add default via 10.77.0.254
 on a kubus up --no-node >/dev/null
 boot
 refuse "doesn't have the cluster's address 10.77.0.1;" on a kubus up
+on a ip address add 169.254.7.7/16 dev eth0 # as dhcpcd does while no server answers
+on a ip route add default dev eth0
+refuse "doesn't have the cluster's address 10.77.0.1;" on a kubus up
 expect '"10.77.0.1"' cat "$work/a/config.json"
 
 say "a single machine follows its address"
