@@ -50,6 +50,8 @@ struct Connection : std::enable_shared_from_this<Connection> {
   }
 
   void close() {
+    // ZeroMQ's one thread would wait forever to report an event that nobody receives.
+    if (socket) zmq_socket_monitor(socket->get(), nullptr, 0);
     watch.reset();
     socket.reset();
     last.reset();

@@ -318,6 +318,25 @@ TEST_F(Streams, ReportAMissingServer) {
   EXPECT_EQ(client.end->status.error().code, Code::kUnavailable);
 }
 
+TEST_F(Streams, GivingUpOnASilentMachineBlocksNothing) {
+  using boost::asio::ip::tcp;
+  // The kernel ignores further attempts to connect while the queue of a listener is full.
+  tcp::acceptor silent(loop_, {boost::asio::ip::address_v4::loopback(), 0});
+  silent.listen(0);
+  tcp::socket queued(loop_);
+  queued.connect(silent.local_endpoint());
+  Ticket lost = ticket("lost");
+  lost.endpoint = "tcp://127.0.0.1:" + std::to_string(silent.local_endpoint().port());
+  Side waiting, client, server;
+  connect(lost, &waiting);
+  join(&client, &server);
+  EXPECT_FALSE(waiting.end.has_value());
+  waiting.stream.reset();
+  client.stream.reset();
+  EXPECT_TRUE(run([&] { return server.end.has_value(); }));
+  client_.reset();  // returns once ZeroMQ's thread has closed all connections
+}
+
 TEST_F(Streams, AClientThatDisconnectsEndsTheStream) {
   Side client, server;
   join(&client, &server);
