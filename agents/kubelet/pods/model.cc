@@ -142,7 +142,9 @@ bool runs_again(const DesiredPod& pod, const DesiredContainer& container,
 
 int streak_after(const ContainerStatus& last) {
   bool long_run = last.started_at > 0 && last.finished_at - last.started_at >= kLongRun;
-  return long_run ? 0 : streak_before(last) + 1;
+  // How containerd reports a run that ended with its machine, which is no crash of the container.
+  bool lost = last.exit_code == 255 && last.reason == "Unknown";
+  return long_run || lost ? 0 : streak_before(last) + 1;
 }
 
 int64_t restart_due(const ContainerStatus& last) {
