@@ -64,9 +64,13 @@ class StopListener {
 int main(int argc, char** argv) {
   bus::HostProgram program("kubus-kubelet", "Runs the Pods of a node");
   kubelet::declare_options(&program.options);
+  program.options.flag("check", "As the first option: only check the others");
+  bool checks = argc > 1 && std::string_view(argv[1]) == "--check";
+  if (checks) program.credentials_are_optional();
   if (auto end = program.parse(argc, argv)) return *end;
   auto options = kubelet::read_options(program.values());
   if (!options) return program.fail(options.error(), 2);
+  if (checks) return 0;
   if (options->hollow > 0) return run_hollow(program, *options);
   bus::Host host(program.host_options());
   auto post = [&host](auto f) { host.post(std::move(f)); };

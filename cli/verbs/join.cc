@@ -3,6 +3,7 @@
 
 #include "agents/machine/join/joining.h"
 #include "agents/machine/join/plane_token.h"
+#include "agents/machine/setup/components.h"
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/state/control_plane.h"
@@ -76,6 +77,7 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   out.node = host_name();
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
+  if (Status s = check_kubelet_args(out); !s) return s.error();
   if (Status s = check_node_name(out.node); !s) return s.error();
   if (Status s = check_settings(out); !s) return s.error();
   if (out.address.empty())

@@ -49,6 +49,12 @@ Status run(const Invocation& call) {
   if (Status s = require_stopped(layout); !s) return s;
   if (Status s = check_name(layout, header); !s) return s;
   if (Status s = make_directories(layout.dir); !s) return s;
+  if (!exists(layout.pki("secrets.keys"))) {
+    std::fprintf(stderr,
+                 "Warning: %s is missing. If the backup has Secrets, copy the cluster's pki/ there "
+                 "before `kubus up`\n",
+                 layout.pki("secrets.keys").c_str());
+  }
   if (is_replicated(layout)) {
     if (Status s = write_file(PlaneFiles(layout).restored(), ""); !s) return s;
     std::printf(

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "agents/machine/join/membership.h"
+#include "agents/machine/setup/components.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/queue_server.h"
@@ -75,9 +76,19 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
 // Sets what the options give, and returns the settings that changed.
 Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
   auto changed = apply_options(call.options, c);
+  if (changed && call.options.given("kubelet-arg")) {
+    if (Status s = check_kubelet_args(*c); !s) return s.error();
+  }
   if (!changed || call.options.text("queues-server").empty()) return changed;
   std::string problem = queue_server_problem(*c);
   return problem.empty() ? changed : Error(Code::kBadRequest, problem);
+}
+
+Status check_settings_of_node(Settings changed, const ClusterConfig& config) {
+  std::erase_if(changed, [](const Setting* s) { return s->owner != Setting::Owner::kCluster; });
+  if (!config.joined() || changed.empty()) return {};
+  return Error(Code::kBadRequest,
+               "this machine is a node; set " + option_names(changed) + " on the control plane");
 }
 
 Status take_backup_settings(const Layout& layout, ClusterConfig* c) {
@@ -249,6 +260,7 @@ Status run(const Invocation& call) {
     auto taken = take_options(call, &requested);
     if (!taken) return taken.error();
     changed = *taken;
+    if (Status s = check_settings_of_node(changed, *config); !s) return s;
     if (Status s = check_fixed_settings(changed, *config, requested); !s) return s;
     if (Status s = check_settings(requested); !s) return s;
     if (requested.api_names != config->api_names && !exists(layout.pki("ca.key")))
@@ -264,7 +276,7 @@ Status run(const Invocation& call) {
   }
   if (pid != 0 && needs_restart(call, *config)) {
     if (Status s = check_restart(call, layout, *config, &requested); !s)
-      return Error(s.error().code, s.error().message + "\nthe cluster keeps running");
+      return Error(s.error().code, s.error().message + "\n  the cluster keeps running");
     if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);

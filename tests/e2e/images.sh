@@ -100,6 +100,7 @@ expect imported kubus image import "$work/saved.tgz"
 expect kubus.local/saved:1 kubus image list
 expect imported kubus image import "$images/web.tar"
 kubus delete pod always --wait >/dev/null
+refuse "image-gc-high-threshold" kubus up --restart --kubelet-arg image-gc-high-threshold=150
 kubus up --restart --kubelet-arg image-gc-high-threshold=1 --kubelet-arg image-gc-low-threshold=0 --kubelet-arg minimum-image-ttl-duration=0s >/dev/null
 tools_stored() { stored | grep -F team/tools; }
 eventually_gone 40 tools_stored

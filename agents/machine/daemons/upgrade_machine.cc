@@ -57,9 +57,9 @@ Status upgrade(Session& session, const ClusterConfig& config, std::string_view o
   Status reverted = staged.exchange();
   if (reverted) reverted = restart_components(session, installation, service);
   return Error(Code::kUnavailable,
-               started.error().message +
-                   (reverted ? "\nIt runs its previous programs again"
-                             : "\nIts previous programs failed too: " + reverted.error().message));
+               started.error().message + (reverted ? "\n  It runs its previous programs again"
+                                                   : "\n  Its previous programs failed too: " +
+                                                         reverted.error().message));
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "bus/nats/server_config.h"
 #include "services/common/interface/interfaces.h"
 #include "services/common/os/files.h"
+#include "services/common/os/program_output.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {
@@ -144,6 +145,14 @@ std::vector<uint16_t> ports_for_pods(const ClusterConfig& c) {
   return out;
 }
 
+void add_kubelet_args(const ClusterConfig& c, std::vector<std::string>* words) {
+  for (const std::string& arg : c.kubelet_args) {
+    size_t equals = arg.find('=');
+    words->push_back("--" + arg.substr(0, equals));
+    if (equals != std::string::npos) words->push_back(arg.substr(equals + 1));
+  }
+}
+
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   std::string endpoint = c.runtime_endpoint;
   if (endpoint.empty()) {
@@ -165,11 +174,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
-  for (const std::string& arg : c.kubelet_args) {
-    size_t equals = arg.find('=');
-    kubelet.push_back("--" + arg.substr(0, equals));
-    if (equals != std::string::npos) kubelet.push_back(arg.substr(equals + 1));
-  }
+  add_kubelet_args(c, &kubelet);
   if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
     kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
   out->push_back(own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet)));
@@ -247,6 +252,19 @@ ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
 }
 
 }  // namespace
+
+Status check_kubelet_args(const ClusterConfig& c) {
+  if (c.kubelet_args.empty()) return {};
+  std::vector<std::string> words{
+      find_program("kubus-kubelet"), "--check", "--node", "any", "--state", "/",
+      "--runtime-endpoint",          "unix:///"};
+  add_kubelet_args(c, &words);
+  auto checked = output_of_program(words);
+  return checked ? Status()
+                 : Error(Code::kBadRequest,
+                         "--kubelet-arg: " +
+                             checked.error().message.substr(0, checked.error().message.find('\n')));
+}
 
 ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
   std::string port = ":" + std::to_string(c.api_port);

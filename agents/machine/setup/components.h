@@ -14,4 +14,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& config, const Layout& 
 // The gateway alone.
 ChildSpec gateway_of(const ClusterConfig& config, const Layout& layout);
 
+// Lets the kubelet check --kubelet-arg. kBadRequest has its message.
+Status check_kubelet_args(const ClusterConfig& config);
+
 }  // namespace kubus::machine

@@ -218,7 +218,7 @@ Result<std::string> start_service(const Layout& layout) {
   if (s) return unit;
   return Error(
       Code::kUnavailable,
-      fmt::format("systemd can't start the cluster: {}\nWith KUBUS_SERVICE=off, `kubus up` "
+      fmt::format("systemd can't start the cluster: {}\n  With KUBUS_SERVICE=off, `kubus up` "
                   "starts it without a service",
                   s.error().message));
 }
