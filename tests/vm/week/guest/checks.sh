@@ -4,7 +4,7 @@ export KUBUS_BIN=/usr/bin
 source /week/lib.sh
 trap - EXIT
 unset KUBUS_STATE
-export DEBIAN_FRONTEND=noninteractive
+export DEBIAN_FRONTEND=noninteractive NO_COLOR=1
 state=/root/.kubus/default
 address=192.0.2.10
 failed=0
