@@ -178,6 +178,8 @@ class Run {
     for (auto& user : users_) user->check_end();
     check_replay(cluster_, chronicle_, past_, story_);
     resting_ = true;
+    // A feed that has lost both the last event of a lane and its head asks again within a minute.
+    if (stale_until_ != 0) cluster_.world.run_for(minutes(1));
     check_rest(cluster_, chronicle_, story_);
     expect();
   }
