@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "bus/sim/world.h"
+#include "schemas/lib/schema/registry.h"
 #include "services/common/bytestream/pair.h"
 #include "services/common/bytestream/spdy.h"
 #include "services/gateway/streams/connect.h"
@@ -406,6 +407,7 @@ struct ProxyTest : StreamsTest {
     return e;
   }
   std::shared_ptr<FakeExchange> start(std::shared_ptr<FakeExchange> e) {
+    path.kind = &schema::builtin_kind("", "pods");
     answer_proxy(clock, dialer, {}, e, path);
     pod().end->open();
     run();
