@@ -1,5 +1,7 @@
 // What every dataplane must do, with real packets between network namespaces. Needs root.
+#include <arpa/inet.h>
 #include <gtest/gtest.h>
+#include <poll.h>
 #include <sched.h>
 
 #include <boost/asio/io_context.hpp>
@@ -237,6 +239,25 @@ TEST_P(Conformance, AUdpFlowLeavesARemovedEndpoint) {
   EXPECT_EQ(flow.ask(), "b 10.0.2.1");
   endpoints("", "UDP");
   EXPECT_EQ(flow.ask(), "refused");
+}
+
+TEST_P(Conformance, AnUnansweredConnectionLeavesARemovedEndpoint) {
+  service(kPort);
+  endpoints("a");
+  network_->a.in([] {
+    testing::run(
+        "nft 'table ip mute { chain in { type filter hook input priority 0; policy drop; }; }'");
+  });
+  pollfd attempt{-1, POLLOUT, 0};
+  network_->client.in([&] { attempt.fd = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0); });
+  sockaddr_in to{AF_INET, htons(80), {::inet_addr("10.96.0.9")}, {}};
+  EXPECT_EQ(::connect(attempt.fd, reinterpret_cast<sockaddr*>(&to), sizeof to), -1);
+  endpoints("b");
+  settle();
+  EXPECT_EQ(::poll(&attempt, 1, 10'000), 1) << "TCP repeats the attempt after a second";
+  EXPECT_EQ(attempt.revents, POLLOUT);
+  ::close(attempt.fd);
+  network_->a.in([] { testing::run("nft delete table ip mute"); });
 }
 
 TEST_P(Conformance, AUdpFlowThatWasThereBeforeTheServiceReachesIt) {

@@ -15,6 +15,7 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
              .field_selector = "metadata.name=" + options_.node,
              .node = options_.node}),
       here_{options_.node, "", options_.dual_stack},
+      clock_(ports.clock),
       writer_(ports, dataplane,
               {.what = "the rules of Services",
                .commands = [this](bool whole) { return next_commands(whole); },
@@ -70,6 +71,7 @@ void Proxy::update_health(const std::string& service, const HealthCheck& now) {
 }
 
 void Proxy::update_flows(const std::string& service, std::vector<Frontend> now) {
+  update_attempts(service, now);
   std::erase_if(now, [](const Frontend& f) { return f.protocol != "udp"; });
   std::vector<Frontend>& before = udp_[service];
   for (Frontend& f : with_stale_flows(before, now)) stale_[place_of(f)] = std::move(f);
@@ -77,7 +79,32 @@ void Proxy::update_flows(const std::string& service, std::vector<Frontend> now) 
   if (before.empty()) udp_.erase(service);
 }
 
+void Proxy::update_attempts(const std::string& service, std::vector<Frontend> now) {
+  std::erase_if(now, [](const Frontend& f) { return f.protocol != "tcp"; });
+  std::vector<Frontend>& before = tcp_[service];
+  if (!before.empty() && !with_stale_flows(before, now).empty()) changed_lately_.insert(service);
+  before = std::move(now);
+  if (before.empty()) tcp_.erase(service);
+}
+
+// The kernel remembers an unanswered attempt to connect for two minutes, and sends a client that
+// uses the port again to the same endpoint. Waiting a second spares attempts that are under way.
+void Proxy::on_attempts_timeout() {
+  attempts_timer_.reset();
+  std::vector<Frontend> due;
+  for (const std::string& service : changed_before_) {
+    auto at = tcp_.find(service);
+    if (at != tcp_.end() && !changed_lately_.contains(service))
+      due.insert(due.end(), at->second.begin(), at->second.end());
+  }
+  if (!due.empty()) options_.end_flows(std::move(due));
+  changed_before_ = std::exchange(changed_lately_, {});
+  if (!changed_before_.empty())
+    attempts_timer_ = clock_.after(std::chrono::seconds(1), [this] { on_attempts_timeout(); });
+}
+
 void Proxy::on_written(bool whole) {
+  if (!attempts_timer_) on_attempts_timeout();
   if (whole && options_.written) options_.written();
   if (stale_.empty()) return;
   std::vector<Frontend> changed;

@@ -32,7 +32,7 @@ struct ProxyOptions {
   // empty.
   std::function<void(const std::string& service, const HealthCheck& check)> health;
   // Called with the UDP frontends that lost an endpoint or got their first one, after the kernel
-  // has the new rules. May be empty.
+  // has the new rules; and with such TCP frontends one to two seconds later. May be empty.
   std::function<void(std::vector<Frontend> changed)> end_flows;
   // Called to write the kept rules if the kernel loses them before the Services are known. May be
   // empty.
@@ -56,6 +56,8 @@ class Proxy {
   void update(const std::string& service);
   void update_health(const std::string& service, const HealthCheck& now);
   void update_flows(const std::string& service, std::vector<Frontend> now);
+  void update_attempts(const std::string& service, std::vector<Frontend> now);
+  void on_attempts_timeout();
   void on_written(bool whole);
 
   Ruleset& rules_;
@@ -68,6 +70,11 @@ class Proxy {
   std::map<std::string, HealthCheck> health_;         // by Service
   std::map<std::string, std::vector<Frontend>> udp_;  // by Service
   std::map<SocketAddress, Frontend> stale_;
+  std::map<std::string, std::vector<Frontend>> tcp_;  // by Service
+  // Services whose TCP endpoints changed since the timer last fired, and in the period before.
+  std::set<std::string> changed_lately_, changed_before_;
+  bus::Clock& clock_;
+  std::unique_ptr<bus::Timer> attempts_timer_;
   RuleWriter writer_;
 };
 

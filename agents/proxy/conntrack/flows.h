@@ -9,7 +9,8 @@
 namespace kubus::proxy {
 
 // Removes the UDP flows of these frontends that go elsewhere than to their endpoints. The next
-// packet of such a client follows the rules. Returns the number of removed flows.
+// packet of such a client follows the rules. Returns the number of removed flows. Frontends must
+// have one protocol; for TCP only unanswered attempts to connect are removed.
 Result<int> end_stale_flows(const std::vector<Frontend>& frontends);
 
 }  // namespace kubus::proxy
