@@ -84,13 +84,6 @@ Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
   return problem.empty() ? changed : Error(Code::kBadRequest, problem);
 }
 
-Status check_settings_of_node(Settings changed, const ClusterConfig& config) {
-  std::erase_if(changed, [](const Setting* s) { return s->owner != Setting::Owner::kCluster; });
-  if (!config.joined() || changed.empty()) return {};
-  return Error(Code::kBadRequest,
-               "this machine is a node; set " + option_names(changed) + " on the control plane");
-}
-
 Status take_backup_settings(const Layout& layout, ClusterConfig* c) {
   auto changed = take_restored_settings(layout, c);
   if (!changed) return changed.error();
@@ -260,7 +253,8 @@ Status run(const Invocation& call) {
     auto taken = take_options(call, &requested);
     if (!taken) return taken.error();
     changed = *taken;
-    if (Status s = check_settings_of_node(changed, *config); !s) return s;
+    if (Settings ignored = ignored_options(call.options, *config); !ignored.empty())
+      note("a node ignores " + option_names(ignored) + "; set that on the control plane");
     if (Status s = check_fixed_settings(changed, *config, requested); !s) return s;
     if (Status s = check_settings(requested); !s) return s;
     if (requested.api_names != config->api_names && !exists(layout.pki("ca.key")))

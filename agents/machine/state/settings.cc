@@ -60,6 +60,12 @@ Status apply_option(const Setting& s, const OptionValues& options, ClusterConfig
   return s.accept != nullptr && *value != present ? s.accept(config) : Status();
 }
 
+// A machine that joined has no control plane whose settings could change.
+bool is_ignored(const Setting& s, const ClusterConfig& config) {
+  return config.joined() && s.owner != Setting::Owner::kNode &&
+         s.change == Setting::Change::kWithRestart;
+}
+
 // An error continues the key.
 Status take_stored(const Setting& s, const json::value& value, ClusterConfig* config) {
   using enum Setting::Type;
@@ -149,16 +155,22 @@ Result<Settings> apply_options(const OptionValues& options, ClusterConfig* confi
   Settings changed;
   for (const Setting& s : all_settings()) {
     if (!options.has(s.option) || !options.given(s.option)) continue;
-    // A machine that joined has no control plane whose settings could change.
-    if (config->joined() && s.owner != Setting::Owner::kNode &&
-        s.change == Setting::Change::kWithRestart)
-      continue;
+    if (is_ignored(s, *config)) continue;
     ClusterConfig before = *config;
     if (Status applied = apply_option(s, options, config); !applied)
       return Error(Code::kBadRequest, fmt::format("--{} {}", s.option, applied.error().message));
     if (*config != before) changed.push_back(&s);
   }
   return changed;
+}
+
+Settings ignored_options(const OptionValues& options, const ClusterConfig& config) {
+  Settings out;
+  for (const Setting& s : all_settings()) {
+    if (options.has(s.option) && options.given(s.option) && is_ignored(s, config))
+      out.push_back(&s);
+  }
+  return out;
 }
 
 Status check_fixed_settings(const Settings& changed, const ClusterConfig& before,

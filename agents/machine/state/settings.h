@@ -53,6 +53,8 @@ void declare_settings(Options* options, bool only_of_node = false);
 // Sets the values of the given options, and returns the settings that changed. Port 0, which stands
 // for any free one, changes nothing. kBadRequest names the option that is wrong.
 Result<Settings> apply_options(const OptionValues& options, ClusterConfig* config);
+// Returns the given options that apply_options() skips because this machine is only a node.
+Settings ignored_options(const OptionValues& options, const ClusterConfig& config);
 // kBadRequest names options whose values contradict each other.
 Status check_settings(const ClusterConfig& config);
 // For new nodes only: an existing one can't change its name.

@@ -53,6 +53,7 @@ say "a machine is restarted, and is a node of the same cluster"
 refuse "is a node of the cluster at 10.77.0.1:6443" on b kubus get pods
 on b kubus down --force >/dev/null
 expect "b is Ready" on b kubus up
+expect "a node ignores --pod-eviction-seconds" on b kubus up --pod-eviction-seconds 7
 
 say "a removed machine can do nothing more, and joins again"
 refuse "has no controller" on a kubus node remove second
