@@ -129,7 +129,7 @@ Result<bool> remove_member(Session& session, const std::string& name) {
                                          "must respond; see `kubus member list`");
   }
   // Its agents would register their node again.
-  while (was_listed && (!roster.complete() || roster.machine(name))) {
+  while (was_listed && !roster.is_silent(name)) {
     if (!pause(session, kRepeatEvery, deadline)) break;
   }
   return was_listed;

@@ -26,6 +26,8 @@ class Roster {
   std::vector<ListedMember> listed() const;
   // Whether the leader and all listed members and machines have reported, or have had the time to.
   bool complete() const;
+  // Whether the machine has had the time to report, and hasn't.
+  bool is_silent(const std::string& name) const { return listened_ && machine(name) == nullptr; }
 
  private:
   template <class T>
