@@ -73,9 +73,12 @@ std::set<std::string> units_of(pid_t pid) {
 }
 
 std::string find_controlled_service() {
-  if (::getppid() != 1 || !exists("/run/systemd/system")) return "";
+  if (!exists("/run/systemd/system")) return "";
   for (const std::string& unit : units_of(::getpid())) {
-    if (unit_property(unit, "ControlPID") == std::to_string(::getpid())) return unit;
+    // A script around the command of our own service leads the session. Other services' scripts
+    // start the cluster as a terminal does.
+    if (::getppid() != 1 && !unit.starts_with("kubus")) continue;
+    if (unit_property(unit, "ControlPID") == std::to_string(::getsid(0))) return unit;
   }
   return "";
 }

@@ -141,4 +141,12 @@ expect stopped in_b kubus down
 expect "started preStop flushed started preStop flushed" story
 expect kubus.service in_b kubus up
 eventually 20 '"restartCount": 2' on a kubus get pods -l job-name=db -o json
+
+say "a script may wrap the service's command"
+in_b mkdir /run/systemd/system/kubus.service.d
+printf '[Service]\nExecStart=\nExecStart=/bin/sh -c "kubus up --wait 0 && echo started"\n' |
+  in_b tee /run/systemd/system/kubus.service.d/wrap.conf >/dev/null
+in_b systemctl daemon-reload
+in_b timeout 30 systemctl restart kubus
+eventually 20 kubelet watched
 say "ok"
