@@ -8,7 +8,7 @@
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "services/common/bytestream/server.h"
-#include "services/common/os/stop_request.h"
+#include "services/common/node/stop_request.h"
 
 namespace {
 

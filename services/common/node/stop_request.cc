@@ -1,4 +1,4 @@
-#include "services/common/os/stop_request.h"
+#include "services/common/node/stop_request.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
