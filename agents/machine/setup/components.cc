@@ -15,7 +15,6 @@
 #include "bus/nats/server_config.h"
 #include "services/common/interface/interfaces.h"
 #include "services/common/os/files.h"
-#include "services/common/os/program_output.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {

@@ -16,7 +16,6 @@
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/state/claims.h"
 #include "services/common/os/files.h"
-#include "services/common/os/program_output.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {

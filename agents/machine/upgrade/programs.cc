@@ -10,7 +10,6 @@
 #include <sstream>
 
 #include "services/common/os/files.h"
-#include "services/common/os/program_output.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {

@@ -6,7 +6,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
 #include "services/common/os/files.h"
-#include "services/common/os/program_output.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -75,6 +75,13 @@ Result<Ended> run_program(const std::vector<std::string>& argv, Capture capture,
   return out;
 }
 
+Result<std::string> output_of_program(const std::vector<std::string>& argv) {
+  auto ended = run_program(argv);
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return ended->output;
+  return Error(Code::kInternal, ended->output.empty() ? argv[0] + " failed" : ended->output);
+}
+
 Error exec_program(const std::vector<std::string>& argv) {
   std::fflush(stdout);
   ::execv(argv[0].c_str(), argument_pointers(argv).data());

@@ -24,6 +24,8 @@ enum class Capture { kNothing, kStdout, kBoth };
 // this process's standard input. kUnavailable: it can't be started.
 Result<Ended> run_program(const std::vector<std::string>& argv, Capture capture = Capture::kBoth,
                           const std::optional<std::string>& input = {});
+// Runs a program to its end. Returns its output, which is the error's message if it fails.
+Result<std::string> output_of_program(const std::vector<std::string>& argv);
 
 // Replaces this process by the program at the path `argv[0]`. Returns only if that fails.
 Error exec_program(const std::vector<std::string>& argv);
