@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cli/compose/ports.h"
 #include "cli/compose/translate.h"
 #include "cli/compose/values.h"
 

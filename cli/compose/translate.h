@@ -8,11 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/command/session.h"
 #include "cli/compose/project.h"
 #include "cli/compose/report.h"
-
-namespace kubus::cli {}
 
 namespace kubus::cli::compose {
 
@@ -62,19 +59,6 @@ struct Translation {
 
 // Reports all that has no equivalent. If there are errors, the result is incomplete.
 Translation translate(const Project& project, Report* report);
-
-// What decides whether a project gets its ports.
-struct PortSurroundings {
-  boost::json::array nodes, pods;  // all of the cluster
-  std::string ns, project;
-  bool remove_orphans = false;
-};
-
-// kConflict, with port, service and line: more Pods need a port than there are nodes, or this
-// machine is a node and one of its programs listens on a port that the project doesn't have yet.
-Status check_ports(const Translation& translation, const PortSurroundings& around);
-// The same with the cluster's nodes and Pods, as far as the user may list them.
-Status check_ports(Session& session, const Translation& translation, PortSurroundings around);
 
 using ObjectName = std::pair<std::string, std::string>;  // kind and name
 // Returns the volumes, configs and secrets that are `external`. Works on files with errors too.

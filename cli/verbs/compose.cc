@@ -8,6 +8,7 @@
 
 #include "cli/compose/building.h"
 #include "cli/compose/logs.h"
+#include "cli/compose/ports.h"
 #include "cli/compose/running.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/codec/yaml.h"
