@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 
@@ -29,11 +30,6 @@ std::string bearer_token(const http::HttpRequest& request) {
   bool valid = to_lower(value.substr(0, kScheme.size())) == kScheme &&
                std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; });
   return valid ? value.substr(kScheme.size()) : "";
-}
-
-bool is_set(const json::object& status, std::string_view flag) {
-  const json::value* found = status.if_contains(flag);
-  return found != nullptr && *found == true;
 }
 
 }  // namespace
@@ -63,7 +59,7 @@ void WebAccess::authenticate() {
   json::object spec;
   spec["token"] = check.token;
   review("authentication.k8s.io", "tokenreviews", std::move(spec), [this](const auto& status) {
-    if (!is_set(status, "authenticated"))
+    if (!flag_in(status, "authenticated"))
       return finish(Error(Code::kUnauthorized, "Unauthorized: the bearer token is invalid"));
     const json::value& user = status.at("user");
     http::Peer& peer = checks_.front().peer;
@@ -91,7 +87,7 @@ void WebAccess::authorize(size_t subresource) {
                     {"resourceAttributes", std::move(access)}};
   review("authorization.k8s.io", "subjectaccessreviews", std::move(spec),
          [this, subresource](const json::object& status) {
-           is_set(status, "allowed") ? finish({}) : authorize(subresource + 1);
+           flag_in(status, "allowed") ? finish({}) : authorize(subresource + 1);
          });
 }
 
