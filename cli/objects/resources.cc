@@ -1,7 +1,6 @@
 #include "cli/objects/resources.h"
 
 #include <algorithm>
-#include <sstream>
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -22,13 +21,6 @@ bool names_component_status(const std::string& word) {
 }
 
 }  // namespace
-
-std::vector<std::string> split(const std::string& text, char separator) {
-  std::vector<std::string> out;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, separator);) out.push_back(part);
-  return out;
-}
 
 Result<const schema::KindInfo*> kind_named(const std::string& word, const schema::Registry& kinds) {
   if (const schema::KindInfo* kind = kinds.by_user_word(word)) return kind;

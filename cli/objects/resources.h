@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/command/verb.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::cli {
@@ -32,8 +33,5 @@ Result<const schema::KindInfo*> kind_named(const std::string& word, const schema
 
 // "pod/web", "deployment.apps/web": how verbs print objects.
 std::string display_name(const schema::KindInfo& kind, std::string_view name);
-
-// "a,b" → "a", "b".
-std::vector<std::string> split(const std::string& text, char separator);
 
 }  // namespace kubus::cli

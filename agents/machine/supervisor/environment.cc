@@ -10,8 +10,9 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <sstream>
 #include <vector>
+
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::machine {
 namespace {
@@ -21,13 +22,6 @@ constexpr const char* kSystemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/u
 constexpr const char* kKeptVariables =
     "PATH,HOME,TZDIR,KUBUS_*,*_proxy,*_PROXY,SSL_CERT_*,RCLONE_*,AWS_*,XDG_CONFIG_HOME,"
     "LD_*,*SAN_*,FAKETIME*,NO_FAKE_STAT";
-
-std::vector<std::string> parts_between(const std::string& text, char separator) {
-  std::vector<std::string> out;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, separator);) out.push_back(part);
-  return out;
-}
 
 void set_limit(int resource, rlim_t value) {
   rlimit limit{};
@@ -66,7 +60,7 @@ Variables without_login(const Variables& all) {
   if (auto more = all.find("KUBUS_KEEP_ENV"); more != all.end())
     patterns.append(",").append(more->second);
   Variables out;
-  for (const std::string& pattern : parts_between(patterns, ',')) {
+  for (const std::string& pattern : split(patterns, ',')) {
     for (const auto& variable : all) {
       if (::fnmatch(pattern.c_str(), variable.first.c_str(), 0) == 0) out.insert(variable);
     }
@@ -84,7 +78,7 @@ Variables without_invocation(Variables all) {
 std::string complete_path(const std::string& path) {
   std::string out;
   std::vector<std::string> seen;
-  for (const std::string& directory : parts_between(path + ":" + kSystemPath, ':')) {
+  for (const std::string& directory : split(path + ":" + kSystemPath, ':')) {
     if (!directory.starts_with('/') || std::ranges::count(seen, directory) > 0) continue;
     seen.push_back(directory);
     out.append(out.empty() ? "" : ":").append(directory);

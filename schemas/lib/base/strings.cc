@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <sstream>
 
 #include "schemas/lib/base/hex.h"
 
@@ -70,6 +71,13 @@ void append_json_escaped(std::string_view text, std::string* out) {
     }
   }
   out->append(text, begin, text.size() - begin);
+}
+
+std::vector<std::string> split(const std::string& text, char separator) {
+  std::vector<std::string> out;
+  std::istringstream in(text);
+  for (std::string part; std::getline(in, part, separator);) out.push_back(part);
+  return out;
 }
 
 }  // namespace kubus

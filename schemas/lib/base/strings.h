@@ -31,6 +31,9 @@ std::vector<std::string> strings_of(const List* list) {
 // Lower case for ASCII letters; other bytes stay as they are.
 std::string to_lower(std::string_view text);
 
+// "a,b" → "a", "b". An empty last part is left out.
+std::vector<std::string> split(const std::string& text, char separator);
+
 // Appends the text as a JSON string contains it, without the quotes around it.
 void append_json_escaped(std::string_view text, std::string* out);
 
