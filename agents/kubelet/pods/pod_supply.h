@@ -87,7 +87,7 @@ class PodSupply {
   // ---- image volumes: image_volumes.cc ----
   // Creates the Pod's missing image volumes, one after the other.
   void unpack_images(const Object& pod, Supplies supplies, std::function<void(Supplies)> done);
-  // Calls back with the id of the image, after a pull if the policy requires one.
+  // Calls back with the image, after a pull if the policy requires one.
   void find_image(const Object& pod, const std::string& image, const std::string& policy,
                   std::function<void(Result<Image>)> done);
   void unpack(const Image& image, const std::string& dir, std::function<void(Status)> done);

@@ -1,4 +1,4 @@
-// Which UDP flows the rules no longer describe. The kernel rewrites all packets of a flow like its
+// Which flows the rules no longer describe. The kernel rewrites all packets of a flow like its
 // first one, also after the endpoint is gone or the Service got its first one. Pure.
 #pragma once
 
@@ -29,8 +29,8 @@ struct Flow {
 
 class StaleFlows {
  public:
-  // `frontends`: UDP ones whose flows are checked, as they are now. `own`: the node's addresses,
-  // which NodePorts have.
+  // `frontends`: those of one protocol whose flows are checked, as they are now. `own`: the node's
+  // addresses, which NodePorts have.
   StaleFlows(const std::vector<Frontend>& frontends, std::set<ip::Address> own);
   bool contains(const Flow& flow) const;
 

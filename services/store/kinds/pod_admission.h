@@ -11,7 +11,7 @@ Status admit_priority(Context& ctx, json::object& pod);
 // Mounts a volume with token, CA certificate and namespace in every container that has nothing at
 // that path, and adds the account's pull secrets. Returns kForbidden if the account doesn't exist.
 Status inject_service_account(Context& ctx, json::object& pod);
-// Lets the Pod stay for five minutes on a node that is not ready or unreachable, unless it has
+// Lets the Pod stay for `seconds` on a node that is not ready or unreachable, unless it has
 // tolerations for that.
 void add_default_tolerations(json::object& pod, int64_t seconds);
 

@@ -155,7 +155,8 @@ class State {
   // Commits that are under way fail, although they may still happen.
   void follow();
   TableWrites table_writes() const;
-  // Whether it couldn't serve as leader: the tables can't be written, or a key is missing.
+  // Whether it couldn't serve as leader: the tables can't be written, the disk is nearly full, or a
+  // key is missing.
   bool is_impaired();
 
   const std::string& cluster_id() const;
