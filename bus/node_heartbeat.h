@@ -1,17 +1,30 @@
-// What a kubelet publishes on Subjects::heartbeat("node", NAME). Kubelets of older releases send an
-// empty message every ten seconds.
+// What a kubelet publishes on Subjects::heartbeat("node", NAME): see schemas/bus/heartbeat.fbs.
 #pragma once
 
 #include <chrono>
-#include <string_view>
+#include <cstdint>
+
+#include "schemas/bus/heartbeat_generated.h"
+#include "schemas/lib/base/bytes.h"
 
 namespace kubus::bus {
 
 inline constexpr std::chrono::seconds kNodeHeartbeatInterval{1};
 
-// The status of the node's Pods in the store may be from before a reboot.
-inline constexpr std::string_view kNodeStarting = "starting";
-// The kubelet has checked that status since its start.
-inline constexpr std::string_view kNodeRunning = "running";
+enum class NodeHeartbeat : uint8_t { kOfOlderRelease, kStarting, kRunning };
+
+inline Buffer encode_node_heartbeat(bool starting) {
+  flatbuffers::FlatBufferBuilder b;
+  b.Finish(wire::CreateNodeHeartbeat(b, starting));
+  return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
+}
+
+// A message that can't be read counts as an empty one.
+inline NodeHeartbeat decode_node_heartbeat(ByteView bytes) {
+  flatbuffers::Verifier verifier(bytes.data(), bytes.size());
+  if (!verifier.VerifyBuffer<wire::NodeHeartbeat>(nullptr)) return NodeHeartbeat::kOfOlderRelease;
+  bool starting = flatbuffers::GetRoot<wire::NodeHeartbeat>(bytes.data())->starting();
+  return starting ? NodeHeartbeat::kStarting : NodeHeartbeat::kRunning;
+}
 
 }  // namespace kubus::bus

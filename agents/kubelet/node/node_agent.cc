@@ -174,7 +174,7 @@ void NodeAgent::on_heartbeat_timeout() {
   if (pods_checked_ && (pods_checked_() || ports_.clock.now() - started_ >= kMaxStarting))
     pods_checked_ = nullptr;
   ports_.bus.publish(client_.subjects().heartbeat("node", report_.name),
-                     as_bytes(pods_checked_ ? bus::kNodeStarting : bus::kNodeRunning));
+                     bus::encode_node_heartbeat(pods_checked_ != nullptr));
 }
 
 void NodeAgent::on_lease_timeout() {

@@ -153,7 +153,8 @@ void NodeLifecycle::on_heartbeat(const bus::Message& message) {
   auto node = bus::unescape_token(message.subject.substr(message.subject.rfind('.') + 1));
   if (!node) return;
   heard(*node);
-  if (reachability_) reachability_->heard(*node, as_text(message.payload.view()));
+  if (reachability_)
+    reachability_->heard(*node, bus::decode_node_heartbeat(message.payload.view()));
 }
 
 void NodeLifecycle::on_lease(const kit::Informer::Change& change) {

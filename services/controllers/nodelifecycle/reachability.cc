@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "bus/node_heartbeat.h"
-
 namespace kubus::controllers::nodelifecycle {
 namespace {
 
@@ -74,14 +72,14 @@ void Reachability::erase(std::string_view node) {
   machines_.erase(std::string(node));
 }
 
-void Reachability::heard(std::string_view node, std::string_view heartbeat) {
+void Reachability::heard(std::string_view node, bus::NodeHeartbeat heartbeat) {
   auto at = machines_.find(node);
   if (at == machines_.end()) return;
   Machine& machine = at->second;
   machine.heard = machine.reached = ports_.clock.now();
   machine.has_kubelet = true;
-  machine.fast = !heartbeat.empty();
-  machine.starting = heartbeat == bus::kNodeStarting;
+  machine.fast = heartbeat != bus::NodeHeartbeat::kOfOlderRelease;
+  machine.starting = heartbeat == bus::NodeHeartbeat::kStarting;
   machine.missed = false;
   machine.open_since.reset();
   if (machine.round && machine.round->after_silence) machine.round.reset();

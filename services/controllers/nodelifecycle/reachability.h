@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "bus/node_heartbeat.h"
 #include "bus/ports/ports.h"
 #include "services/controllers/nodelifecycle/prober.h"
 
@@ -37,7 +38,7 @@ class Reachability {
   void set_listening(bool listening);
   void put(std::string_view node, Facts facts);
   void erase(std::string_view node);
-  void heard(std::string_view node, std::string_view heartbeat);
+  void heard(std::string_view node, bus::NodeHeartbeat heartbeat);
   Reach verdict(std::string_view node) const;
 
  private:

@@ -11,12 +11,20 @@ namespace kubus::controllers::nodelifecycle {
 namespace {
 
 using namespace std::chrono_literals;
+using enum bus::NodeHeartbeat;
+
+TEST(NodeHeartbeat, IsReadAsItWasSent) {
+  EXPECT_EQ(bus::decode_node_heartbeat(bus::encode_node_heartbeat(true)), kStarting);
+  EXPECT_EQ(bus::decode_node_heartbeat(bus::encode_node_heartbeat(false)), kRunning);
+  for (std::string_view other : {"", "no FlatBuffer at all"})
+    EXPECT_EQ(bus::decode_node_heartbeat(as_bytes(other)), kOfOlderRelease);
+}
 
 // Machines "0", "1", … whose heartbeats are spread over the second.
 class ReachabilityTest : public ::testing::Test, public Prober {
  protected:
   struct FakeMachine {
-    std::optional<std::string_view> heartbeat = bus::kNodeRunning;
+    std::optional<bus::NodeHeartbeat> heartbeat = kRunning;
     ProbeResult answer = ProbeResult::kPortOpen;
   };
   struct FakeProbe : Probe {
@@ -48,7 +56,7 @@ class ReachabilityTest : public ::testing::Test, public Prober {
     for (; time > 0s; time -= 100ms, ++step) {
       for (size_t i = step % 10; i < machines.size(); i += 10) {
         auto heartbeat = machines[i].heartbeat;
-        bool due = heartbeat && (!heartbeat->empty() || step % 100 < 10);
+        bool due = heartbeat && (heartbeat != kOfOlderRelease || step % 100 < 10);
         if (due) monitor.heard(std::to_string(i), *heartbeat);
       }
       world.run_for(100ms);
@@ -92,7 +100,7 @@ TEST_F(ReachabilityTest, ARebootedMachineReturnsOnceItsKubeletHasCheckedThePods)
                             {std::nullopt, ProbeResult::kEcho},
                             {std::nullopt, ProbeResult::kPortClosed},
                             {std::nullopt, ProbeResult::kPortOpen},
-                            {bus::kNodeStarting, ProbeResult::kPortOpen}}) {
+                            {kStarting, ProbeResult::kPortOpen}}) {
     machines[1] = state;
     run(4s);
     ASSERT_EQ(monitor.verdict("1"), Reach::kUnreachable);
@@ -119,7 +127,7 @@ TEST_F(ReachabilityTest, AMachineBehindAFirewallGetsNoVerdict) {
   cut(1);
   run(30s);
   EXPECT_EQ(found, Names{});
-  machines[1] = {bus::kNodeRunning, ProbeResult::kNothing};
+  machines[1] = {kRunning, ProbeResult::kNothing};
   run(30s);
   ASSERT_EQ(host.complaints().size(), 1U);
   EXPECT_NE(host.complaints()[0].find("check firewalls"), std::string::npos);
@@ -127,12 +135,12 @@ TEST_F(ReachabilityTest, AMachineBehindAFirewallGetsNoVerdict) {
 
 TEST_F(ReachabilityTest, OlderKubeletsGetNoVerdictButShowACutNetwork) {
   start(4);
-  machines[2].heartbeat = machines[3].heartbeat = "";
+  machines[2].heartbeat = machines[3].heartbeat = kOfOlderRelease;
   run(20s);
   for (size_t first : {3, 1}) {
     cut(first, 4 - first);
     run(20s);
-    machines = {{}, {}, {""}, {""}};
+    machines = {{}, {}, {kOfOlderRelease}, {kOfOlderRelease}};
     run(20s);
   }
   EXPECT_EQ(found, Names{});
