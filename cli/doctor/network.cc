@@ -8,6 +8,7 @@
 #include "cli/doctor/paths.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/os/files.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::cli {
@@ -82,6 +83,12 @@ Check check_pod_network(Session& session, const ClusterConfig& config) {
   if (auto ranges = ip::parse_cluster_ranges(config.pod_cidr)) view.pod_range = ranges->v4;
   Check out{"network", {}, "not tried: no Pod with a network of its own runs on this machine"};
   if (view.namespaces.empty()) return out;
+  if (read_lines("/proc/sys/net/ipv4/ip_forward") == std::vector<std::string>{"0"}) {
+    out.problems.push_back({"this machine doesn't forward the packets of Pods",
+                            "`sysctl -w net.ipv4.ip_forward=1`, and look for that name in "
+                            "/etc/sysctl.conf and /etc/sysctl.d"});
+    return out;
+  }
   if (Status s = read_network(session, config, &view); !s)
     return {"network", {}, fmt::format("not tried: {}", s.error().message)};
   std::vector<Path> paths = paths_to_try(view);

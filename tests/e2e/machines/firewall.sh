@@ -91,6 +91,9 @@ say "doctor tries the paths, and names a stopped process and a closed firewall"
 doctor() { on "$1" kubus doctor || true; }
 expect "Pods reach Pods on b, the API, the Service default/web, the DNS server" doctor a
 expect "Pods reach the API, the Service default/web, the DNS server" doctor b
+on b sh -c 'echo 0 >/proc/sys/net/ipv4/ip_forward'
+expect "sysctl -w net.ipv4.ip_forward=1" doctor b
+on b sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
 proxy=$(KUBUS_STATE=$work/b pid_of proxy)
 kill -STOP "$proxy"
 on b nft flush chain inet filter input \; add rule inet filter input iifname '{ lo, eth0 }' accept
