@@ -10,6 +10,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/probes.h"
+#include "services/common/node/kubelet_address.h"
 
 namespace kubus::cli {
 namespace {
@@ -20,6 +21,7 @@ constexpr std::chrono::seconds kAnswerTimeout{6};
 struct Question {
   std::string component, node;  // `node`: "" for this machine
   std::future<ProbeResult> result;
+  uint16_t port = 0;  // not 0: only this port was tried
 };
 
 // Components answer requests for their metrics on their main loop, over the bus.
@@ -77,13 +79,27 @@ class Questions {
          std::async(std::launch::async, request_from_gateway, layout_, config_, target)});
   }
 
+  // Requests go over the bus, but logs and commands need this port.
+  void try_kubelet_port(const Object& node) {
+    KubeletAddress to = kubelet_address(*node.as<core::v1::Node>());
+    if (to.port == 0) return;
+    Probe probe{Probe::Kind::kPort, "", to.address, to.port};
+    asked_.push_back({"kubelet", std::string(node.name()),
+                      std::async(std::launch::async, run_probe, probe, kAnswerTimeout), to.port});
+  }
+
   // Blocks until all have answered or timed out.
   void collect(Check* check) {
     for (Question& q : std::exchange(asked_, {})) {
       ProbeResult result = q.result.get();
-      passed_ += result == ProbeResult::kPassed ? 1 : 0;
+      passed_ += result == ProbeResult::kPassed && q.port == 0 ? 1 : 0;
       if (result != ProbeResult::kFailed) continue;
-      if (q.node.empty()) {
+      if (q.port != 0) {
+        check->problems.push_back(
+            {fmt::format("the port {} of {} is closed: logs and commands of its Pods fail", q.port,
+                         q.node),
+             "open it for this machine in that one's firewall"});
+      } else if (q.node.empty()) {
         check->problems.push_back(
             {fmt::format("{} doesn't answer", q.component),
              fmt::format("read {}/{}.log; `kubus up --restart`", layout_.logs(), q.component)});
@@ -141,6 +157,7 @@ Check check_answers(const Layout& layout, const ClusterConfig& config, Session* 
     for (const Object& node : other_working_nodes(*session, config)) {
       for (const char* name : {"kubelet", "proxy", "dns"})
         questions.ask(name, std::string(node.name()));
+      questions.try_kubelet_port(node);
     }
   }
   questions.collect(&out);

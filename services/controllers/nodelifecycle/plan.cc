@@ -10,6 +10,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/node/kubelet_address.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::nodelifecycle {
@@ -156,18 +157,10 @@ bool is_unreachable(const Object& node) {
 }
 
 Reachability::Facts facts_of(const Object& node) {
-  Reachability::Facts out{.marked = is_unreachable(node),
-                          .given_up = condition_of(node, "Ready") == "Unknown"};
-  const auto* status = node.as<core::v1::Node>()->status();
-  if (!status || !status->addresses()) return out;
-  for (const auto* address : *status->addresses()) {
-    if (text_of(address->type()) == "InternalIP" && out.target.address.empty())
-      out.target.address = text_of(address->address());
-  }
-  const auto* daemons = status->daemon_endpoints();
-  if (daemons && daemons->kubelet_endpoint())
-    out.target.port = static_cast<uint16_t>(daemons->kubelet_endpoint()->port().value_or(0));
-  return out;
+  KubeletAddress kubelet = kubelet_address(*node.as<core::v1::Node>());
+  return {.target = {kubelet.address, kubelet.port},
+          .marked = is_unreachable(node),
+          .given_up = condition_of(node, "Ready") == "Unknown"};
 }
 
 ReachChange reach_change(const Object& node, bool unreachable, int64_t now) {

@@ -96,10 +96,12 @@ expect "sysctl -w net.ipv4.ip_forward=1" doctor b
 on b sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
 proxy=$(KUBUS_STATE=$work/b pid_of proxy)
 kill -STOP "$proxy"
-on b nft flush chain inet filter input \; add rule inet filter input iifname '{ lo, eth0 }' accept
+on b nft flush chain inet filter input \; add rule inet filter input iifname '{ lo, eth0 }' tcp dport != 10250 accept \; \
+  add rule inet filter input iifname '{ lo, eth0 }' meta l4proto != tcp accept
 report=$(doctor a & doctor b; wait)
 kill -CONT "$proxy"
-for line in "proxy on b doesn't answer" "proxy doesn't answer: its process is stopped" "the DNS server: this machine's firewall drops"; do
+for line in "proxy on b doesn't answer" "proxy doesn't answer: its process is stopped" "the DNS server: this machine's firewall drops" \
+  "the port 10250 of b is closed"; do
   expect "$line" echo "$report"
 done
 
