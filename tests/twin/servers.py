@@ -31,6 +31,7 @@ def run(folder: pathlib.Path, *command: str) -> None:
 
 def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path) -> Api:
     kubus, state = os.path.abspath(os.environ["KUBUS_BIN"] + "/kubus"), folder / "kubus"
+    os.environ["KUBUS_SERVICE"] = "off"
     stack.callback(lambda: subprocess.run([kubus, "down", "--state", state], capture_output=True))
     run(folder, kubus, "up", "--no-node", "--name", f"twin{os.getpid()}", "--state", str(state),
         "--api-port", "0", "--bus-port", "0", "--wait", "300")

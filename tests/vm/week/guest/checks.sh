@@ -3,7 +3,7 @@
 export KUBUS_BIN=/usr/bin
 source /week/lib.sh
 trap - EXIT
-unset KUBUS_STATE
+unset KUBUS_STATE KUBUS_SERVICE
 export DEBIAN_FRONTEND=noninteractive NO_COLOR=1
 state=/root/.kubus/default
 address=192.0.2.10
