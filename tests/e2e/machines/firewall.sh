@@ -10,7 +10,7 @@ options=(--proxy-mode "${MODE:-nftables}" --network "${NETWORK:-auto}")
 
 make_lan a b user
 for host in a b; do on "$host" ip route add default via 10.77.0.3; done
-on a "$iptables-restore" <<RULES
+cat >"$work/iptables.rules" <<RULES
 *filter
 :INPUT DROP
 :FORWARD DROP
@@ -31,7 +31,8 @@ table inet filter {
   chain forward { type filter hook forward priority 0; policy drop; }
 }
 RULES
-on b nft -f "$work/nftables.conf"
+reload() { on a nft flush ruleset && on a "$iptables-restore" <"$work/iptables.rules" && on b nft -f "$work/nftables.conf"; }
+reload
 firewalls() { on a "$iptables" -S && on b nft list table inet filter; }
 before=$(firewalls)
 
@@ -80,7 +81,6 @@ traffic() {
   done
   for address in 10.77.0.1:30080 10.77.0.2:30080 10.77.0.2:81; do eventually 10 pod-b get user "$address"; done
 }
-reload() { on a nft flush ruleset && on b nft -f "$work/nftables.conf"; }
 
 say "the cluster's traffic passes, and no other"
 traffic
