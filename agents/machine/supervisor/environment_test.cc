@@ -46,17 +46,21 @@ TEST(Environment, ResetsUmaskLimitsAndSignals) {
   EXPECT_EXIT(std::_Exit(resets_a_login() ? 0 : 1), testing::ExitedWithCode(0), "");
 }
 
+int own_oom_score() {
+  int score = 0;
+  std::ifstream("/proc/self/oom_score_adj") >> score;
+  return score;
+}
+
 // Runs with and without the capability to lower a score.
 bool lowers_an_inherited_score() {
-  int inherited = 0, score = 0;
-  std::ifstream("/proc/self/oom_score_adj") >> inherited;
   set_oom_score(1000);
   set_oom_score(oom_score_of("containerd"));
-  std::ifstream("/proc/self/oom_score_adj") >> score;
-  return score < -997 || score == 0 || inherited > 0;
+  return own_oom_score() < -997 || own_oom_score() == 0;
 }
 
 TEST(Environment, LowersTheOomScoreAsFarAsPermitted) {
+  if (own_oom_score() > 0) GTEST_SKIP() << "the inherited score may be the lowest permitted";
   EXPECT_EXIT(std::_Exit(lowers_an_inherited_score() ? 0 : 1), testing::ExitedWithCode(0), "");
 }
 

@@ -19,7 +19,8 @@ free=$(on a df --output=avail -m "$work/a/store" | tail -n 1)
 on a fallocate -l $((free - 100))M "$work/a/store/filler"
 eventually 30 impaired on b kubus member list
 eventually 30 created as_user create configmap written
-[[ $(leader b) != a ]]
+successor=$(leader b)
+[[ $successor == [bc] ]]
 eventually 20 "the member a is short of disk" on b kubus status
 
 step "there is room again"

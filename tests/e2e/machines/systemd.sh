@@ -72,7 +72,8 @@ power_on
 expect kubus.service in_b env XDG_RUNTIME_DIR=/run/user/0 HTTPS_PROXY=http://127.0.0.1:9 NO_PROXY='*' "${join[@]}"
 expect kubelet watched
 expect HTTPS_PROXY xargs -0 -a "/proc/$(pgrep -x containerd | grep -xFf <(processes_of b))/environ"
-refuse "" in_b grep -q XDG_RUNTIME_DIR "/proc/$(supervisor)/environ"
+variables=$(in_b xargs -0 -a "/proc/$(supervisor)/environ")
+[[ $variables == *PATH=* && $variables != *XDG_RUNTIME_DIR* ]]
 
 say "another state directory gets a service of its own"
 other="/root/an other%h\$HOME"
@@ -133,7 +134,8 @@ plug_cable a eth0 lan
 power_on
 eventually 60 "started preStop flushed started" story
 eventually 20 '"restartCount": 1' on a kubus get pods -l job-name=db -o json
-refuse "" grep -E '"(failed|succeeded)"' <(on a kubus get job db -o json)
+job=$(on a kubus get job db -o json)
+refuse "" grep -E '"(failed|succeeded)"' <<<"$job"
 
 say "down stops them too if they run without the components"
 in_b systemctl stop kubus
