@@ -14,6 +14,8 @@ namespace {
 
 using controllers::nodelifecycle::is_unreachable;
 
+constexpr std::chrono::nanoseconds kRecoveredAfter = std::chrono::minutes(1);
+
 struct PodEndpoint {
   std::string pod, uid, node;
   bool ready = false;
@@ -86,6 +88,8 @@ void ServiceRules::look() {
   for (const auto& machine : cluster_.machines()) {
     MachineState& state = machines_[machine->name];
     if (state.works != machine->works()) state = {machine->works(), true, cluster_.world.now_ns()};
+    if (state.works && cluster_.world.now_ns() - state.since_ns > kRecoveredAfter.count())
+      state.has_failed = false;
   }
   if (!within_) return;
   for (const Object& slice : chronicle_.all("endpointslices")) check_in_time(slice);
