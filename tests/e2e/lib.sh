@@ -39,6 +39,11 @@ expect() {
   out=$("$@" 2>&1) || { say "FAILED: $* ended with $?: $out"; exit 1; }
   grep -qF -- "$text" <<<"$out" || { say "FAILED: $* does not say \"$text\" but: $out"; exit 1; }
 }
+# equal TEXT COMMAND…: the command succeeds and prints exactly the text.
+equal() {
+  local out
+  out=$("${@:2}" 2>&1) && [[ $out == "$1" ]] || { say "FAILED: ${*:2} does not print \"$1\" but: $out"; exit 1; }
+}
 # refuse TEXT COMMAND…: the command fails and its output contains the text.
 refuse() {
   local text=$1 out

@@ -23,8 +23,3 @@ inside() { kubus exec "$1" -- sh -c "$2"; }
 # value KIND/NAME JQ-FILTER
 value() { kubus get "$1" -o json | jq -r "$2"; }
 k() { kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache" "$@"; }
-# equal TEXT COMMAND…: the command succeeds and prints exactly the text.
-equal() {
-  local out
-  out=$("${@:2}" 2>&1) && [[ $out == "$1" ]] || { say "FAILED: ${*:2} does not print \"$1\" but: $out"; exit 1; }
-}

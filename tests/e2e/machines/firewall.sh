@@ -94,7 +94,7 @@ expect "Pods reach the API, the Service default/web, the DNS server" doctor b
 on b sh -c 'echo 0 >/proc/sys/net/ipv4/ip_forward'
 expect "sysctl -w net.ipv4.ip_forward=1" doctor b
 on b sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
-proxy=$(KUBUS_STATE=$work/b pid_of proxy)
+proxy=$(pid_on b proxy)
 kill -STOP "$proxy"
 on b nft flush chain inet filter input \; add rule inet filter input iifname '{ lo, eth0 }' tcp dport != 10250 accept \; \
   add rule inet filter input iifname '{ lo, eth0 }' meta l4proto != tcp accept

@@ -20,8 +20,6 @@ for host in b c; do on "$host" $join >/dev/null; done
 pod() {
   on a kubus apply -f - >/dev/null <<<"{\"apiVersion\":\"v1\",\"kind\":\"Pod\",\"metadata\":{\"name\":\"$1\"},\"spec\":{\"nodeName\":\"$2\",\"terminationGracePeriodSeconds\":1,\"containers\":[{\"name\":\"c\",\"image\":\"$3\",\"imagePullPolicy\":\"$4\",\"command\":[\"sleep\",\"1000\"]}]}}"
 }
-# pid_on HOST COMPONENT
-pid_on() { sed -n "s/.*\"name\":\"$2\",\"pid\":\([0-9]*\).*/\1/p" "$work/$1/run/status.json"; }
 
 say "an image runs on all machines, whatever the policy"
 expect imported on a kubus image import "$images/web.tar"

@@ -108,6 +108,8 @@ stop_load() {
   verdict=$(cat "$work/load")
   say "load: $verdict"
 }
+# pid_on HOST COMPONENT
+pid_on() { KUBUS_STATE=$work/$1 pid_of "$2"; }
 # lab_rests: checks for rest on the first machine that runs a control plane.
 lab_rests() {
   local host

@@ -40,4 +40,3 @@ answers() {
   on user curl -fsS --fail-early -m 1 -H 'Connection: close' "${@:2}" "$1/index.html?[1-30]" | cut -d ' ' -f 2 | sort -u | xargs | sed 's/.*/[&]/'
 }
 # pid_on HOST COMPONENT
-pid_on() { KUBUS_STATE=$work/$1 pid_of "$2"; }

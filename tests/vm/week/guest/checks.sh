@@ -15,11 +15,6 @@ check() {
   local out
   if out=$("${@:2}" 2>&1); then say "ok      $1"; else say "FAILED  $1: ${out#FAILED: }"; failed=1; fi
 }
-# equal TEXT COMMAND…: the command succeeds and prints exactly the text.
-equal() {
-  local out
-  out=$("${@:2}" 2>&1) && [[ $out == "$1" ]] || { say "FAILED: ${*:2} does not print \"$1\" but: $out"; exit 1; }
-}
 nothing_from() { [[ -z $("$@" | tee /dev/fd/3) ]]; } 3>&2
 
 # login COMMAND: runs it in a login of root.
