@@ -4,10 +4,11 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
-#include "cli/history/fields.h"
-#include "cli/output/event_text.h"
+#include "cli/command/machine.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/cloudevents/cloudevents.h"
+#include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/fields.h"
 
 namespace kubus::cli {
 namespace {

@@ -3,11 +3,11 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/history/replay_keys.h"
-#include "cli/output/event_text.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/event_text.h"
 #include "services/common/replay/control.h"
 #include "services/common/replay/lane_source.h"
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "services/common/replay/player.h"
 
 namespace kubus::cli {

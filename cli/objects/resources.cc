@@ -74,8 +74,4 @@ Result<std::vector<Selection>> selections_of(const Invocation& call) {
   return out;
 }
 
-std::string display_name(const schema::KindInfo& kind, std::string_view name) {
-  return kind.singular + (kind.group.empty() ? "" : "." + kind.group) + "/" + printable(name);
-}
-
 }  // namespace kubus::cli

@@ -6,13 +6,14 @@
 #include <cctype>
 
 #include "bus/kit/feed.h"
-#include "cli/output/event_text.h"
+#include "cli/command/machine.h"
 #include "cli/output/request_json.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/event_text.h"
 
 namespace kubus::cli {
 namespace {

@@ -4,16 +4,16 @@
 
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
-#include "cli/history/fields.h"
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
-#include "cli/output/event_text.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/fields.h"
 #include "services/common/replay/lane_source.h"
 
 namespace kubus::cli::verb_audit {

@@ -1,15 +1,14 @@
-#include "cli/history/blame.h"
+#include "services/common/inquiry/blame.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/history/events.h"
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
-#include "cli/output/event_text.h"
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/event_text.h"
 
 namespace kubus::cli::verb_blame {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/manifests.h"
-#include "cli/objects/object_reads.h"
+#include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_create {
 namespace {

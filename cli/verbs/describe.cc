@@ -3,12 +3,12 @@
 #include <cctype>
 #include <cstdio>
 
-#include "cli/history/points.h"
-#include "cli/objects/object_reads.h"
+#include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_describe {
 namespace {

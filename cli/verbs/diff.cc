@@ -4,11 +4,11 @@
 #include <cstdio>
 #include <map>
 
-#include "cli/history/fields.h"
-#include "cli/history/points.h"
-#include "cli/objects/object_reads.h"
+#include "cli/history/arguments.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/terminal.h"
+#include "services/common/inquiry/fields.h"
+#include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_diff {
 namespace {

@@ -3,9 +3,9 @@
 
 #include "bus/kit/event_filter.h"
 #include "cli/command/session.h"
+#include "cli/history/arguments.h"
 #include "cli/history/event_printer.h"
 #include "cli/history/event_reader.h"
-#include "cli/history/points.h"
 #include "cli/objects/resources.h"
 
 namespace kubus::cli::verb_events {

@@ -1,8 +1,8 @@
 #include <cstdio>
 
-#include "cli/history/points.h"
-#include "cli/objects/object_reads.h"
+#include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
+#include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_get {
 namespace {

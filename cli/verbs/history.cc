@@ -4,12 +4,11 @@
 #include <vector>
 
 #include "cli/command/session.h"
-#include "cli/history/events.h"
-#include "cli/history/fields.h"
-#include "cli/history/points.h"
-#include "cli/output/event_text.h"
+#include "cli/history/arguments.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
+#include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/fields.h"
 
 namespace kubus::cli::verb_history {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/control_plane.h"
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/history/store_program.h"
 #include "services/common/history/file/file.h"
 #include "services/common/os/files.h"

@@ -6,8 +6,8 @@
 
 #include "cli/doctor/redacted_text.h"
 #include "cli/doctor/report.h"
+#include "cli/history/arguments.h"
 #include "cli/history/export.h"
-#include "cli/history/points.h"
 #include "cli/history/redaction.h"
 #include "schemas/lib/options/program.h"
 #include "services/common/os/child_process.h"

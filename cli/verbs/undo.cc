@@ -6,15 +6,15 @@
 #include <cstdio>
 #include <map>
 
-#include "cli/history/undo_plan.h"
 #include "cli/objects/resources.h"
-#include "cli/output/event_text.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/terminal.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/inquiry/event_text.h"
+#include "services/common/undo/plan.h"
 
 namespace kubus::cli::verb_undo {
 namespace {

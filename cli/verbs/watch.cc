@@ -7,15 +7,15 @@
 #include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/history/replay_keys.h"
 #include "cli/history/screen.h"
 #include "cli/objects/resources.h"
-#include "cli/output/event_text.h"
 #include "cli/output/safe_output.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/event_text.h"
 
 namespace kubus::cli::verb_watch {
 namespace {

@@ -2,15 +2,14 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/history/blame.h"
-#include "cli/history/cause_tree.h"
-#include "cli/history/events.h"
-#include "cli/history/explanations.h"
-#include "cli/history/points.h"
+#include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
-#include "cli/output/event_text.h"
 #include "cli/output/pretty_json.h"
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/blame.h"
+#include "services/common/inquiry/cause_tree.h"
+#include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/explanations.h"
 
 namespace kubus::cli::verb_why {
 namespace {

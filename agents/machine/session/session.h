@@ -10,10 +10,11 @@
 #include "agents/machine/state/config.h"
 #include "bus/host/host.h"
 #include "bus/kit/client.h"
+#include "services/common/inquiry/source.h"
 
 namespace kubus::machine {
 
-class Session {
+class Session : public inquiry::Source {
  public:
   static Result<std::unique_ptr<Session>> open(const Layout& layout,
                                                const std::string& actor = "admin");
@@ -21,15 +22,14 @@ class Session {
   bus::Host& host() { return *host_; }
   kit::Client& client() { return *client_; }
   const Layout& layout() const { return layout_; }
-  // The time that ages ("-10m") refer to, in Unix nanoseconds: now, or when the file was exported.
-  int64_t now_ns();
+  const schema::Registry& kinds() const override { return client_->kinds(); }
+  int64_t now_ns() override;
   // now_ns() returns its result unless that is 0. It outlives the connection.
   void set_time(std::function<int64_t()> time_ns) { time_ns_ = std::move(time_ns); }
   // Identifies this machine and program in the audit log.
   std::string source() const;
 
-  // Sends a request. Returns the first error of its outcomes.
-  Result<kit::Answer> call(wire::RequestT request);
+  Result<kit::Answer> call(wire::RequestT request) override;
   Result<Object> get(const ObjectKey& key);
   Result<kit::Page> list_all(const schema::KindInfo& kind, const std::string& ns,
                              const std::string& labels, const std::string& fields);

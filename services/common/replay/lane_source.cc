@@ -46,7 +46,7 @@ void LaneSource::read(Revision after, Revision to, std::function<void(Result<Pag
 }
 
 // The answer to a list at a time has the revision of that time.
-void LaneSource::revision_at(int64_t time_ns, std::function<void(Result<Revision>)> done) {
+wire::RequestT revision_at_request(int64_t time_ns) {
   wire::RequestT request;
   auto op = std::make_unique<wire::OperationT>();
   op->verb = wire::Verb::List;
@@ -54,12 +54,17 @@ void LaneSource::revision_at(int64_t time_ns, std::function<void(Result<Revision
   op->limit = 1;
   op->at_time = time_ns;
   request.operations.push_back(std::move(op));
+  return request;
+}
+
+void LaneSource::revision_at(int64_t time_ns, std::function<void(Result<Revision>)> done) {
   std::weak_ptr<bool> alive = alive_;
-  client_.call(std::move(request), [alive, done = std::move(done)](Result<kit::Answer> answer) {
-    if (alive.expired()) return;
-    Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-    done(s ? Result<Revision>(Revision(answer->outcome().revision())) : s.error());
-  });
+  client_.call(revision_at_request(time_ns),
+               [alive, done = std::move(done)](Result<kit::Answer> answer) {
+                 if (alive.expired()) return;
+                 Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+                 done(s ? Result<Revision>(Revision(answer->outcome().revision())) : s.error());
+               });
 }
 
 }  // namespace kubus::replay

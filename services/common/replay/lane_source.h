@@ -11,6 +11,8 @@ namespace kubus::replay {
 // Like kit::events_after_request, for readers of the history: it continues across restores, where
 // followers get kExpired.
 wire::RequestT history_request(const bus::LaneId& lane, Revision after);
+// A request whose outcome has the last revision at that time.
+wire::RequestT revision_at_request(int64_t time_ns);
 
 class LaneSource : public Source {
  public:

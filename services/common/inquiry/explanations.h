@@ -6,7 +6,7 @@
 
 #include "bus/kit/feed.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 // Returns lines about Pods (the state of each container with exit code, reason and message, and why
 // it is unscheduled), Events (reason and message), and unhealthy Deployments and nodes.
@@ -16,4 +16,4 @@ std::vector<std::string> explanations_of(const kit::EventView& event);
 std::vector<std::string> explanations_of(std::string_view resource,
                                          const boost::json::value& object);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

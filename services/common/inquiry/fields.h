@@ -10,7 +10,7 @@
 
 #include "schemas/lib/object.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 // Path → value of each scalar and each empty list or map. Paths name list items by the schema's
 // keys ("spec.template.spec.containers[name=web].image"), otherwise by index. Without
@@ -43,4 +43,4 @@ std::string unified(const std::vector<FieldChange>& changes, bool colored);
 // Returns [{"path":…,"before":…,"after":…}], without the members that are absent.
 boost::json::array json_of(const std::vector<FieldChange>& changes);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

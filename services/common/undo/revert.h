@@ -8,7 +8,7 @@
 
 #include "schemas/lib/schema/registry.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 struct Reverted {
   boost::json::value value;  // the new state of `now`
@@ -28,4 +28,4 @@ boost::json::object merge_patch(const boost::json::object& from, const boost::js
 // Removes what server and controllers manage.
 boost::json::value user_part_of(boost::json::value object);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -5,27 +5,25 @@
 #include <string>
 #include <vector>
 
-#include "cli/command/session.h"
-#include "cli/history/undo_step.h"
+#include "services/common/inquiry/source.h"
+#include "services/common/undo/step.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 // Returns the steps that restore the objects of a Namespace as they were before its deletion began.
 // `deletion`: a revision at which it was terminating or was deleted.
-Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns,
-                                           Revision deletion);
+Result<std::vector<UndoStep>> plan_content(Source& source, const ObjectKey& ns, Revision deletion);
 
 // Returns the steps that restore the ReplicaSets and ControllerRevisions of the workloads that
 // `steps` create in a Namespace. They return without an owner, and the new workload adopts them.
 // `deletion`: the workloads' deletion or, with `whole`, that of the Namespace, as in
 // plan_content().
-Result<std::vector<UndoStep>> plan_rollouts(Session& session, const ObjectKey& ns,
-                                            Revision deletion, bool whole,
-                                            const std::vector<UndoStep>& steps);
+Result<std::vector<UndoStep>> plan_rollouts(Source& source, const ObjectKey& ns, Revision deletion,
+                                            bool whole, const std::vector<UndoStep>& steps);
 // Returns a step that only reports the loss of rollout history. The workload returns without it.
 UndoStep without_rollouts(ObjectKey key, const std::string& why);
 
 // Binds the claims that `steps` create to their former volumes, or marks their data as lost.
-Status plan_volumes(Session& session, std::vector<UndoStep>* steps);
+Status plan_volumes(Source& source, std::vector<UndoStep>* steps);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

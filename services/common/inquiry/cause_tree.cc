@@ -1,10 +1,10 @@
-#include "cli/history/cause_tree.h"
+#include "services/common/inquiry/cause_tree.h"
 #include "schemas/lib/base/printable.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 namespace json = boost::json;
 
@@ -86,4 +86,4 @@ std::string CauseTree::dot() const {
   return out + "}\n";
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

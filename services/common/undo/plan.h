@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/command/session.h"
-#include "cli/history/events.h"
-#include "cli/history/undo_step.h"
+#include "services/common/inquiry/events.h"
+#include "services/common/inquiry/source.h"
+#include "services/common/undo/step.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 struct Consequence {
   kit::EventView event;
@@ -24,9 +24,9 @@ struct UndoPlan {
 
 // Reads everything again on each call. kExpired: the revision or the version before it was
 // compacted. kBadRequest: events have no content of the object.
-Result<UndoPlan> plan_undo(Session& session, uint64_t revision);
+Result<UndoPlan> plan_undo(Source& source, uint64_t revision);
 
 // Returns an atomic request with preconditions; it has no operation if there is nothing to do.
 Result<wire::RequestT> request_of(const UndoPlan& plan, uint64_t revision);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

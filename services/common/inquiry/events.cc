@@ -1,16 +1,15 @@
-#include "cli/history/events.h"
+#include "services/common/inquiry/events.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <set>
 
 #include "bus/kit/requests.h"
 #include "bus/pruned.h"
-#include "cli/output/event_text.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/inquiry/event_text.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 constexpr size_t kMaxRevisions = 1000;  // of a request; the store's limit
@@ -43,7 +42,7 @@ bool limit_to(const VersionRange& range, Events* events) {
 
 }  // namespace
 
-Result<Events> versions_of(Session& session, const ObjectKey& key, const VersionRange& range) {
+Result<Events> versions_of(Source& source, const ObjectKey& key, const VersionRange& range) {
   Events out;
   std::string token;
   uint64_t before = range.to ? range.to.value() + 1 : 0;
@@ -51,9 +50,9 @@ Result<Events> versions_of(Session& session, const ObjectKey& key, const Version
     wire::RequestT request = kit::request_for(wire::Verb::History, key);
     request.operations[0]->continue_token = token;
     request.operations[0]->revision = before;
-    auto answer = session.call(std::move(request));
+    auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
-    if (Status s = append_events(*answer, session.client().kinds(), &out); !s) return s.error();
+    if (Status s = append_events(*answer, source.kinds(), &out); !s) return s.error();
     if (limit_to(range, &out)) return out;
     const auto* next = answer->outcome().continue_token();
     token = next ? next->str() : "";
@@ -61,8 +60,7 @@ Result<Events> versions_of(Session& session, const ObjectKey& key, const Version
   return out;
 }
 
-Result<Events> trace(Session& session, const std::vector<uint64_t>& revisions,
-                     TraceOptions options) {
+Result<Events> trace(Source& source, const std::vector<uint64_t>& revisions, TraceOptions options) {
   Events out;
   for (size_t begin = 0; begin < revisions.size(); begin += kMaxRevisions) {
     wire::RequestT request;
@@ -75,9 +73,9 @@ Result<Events> trace(Session& session, const std::vector<uint64_t>& revisions,
     op->forward = options.effects;
     op->without_objects = !options.objects;
     request.operations.push_back(std::move(op));
-    auto answer = session.call(std::move(request));
+    auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
-    if (Status s = append_events(*answer, session.client().kinds(), &out); !s) return s.error();
+    if (Status s = append_events(*answer, source.kinds(), &out); !s) return s.error();
   }
   std::sort(out.begin(), out.end(),
             [](const auto& a, const auto& b) { return a.revision() < b.revision(); });
@@ -89,13 +87,13 @@ Result<Events> trace(Session& session, const std::vector<uint64_t>& revisions,
 }
 
 // A page has a maximum size; what doesn't fit is requested again.
-Result<Events> events_with_objects(Session& session, const std::vector<uint64_t>& revisions) {
+Result<Events> events_with_objects(Source& source, const std::vector<uint64_t>& revisions) {
   Events out;
   std::vector<uint64_t> left = revisions;
   while (!left.empty()) {
     std::vector<uint64_t> now(left.begin(),
                               left.begin() + static_cast<long>(std::min(left.size(), kMaxObjects)));
-    auto part = trace(session, now, {.objects = true});
+    auto part = trace(source, now, {.objects = true});
     if (!part) return part.error();
     uint64_t last = part->empty() ? now.back() : part->back().revision().value();
     // Events are ordered by revision, so a full page ends before the last requested one.
@@ -125,47 +123,23 @@ bool is_pruned(const kit::EventView& event) {
   return bus::is_pruned(event.event());
 }
 
-Status drop_pruned(Events* versions) {
-  auto last = std::find_if(versions->rbegin(), versions->rend(), is_pruned);
-  if (last == versions->rend()) return {};
-  std::string what =
-      "the values up to revision " + std::to_string(last->revision().value()) + " were pruned";
-  versions->erase(versions->begin(), last.base());
-  if (versions->empty())
-    return Error(Code::kExpired, what + "; `kubus history` shows who changed which fields");
-  if (versions->front()->type() == wire::EventType::Added) return {};  // another object
-  std::fprintf(stderr, "note: %s; older changes are attributed to revision %llu\n", what.c_str(),
-               static_cast<unsigned long long>(versions->front().revision().value()));
-  return {};
-}
-
-Result<std::map<uint64_t, std::string>> cause_lines(Session& session, const Events& events) {
+Result<std::map<uint64_t, std::string>> cause_lines(Source& source, const Events& events) {
   std::set<uint64_t> causes;
   for (const kit::EventView& e : events) {
     for (uint64_t cause : causes_of(e)) causes.insert(cause);
   }
   std::map<uint64_t, std::string> out;
-  auto found = trace(session, {causes.begin(), causes.end()}, {});
+  auto found = trace(source, {causes.begin(), causes.end()}, {});
   if (!found) return found.error();
   for (const kit::EventView& e : *found) out[e.revision().value()] = short_line(e);
   return out;
 }
 
-Result<boost::json::value> current_value(Session& session, const ObjectKey& key) {
-  auto object = session.get(key);
+Result<boost::json::value> current_value(Source& source, const ObjectKey& key) {
+  auto object = read_object(source, key);
   if (object) return codec::to_value(object->kind(), object->bytes());
   if (object.error().code == Code::kNotFound) return boost::json::value();
   return object.error();
-}
-
-Result<ObjectKey> one_object(const Invocation& call, const char* verb) {
-  auto selections = selections_of(call);
-  if (!selections) return selections.error();
-  if (selections->size() != 1 || selections->front().names.size() != 1) {
-    return Error(Code::kBadRequest,
-                 std::string("name one object, as in `kubus ") + verb + " deployment/shop`");
-  }
-  return selections->front().key(selections->front().names[0]);
 }
 
 Status require_content(const schema::KindInfo& kind) {
@@ -174,4 +148,4 @@ Status require_content(const schema::KindInfo& kind) {
                                       "; `kubus history` shows which of their fields changed");
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -1,4 +1,4 @@
-#include "cli/output/event_text.h"
+#include "services/common/inquiry/event_text.h"
 
 #include <boost/json.hpp>
 
@@ -9,7 +9,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -156,4 +156,4 @@ json::object event_json(const kit::EventView& event, bool with_object) {
   return o;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -1,11 +1,11 @@
-#include "cli/history/fields.h"
+#include "services/common/inquiry/fields.h"
 
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -161,4 +161,4 @@ json::array json_of(const std::vector<FieldChange>& changes) {
   return out;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "bus/kit/feed.h"
-#include "cli/history/fields.h"
+#include "services/common/inquiry/fields.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 // Returns why a change needs no step because somebody else reverts or repeats it, as in "its owner
 // replaces it"; "" : it must be undone. `direct`: the request made the change itself.
@@ -49,4 +49,4 @@ UndoStep plan_binding(const ObjectKey& key, const boost::json::value& volume, Un
 // their namespace need no step.
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

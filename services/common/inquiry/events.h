@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "bus/kit/feed.h"
-#include "cli/command/session.h"
-#include "cli/objects/resources.h"
+#include "services/common/inquiry/object_reads.h"
+#include "services/common/inquiry/source.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 using Events = std::vector<kit::EventView>;
 
@@ -23,18 +23,17 @@ struct VersionRange {
   bool with_previous = false;  // also the one before them, as the last
 };
 // Returns the versions of a name, newest first, across deletions.
-Result<Events> versions_of(Session& session, const ObjectKey& key, const VersionRange& range);
+Result<Events> versions_of(Source& source, const ObjectKey& key, const VersionRange& range);
 
 struct TraceOptions {
   bool causes = false, effects = false, objects = false;
 };
 // Returns the events of these revisions and, on request, of their causes and effects; oldest first.
 // Omits what was compacted or may not be read, and the far ends of long chains.
-Result<Events> trace(Session& session, const std::vector<uint64_t>& revisions,
-                     TraceOptions options);
+Result<Events> trace(Source& source, const std::vector<uint64_t>& revisions, TraceOptions options);
 
 // Returns the events of these revisions with their objects, reading any number page by page.
-Result<Events> events_with_objects(Session& session, const std::vector<uint64_t>& revisions);
+Result<Events> events_with_objects(Source& source, const std::vector<uint64_t>& revisions);
 
 // Returns the object that an event carries as JSON; null if it has none and, unless
 // `with_deleted`, for deletions.
@@ -44,19 +43,14 @@ std::vector<uint64_t> causes_of(const kit::EventView& event);
 bool is_purged(const kit::EventView& event);
 // The version's values were pruned: its kind keeps them for a shorter time than its history.
 bool is_pruned(const kit::EventView& event);
-// Drops the versions up to the last pruned one and prints a note that later ones get the blame for
-// their fields. `versions`: oldest first. kExpired: nothing is left.
-Status drop_pruned(Events* versions);
 
 // Returns a line about each cause of these events, by revision.
-Result<std::map<uint64_t, std::string>> cause_lines(Session& session, const Events& events);
+Result<std::map<uint64_t, std::string>> cause_lines(Source& source, const Events& events);
 
 // Returns the current object, or null.
-Result<boost::json::value> current_value(Session& session, const ObjectKey& key);
+Result<boost::json::value> current_value(Source& source, const ObjectKey& key);
 
-// Returns the only object that the arguments name. kBadRequest shows an example with `verb`.
-Result<ObjectKey> one_object(const Invocation& call, const char* verb);
 // kBadRequest for kinds whose content isn't part of events.
 Status require_content(const schema::KindInfo& kind);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 struct CauseNode {
   uint64_t revision = 0;
@@ -40,4 +40,4 @@ class CauseTree {
   std::set<uint64_t> marked_;
 };
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -1,6 +1,6 @@
-#include "cli/history/blame.h"
+#include "services/common/inquiry/blame.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 std::map<std::string, Blame> blame(const std::vector<Fields>& versions) {
   std::map<std::string, Blame> out;
@@ -16,4 +16,4 @@ std::map<std::string, Blame> blame(const std::vector<Fields>& versions) {
   return out;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

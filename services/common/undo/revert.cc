@@ -1,4 +1,4 @@
-#include "cli/history/revert.h"
+#include "services/common/undo/revert.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -6,10 +6,10 @@
 #include <optional>
 #include <set>
 
-#include "cli/history/fields.h"
 #include "schemas/lib/codec/member.h"
+#include "services/common/inquiry/fields.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -165,4 +165,4 @@ json::value user_part_of(json::value object) {
   return object;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

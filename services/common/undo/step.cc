@@ -1,18 +1,18 @@
-#include "cli/history/undo_step.h"
+#include "services/common/undo/step.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
 #include <set>
 
-#include "cli/history/events.h"
-#include "cli/history/revert.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/member.h"
+#include "services/common/inquiry/events.h"
+#include "services/common/undo/revert.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -245,4 +245,4 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   return steps;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

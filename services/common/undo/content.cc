@@ -1,4 +1,4 @@
-#include "cli/history/undo_content.h"
+#include "services/common/undo/content.h"
 
 #include <fmt/format.h>
 
@@ -6,25 +6,25 @@
 #include <boost/json.hpp>
 #include <set>
 
-#include "cli/history/events.h"
-#include "cli/objects/object_reads.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/inquiry/events.h"
+#include "services/common/inquiry/object_reads.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
 using codec::member;
 
 // Returns the last revision before the Namespace became terminating.
-Result<Revision> before_deletion(Session& session, const ObjectKey& ns, Revision deletion) {
+Result<Revision> before_deletion(Source& source, const ObjectKey& ns, Revision deletion) {
   VersionRange range;
   range.to = deletion;
-  auto versions = versions_of(session, ns, range);
+  auto versions = versions_of(source, ns, range);
   if (!versions) return versions.error();
   for (const kit::EventView& e : *versions) {
     auto object = e.object();
@@ -74,16 +74,15 @@ std::pair<std::string, std::string> controlling_workload(const Object& object) {
 
 }  // namespace
 
-Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns,
-                                           Revision deletion) {
-  auto at = before_deletion(session, ns, deletion);
+Result<std::vector<UndoStep>> plan_content(Source& source, const ObjectKey& ns, Revision deletion) {
+  auto at = before_deletion(source, ns, deletion);
   if (!at) return at.error();
   std::vector<UndoStep> out;
   std::vector<Object> all;
-  for (const schema::KindInfo* kind : session.client().kinds().kinds()) {
+  for (const schema::KindInfo* kind : source.kinds().kinds()) {
     if (!kind->stored || !kind->namespaced) continue;
     if (kind->resource == "events" || kind->resource == "leases") continue;
-    auto objects = read_objects(session, {kind, ns.name, {}}, "", "", *at);
+    auto objects = read_objects(source, {kind, ns.name, {}}, "", "", *at);
     if (objects) {
       all.insert(all.end(), objects->begin(), objects->end());
     } else if (objects.error().code == Code::kExpired) {
@@ -97,7 +96,7 @@ Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns
     if (object.terminating() || returns_with_owner(object.kind(), before) ||
         is_derived(object, all))
       continue;
-    auto now = current_value(session, object.key());
+    auto now = current_value(source, object.key());
     if (!now) return now.error();
     bool finished = has_finished(object.kind(), before);
     UndoStep step = plan_step({object.key(), std::move(before), nullptr, *std::move(now)});
@@ -108,9 +107,8 @@ Result<std::vector<UndoStep>> plan_content(Session& session, const ObjectKey& ns
   return out;
 }
 
-Result<std::vector<UndoStep>> plan_rollouts(Session& session, const ObjectKey& ns,
-                                            Revision deletion, bool whole,
-                                            const std::vector<UndoStep>& steps) {
+Result<std::vector<UndoStep>> plan_rollouts(Source& source, const ObjectKey& ns, Revision deletion,
+                                            bool whole, const std::vector<UndoStep>& steps) {
   std::set<std::string_view> resources;
   std::set<std::pair<std::string, std::string>> workloads;
   for (const UndoStep& step : steps) {
@@ -121,11 +119,11 @@ Result<std::vector<UndoStep>> plan_rollouts(Session& session, const ObjectKey& n
   std::vector<UndoStep> out;
   if (resources.empty()) return out;
   Result<Revision> at = Revision(deletion.value() - 1);
-  if (whole) at = before_deletion(session, ns, deletion);
+  if (whole) at = before_deletion(source, ns, deletion);
   if (!at) return at.error();
   for (std::string_view resource : resources) {
     const schema::KindInfo* kind = &schema::builtin_kind("apps", resource);
-    auto objects = read_objects(session, {kind, ns.name, {}}, "", "", *at);
+    auto objects = read_objects(source, {kind, ns.name, {}}, "", "", *at);
     if (!objects && objects.error().code != Code::kExpired) return objects.error();
     if (!objects) {
       // plan_content() reports it for an entire Namespace.
@@ -134,7 +132,7 @@ Result<std::vector<UndoStep>> plan_rollouts(Session& session, const ObjectKey& n
     }
     for (const Object& object : *objects) {
       if (object.terminating() || !workloads.contains(controlling_workload(object))) continue;
-      auto now = current_value(session, object.key());
+      auto now = current_value(source, object.key());
       if (!now) return now.error();
       if (!now->is_null()) continue;
       out.push_back(
@@ -151,7 +149,7 @@ UndoStep without_rollouts(ObjectKey key, const std::string& why) {
   return step;
 }
 
-Status plan_volumes(Session& session, std::vector<UndoStep>* steps) {
+Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
   std::vector<UndoStep> of_volumes;
   std::set<std::string> names;
   for (UndoStep& claim : *steps) {
@@ -161,7 +159,7 @@ Status plan_volumes(Session& session, std::vector<UndoStep>* steps) {
       continue;
     ObjectKey key{&schema::builtin_kind("", "persistentvolumes"), "",
                   std::string(name->as_string())};
-    auto volume = current_value(session, key);
+    auto volume = current_value(source, key);
     if (!volume) return volume.error();
     names.insert(key.name);
     of_volumes.push_back(plan_binding(key, *volume, &claim));
@@ -174,4 +172,4 @@ Status plan_volumes(Session& session, std::vector<UndoStep>* steps) {
   return {};
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

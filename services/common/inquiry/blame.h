@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/history/fields.h"
+#include "services/common/inquiry/fields.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 struct Blame {
   boost::json::value value;
@@ -20,4 +20,4 @@ struct Blame {
 // over.
 std::map<std::string, Blame> blame(const std::vector<Fields>& versions);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -1,18 +1,18 @@
-#include "cli/history/undo_plan.h"
+#include "services/common/undo/plan.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
 #include <set>
 
 #include "bus/kit/requests.h"
-#include "cli/history/events.h"
-#include "cli/history/points.h"
-#include "cli/history/undo_content.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/common/inquiry/events.h"
+#include "services/common/inquiry/points.h"
+#include "services/common/undo/content.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -20,8 +20,8 @@ namespace json = boost::json;
 constexpr uint64_t kMaxOperations = 512;  // of a request; the store's limit
 
 // Finds the changes of the same request: their revisions are consecutive.
-Result<Events> changes_of_request(Session& session, uint64_t revision) {
-  auto range = history_range(session);
+Result<Events> changes_of_request(Source& source, uint64_t revision) {
+  auto range = history_range(source);
   if (!range) return range.error();
   uint64_t newest = range->newest.value();
   if (revision > newest) {
@@ -33,7 +33,7 @@ Result<Events> changes_of_request(Session& session, uint64_t revision) {
   for (uint64_t r = revision - std::min(revision - 1, kMaxOperations);
        r <= std::min(newest, revision + kMaxOperations); ++r)
     around.push_back(r);
-  auto all = trace(session, around, {});
+  auto all = trace(source, around, {});
   if (!all) return all.error();
   auto own = std::find_if(all->begin(), all->end(),
                           [&](const auto& e) { return e.revision().value() == revision; });
@@ -47,25 +47,25 @@ Result<Events> changes_of_request(Session& session, uint64_t revision) {
               (!id.empty() && string_of(e->request_id()) == id && string_of(e->actor()) == actor);
     if (is) same.push_back(e.revision().value());
   }
-  return trace(session, same, {.objects = true});
+  return trace(source, same, {.objects = true});
 }
 
 // Traces without objects, which reaches farther, then reads the objects.
-Result<Events> consequences(Session& session, const Events& request) {
+Result<Events> consequences(Source& source, const Events& request) {
   std::vector<uint64_t> own, effects;
   for (const kit::EventView& e : request) own.push_back(e.revision().value());
-  auto all = trace(session, own, {.effects = true});
+  auto all = trace(source, own, {.effects = true});
   if (!all) return all.error();
   for (const kit::EventView& e : *all) {
     if (!std::binary_search(own.begin(), own.end(), e.revision().value()))
       effects.push_back(e.revision().value());
   }
-  return events_with_objects(session, effects);
+  return events_with_objects(source, effects);
 }
 
-Result<json::value> before_of(Session& session, const kit::EventView& e) {
+Result<json::value> before_of(Source& source, const kit::EventView& e) {
   if (e->type() == wire::EventType::Added || e->previous_object() == 0) return json::value();
-  auto before = trace(session, {e->previous_object()}, {.objects = true});
+  auto before = trace(source, {e->previous_object()}, {.objects = true});
   if (!before) return before.error();
   if (before->empty()) {
     return Error(Code::kExpired, "the version before revision " +
@@ -81,7 +81,7 @@ Result<json::value> before_of(Session& session, const kit::EventView& e) {
 }
 
 // Combines the changes of one object, oldest first, to a step.
-Result<UndoStep> step_of(Session& session, const Events& changes) {
+Result<UndoStep> step_of(Source& source, const Events& changes) {
   const kit::EventView& first = changes.front();
   ChangedObject t;
   t.key = {first.kind(), string_of(first->namespace_()), string_of(first->name())};
@@ -95,11 +95,11 @@ Result<UndoStep> step_of(Session& session, const Events& changes) {
                                      std::to_string(changes.back().revision().value()) +
                                      " were pruned; the change can't be undone");
   }
-  auto before = before_of(session, first);
+  auto before = before_of(source, first);
   if (!before) return before.error();
   t.before = *std::move(before);
   t.after = value_of(changes.back());
-  auto now = current_value(session, t.key);
+  auto now = current_value(source, t.key);
   if (!now) return now.error();
   t.now = *std::move(now);
   return plan_step(t);
@@ -119,12 +119,13 @@ std::map<std::string, Revision> deleted_namespaces(const Events& request) {
 }
 
 // The content isn't taken from the effects of the request: a timer ends a chain of causes.
-Status add_content(Session& session, const std::map<std::string, Revision>& namespaces,
+Status add_content(Source& source, const std::map<std::string, Revision>& namespaces,
                    std::vector<UndoStep>* steps) {
   for (const auto& [name, revision] : namespaces) {
     ObjectKey key{&schema::builtin_kind("", "namespaces"), "", name};
-    if (auto now = session.get(key); now && now->terminating()) continue;  // its step says so
-    auto content = plan_content(session, key, revision);
+    if (auto now = read_object(source, key); now && now->terminating())
+      continue;  // its step says so
+    auto content = plan_content(source, key, revision);
     if (!content) return content.error();
     steps->insert(steps->end(), content->begin(), content->end());
   }
@@ -132,7 +133,7 @@ Status add_content(Session& session, const std::map<std::string, Revision>& name
 }
 
 // Inserts the rollout history before the workloads, whose controllers would start a new one.
-Status add_rollouts(Session& session, const std::map<std::string, Revision>& deleted,
+Status add_rollouts(Source& source, const std::map<std::string, Revision>& deleted,
                     UndoPlan* plan) {
   std::set<std::string> namespaces;
   for (const UndoStep& step : plan->steps) namespaces.insert(step.key.ns);
@@ -143,7 +144,7 @@ Status add_rollouts(Session& session, const std::map<std::string, Revision>& del
   };
   for (const std::string& name : namespaces) {
     bool whole = deleted.contains(name);
-    auto steps = plan_rollouts(session, {&schema::builtin_kind("", "namespaces"), "", name},
+    auto steps = plan_rollouts(source, {&schema::builtin_kind("", "namespaces"), "", name},
                                whole ? deleted.at(name) : plan->request.front().revision(), whole,
                                plan->steps);
     if (!steps) return steps.error();
@@ -185,9 +186,9 @@ Status add_operation(const UndoStep& step, wire::RequestT* request) {
 
 }  // namespace
 
-Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
+Result<UndoPlan> plan_undo(Source& source, uint64_t revision) {
   UndoPlan out;
-  auto request = changes_of_request(session, revision);
+  auto request = changes_of_request(source, revision);
   if (!request) return request.error();
   out.request = *std::move(request);
   std::vector<Events> objects;  // in order of their first change
@@ -209,7 +210,7 @@ Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
       out.consequences.push_back({e, handling});
     }
   }
-  auto effects = consequences(session, out.request);
+  auto effects = consequences(source, out.request);
   if (!effects) return effects.error();
   for (const kit::EventView& e : *effects) {
     std::string handling = handled_elsewhere(e, false);
@@ -220,14 +221,14 @@ Result<UndoPlan> plan_undo(Session& session, uint64_t revision) {
     }
   }
   for (const auto& changes : objects) {
-    auto step = step_of(session, changes);
+    auto step = step_of(source, changes);
     if (!step) return step.error();
     out.conflicts |= !step->conflicts.empty();
     out.steps.push_back(*std::move(step));
   }
-  if (Status s = add_content(session, namespaces, &out.steps); !s) return s.error();
-  if (Status s = plan_volumes(session, &out.steps); !s) return s.error();
-  if (Status s = add_rollouts(session, namespaces, &out); !s) return s.error();
+  if (Status s = add_content(source, namespaces, &out.steps); !s) return s.error();
+  if (Status s = plan_volumes(source, &out.steps); !s) return s.error();
+  if (Status s = add_rollouts(source, namespaces, &out); !s) return s.error();
   out.steps = ordered(std::move(out.steps));
   return out;
 }
@@ -249,4 +250,4 @@ Result<wire::RequestT> request_of(const UndoPlan& plan, uint64_t revision) {
   return request;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -1,8 +1,9 @@
-#include "cli/objects/object_reads.h"
+#include "services/common/inquiry/object_reads.h"
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 wire::RequestT read_request(wire::Verb verb, const Selection& s, Revision revision) {
@@ -18,12 +19,12 @@ wire::RequestT read_request(wire::Verb verb, const Selection& s, Revision revisi
   return request;
 }
 
-Result<std::vector<Object>> read_names(Session& session, const Selection& s, Revision revision) {
+Result<std::vector<Object>> read_names(Source& source, const Selection& s, Revision revision) {
   std::vector<Object> out;
   for (const std::string& name : s.names) {
     wire::RequestT request = read_request(wire::Verb::Get, s, revision);
     request.operations[0]->name = name;
-    auto answer = session.call(std::move(request));
+    auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     auto object = object_in(*answer, *s.kind, answer->outcome().object());
     if (!object) return object.error();
@@ -43,10 +44,20 @@ Result<Object> object_in(const kit::Answer& answer, const schema::KindInfo& kind
   return *std::move(object);
 }
 
-Result<std::vector<Object>> read_objects(Session& session, const Selection& s,
+std::string display_name(const schema::KindInfo& kind, std::string_view name) {
+  return kind.singular + (kind.group.empty() ? "" : "." + kind.group) + "/" + printable(name);
+}
+
+Result<Object> read_object(Source& source, const ObjectKey& key) {
+  auto objects = read_names(source, {key.kind, key.ns, {key.name}}, Revision());
+  if (!objects) return objects.error();
+  return std::move(objects->front());
+}
+
+Result<std::vector<Object>> read_objects(Source& source, const Selection& s,
                                          const std::string& labels, const std::string& fields,
                                          Revision revision) {
-  if (!s.names.empty()) return read_names(session, s, revision);
+  if (!s.names.empty()) return read_names(source, s, revision);
   std::vector<Object> out;
   std::string token;
   do {
@@ -54,7 +65,7 @@ Result<std::vector<Object>> read_objects(Session& session, const Selection& s,
     request.operations[0]->label_selector = labels;
     request.operations[0]->field_selector = fields;
     request.operations[0]->continue_token = token;
-    auto answer = session.call(std::move(request));
+    auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     const auto* items = answer->outcome().items();
     for (size_t i = 0; items && i < items->size(); ++i) {
@@ -67,4 +78,4 @@ Result<std::vector<Object>> read_objects(Session& session, const Selection& s,
   return out;
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

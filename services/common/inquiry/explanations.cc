@@ -1,13 +1,13 @@
-#include "cli/history/explanations.h"
+#include "services/common/inquiry/explanations.h"
 
 #include <boost/json.hpp>
 
-#include "cli/history/events.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/member.h"
+#include "services/common/inquiry/events.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 namespace {
 
 namespace json = boost::json;
@@ -92,4 +92,4 @@ std::vector<std::string> explanations_of(const kit::EventView& event) {
   return explanations_of(kind->resource, value_of(event, true));
 }
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

@@ -7,7 +7,7 @@
 
 #include "bus/kit/feed.h"
 
-namespace kubus::cli {
+namespace kubus::inquiry {
 
 // "42  2026-11-23T05:00:00Z  modified  pods/default/web  by scheduler  spec.nodeName,
 // status.conditions"
@@ -25,4 +25,4 @@ std::string time_text(const kit::EventView& event);
 // Revision, time, type, actor, user, cause, kind, namespace, name, changed, object.
 boost::json::object event_json(const kit::EventView& event, bool with_object);
 
-}  // namespace kubus::cli
+}  // namespace kubus::inquiry

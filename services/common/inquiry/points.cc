@@ -1,0 +1,88 @@
+#include "services/common/inquiry/points.h"
+
+#include <charconv>
+
+#include "schemas/bus/envelope_generated.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/duration.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/replay/lane_source.h"
+
+namespace kubus::inquiry {
+namespace {
+
+constexpr int64_t kNanosPerMicro = 1'000;
+
+Result<Revision> revision_at(Source& source, int64_t time_ns) {
+  auto answer = source.call(replay::revision_at_request(time_ns));
+  if (!answer) return answer.error();
+  return Revision(answer->outcome().revision());
+}
+
+}  // namespace
+
+Result<Point> parse_point(const std::string& option, const std::string& text, int64_t now_ns) {
+  Point out;
+  if (text.empty()) return out;
+  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out.revision);
+  if (code == std::errc() && end == text.data() + text.size() && out.revision != 0) return out;
+  out.revision = 0;
+  std::string_view age = text;
+  if (age.starts_with('-')) age.remove_prefix(1);
+  if (auto length = parse_duration(age)) {
+    out.time_ns = now_ns - length->count();
+  } else if (auto time = codec::parse_micro_time(text)) {
+    out.time_ns = *time * kNanosPerMicro;
+  } else {
+    return Error(Code::kBadRequest,
+                 option +
+                     " takes a revision (1200), a time (2026-11-23T05:00:00Z) or "
+                     "an age (-10m), not \"" +
+                     text + "\"");
+  }
+  return out;
+}
+
+// Nothing follows the last revision, and the answer has the bounds of the history.
+Result<HistoryRange> history_range(Source& source, const bus::LaneId& lane) {
+  auto answer = source.call(replay::history_request(lane, Revision(UINT64_MAX)));
+  if (!answer) return answer.error();
+  return HistoryRange{Revision(answer->outcome().oldest()), Revision(answer->outcome().revision())};
+}
+
+Result<Revision> revision_of(Source& source, const Point& point, const bus::LaneId& lane) {
+  if (point.revision == 0) {
+    auto found = revision_at(source, point.time_ns);
+    if (found) return found;
+    // The store refuses times before the first change.
+    auto began = time_of(source, Revision(1));
+    return began && *began > point.time_ns ? Result<Revision>(Revision()) : found;
+  }
+  auto range = history_range(source, lane);
+  if (!range) return range.error();
+  std::string shown = "revision " + std::to_string(point.revision);
+  if (Revision(point.revision) > range->newest) {
+    return Error(Code::kBadRequest, shown + " is in the future; the newest is " +
+                                        std::to_string(range->newest.value()));
+  }
+  if (Revision(point.revision) < range->oldest) {
+    return Error(Code::kExpired, shown + " was compacted; the history starts at revision " +
+                                     std::to_string(range->oldest.value()));
+  }
+  return Revision(point.revision);
+}
+
+Result<int64_t> time_of(Source& source, Revision revision) {
+  if (!revision) return 0;
+  auto answer = source.call(replay::history_request({}, Revision(revision.value() - 1)));
+  if (!answer) return answer.error().code == Code::kExpired ? Result<int64_t>(0) : answer.error();
+  const auto* events = answer->outcome().events();
+  const auto* bytes = events && events->size() > 0 ? events->Get(0)->bytes() : nullptr;
+  auto event = bytes ? kit::EventView::from(answer->payload().part({bytes->data(), bytes->size()}),
+                                            source.kinds())
+                     : std::nullopt;
+  if (!event || event->revision() != revision) return 0;
+  return event->event().time();
+}
+
+}  // namespace kubus::inquiry

@@ -1,0 +1,2 @@
+optimize_less()
+component(undo DEPS kubus_inquiry kubus_patch fmt::fmt)
