@@ -133,6 +133,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
                                .tunnel = given.text("tunnel"),
                                .services_lost = [&] { proxy->on_rules_lost(); },
                                .tables_lost = [&] { warn(lan.restore()); }});
+  restore();  // a firewall may have removed the rules before anything watched them
   return host.run();
 }
 

@@ -30,7 +30,8 @@ std::string pod_nat_name(const std::string& name) {
 // Runs on a worker thread, while the loop doesn't touch it.
 class Upkeep::Check {
  public:
-  explicit Check(UpkeepOptions given) : options(std::move(given)) {}
+  explicit Check(UpkeepOptions given)
+      : options(std::move(given)), had_services_(has_rules(options.mode, options.name)) {}
 
   void run() {
     services_lost = tables_lost = false;
@@ -108,7 +109,7 @@ class Upkeep::Check {
   int reads_left_ = 1;
   std::string pod_nat_, written_;  // commands
   std::string listed_;             // the kernel's text of `written_`
-  bool had_services_ = false;
+  bool had_services_;
 };
 
 Upkeep::Upkeep(const bus::Ports& ports, UpkeepOptions options)

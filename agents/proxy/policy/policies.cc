@@ -40,6 +40,7 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
   };
   restore();
   if (Status s = nftables_.watch(host.loop(), table); !s) ports.log.warn(s.error().message);
+  restore();  // a firewall may have removed the rules before the watch began
   enforcer_ = std::make_unique<Enforcer>(
       ports, nftables_,
       EnforcerOptions{
