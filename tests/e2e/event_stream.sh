@@ -79,6 +79,8 @@ kubus backup "$work/backup" >/dev/null
 kubus down >/dev/null
 kubus restore "$work/backup" --replace >/dev/null
 kubus up >/dev/null
-first=$(kubus get events -n kube-system --field-selector reason=Restored -o json | jq -r '.items[0].metadata.resourceVersion')
+restored() { kubus get events -n kube-system --field-selector reason=Restored "$@"; }
+eventually 20 "was restored" restored
+first=$(restored -o json | jq -r '.items[0].metadata.resourceVersion')
 eventually 30 "revisions $first to" kubus stream status
 say "ok"

@@ -63,6 +63,7 @@ start() {
 }
 
 say "follows a lane while the store is killed, and resumes"
+rests
 last=$(kubus events -o line | tail -n 1 | awk '{print $1}')
 readers=()
 for language in node python go; do

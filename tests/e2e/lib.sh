@@ -10,10 +10,12 @@ export KUBUS_SERVICE=off
 
 kubus() { "$bin/kubus" "$@"; }
 rest=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/rest.py
+# Waits until only periodic writes remain. `kubus up` returns before the controllers have written their first objects.
+rests() { "$rest" "$bin/kubus"; }
 # Ends every test. One that has passed fails if its cluster is still running and doesn't come to rest.
 cleanup() {
   local rc=$?
-  if ((rc == 0)) && is_running "$KUBUS_STATE"; then "$rest" "$bin/kubus" || rc=1; fi
+  if ((rc == 0)) && is_running "$KUBUS_STATE"; then rests || rc=1; fi
   if ((rc != 0)); then
     for log in "$KUBUS_STATE"/logs/*.log; do
       printf '== %s\n' "$log"

@@ -14,6 +14,7 @@ follow() { (cd "$work/subscribe" && node subscribe.js --credentials "$KUBUS_STAT
 create() { printf 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: %s\n' "$1" | kubus apply -f - >/dev/null; }
 
 say "follows while the store and the bus are killed"
+rests
 last=$(kubus events -o line | tail -n 1 | awk '{print $1}')
 follow --after "$last" --once 8 >"$work/first.txt" &
 reader=$!
