@@ -1,0 +1,90 @@
+#include "services/common/inquiry/people.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <ctime>
+
+#include "schemas/bus/event_generated.h"
+
+namespace kubus::inquiry {
+namespace {
+
+struct People : ::testing::Test {
+  People() {
+    e.type = wire::EventType::Modified;
+    e.group = "apps";
+    e.resource = "deployments";
+    e.namespace_ = "shop";
+    e.name = "web";
+    e.actor = "controllers";
+  }
+  kit::EventView event() const {
+    flatbuffers::FlatBufferBuilder b;
+    b.Finish(wire::CreateEvent(b, &e));
+    return kit::EventView::from(Payload::copy_of({b.GetBufferPointer(), b.GetSize()}),
+                                schema::builtin_registry())
+        .value();
+  }
+  wire::EventT e;
+};
+
+TEST_F(People, AreToldFromProgramsAndComponents) {
+  EXPECT_EQ(author_of("gateway", "bob"), Author::kPerson);
+  EXPECT_EQ(author_of("admin", ""), Author::kPerson);
+  EXPECT_EQ(author_of("gateway", "system:serviceaccount:shop:ci"), Author::kProgram);
+  EXPECT_EQ(author_of("user:shipper", ""), Author::kProgram);
+  EXPECT_EQ(author_of("gateway", "system:node:n1"), Author::kSystem);
+  for (const char* actor : {"gateway", "store", "controllers", "kubelet:n1", ""})
+    EXPECT_EQ(author_of(actor, ""), Author::kSystem) << actor;
+  EXPECT_EQ(author_name("gateway", "bob\x1b"), "bob\\u001b");
+  EXPECT_EQ(author_name("gateway", "system:serviceaccount:shop:ci"), "serviceaccount:shop:ci");
+  EXPECT_EQ(author_name("kubelet:n1", ""), "kubelet:n1");
+}
+
+TEST_F(People, CanTypeTheNames) {
+  EXPECT_EQ(typed_name(event(), "shop"), "deployment/web");
+  EXPECT_EQ(typed_name(event(), "default"), "deployment/web -n shop");
+  const schema::Registry& kinds = schema::builtin_registry();
+  for (const schema::KindInfo* kind : kinds.kinds()) {
+    if (!kind->stored) continue;
+    std::string name = typed_name(*kind, "x");
+    EXPECT_EQ(kinds.by_user_word(name.substr(0, name.find('/'))), kind) << name;
+  }
+}
+
+TEST_F(People, ReadShortTimes) {
+  ::setenv("TZ", "TEST-2", 1);
+  ::tzset();
+  constexpr int64_t kSecond = 1'000'000'000, kHour = 3600 * kSecond;
+  EXPECT_EQ(short_time(kHour + kSecond, 21 * kHour), "03:00:01");
+  EXPECT_EQ(short_time(kHour, 22 * kHour), "1970-01-01 03:00:00");
+  EXPECT_EQ(time_ago(kHour, 0), "just now");
+  EXPECT_EQ(time_ago(0, 119 * kSecond), "119 seconds ago");
+  EXPECT_EQ(time_ago(0, 120 * kSecond), "2 minutes ago");
+  EXPECT_EQ(time_ago(0, 72 * kHour), "3 days ago");
+}
+
+TEST_F(People, MakeNoRoutineChanges) {
+  e.changed = {"status.replicas", "status.conditions[type=Available].status"};
+  EXPECT_EQ(routine_of(event()), Routine::kStatus);
+  e.user = "bob";
+  EXPECT_FALSE(is_routine(event()));
+  e.user = "";
+  e.changed.emplace_back("…");
+  EXPECT_FALSE(is_routine(event()));
+  e.subresource = "status";
+  EXPECT_TRUE(is_routine(event()));
+  e.changed = {"spec.replicas", "status.replicas"};
+  EXPECT_FALSE(is_routine(event()));
+
+  e.group = "coordination.k8s.io";
+  e.resource = "leases";
+  e.changed = {"spec.renewTime"};
+  EXPECT_EQ(routine_of(event()), Routine::kLeaseRenewal);
+  e.changed.emplace_back("spec.holderIdentity");
+  EXPECT_FALSE(is_routine(event()));
+}
+
+}  // namespace
+}  // namespace kubus::inquiry
