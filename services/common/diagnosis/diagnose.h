@@ -1,0 +1,34 @@
+// Finds what is wrong in a state: at most one finding for each subject. The subject of a Pod's
+// trouble is its workload. Normal transients are no findings. Pure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "services/common/diagnosis/finding.h"
+#include "services/common/diagnosis/view.h"
+
+namespace kubus::diagnosis {
+
+// Returns the finding about an object of any kind. For a Pod, ReplicaSet or Job that belongs to a
+// workload, it covers only that part.
+std::optional<Finding> diagnose(View& view, const Object& subject);
+
+// Returns the finding that the object has in the list of all problems: none for a part of a
+// workload, and none that is a consequence of another.
+std::optional<Finding> diagnose_for_list(View& view, const Object& subject);
+
+// Returns that list for a namespace, ordered by namespace, kind and name. `ns` "": for all
+// namespaces and the cluster-scoped kinds.
+std::vector<Finding> diagnose_all(View& view, std::string_view ns);
+
+// The kinds that diagnose_all() checks.
+const std::vector<const schema::KindInfo*>& subject_kinds();
+
+// Returns the workload that the object is a part of, such as a Pod's Deployment; else the object.
+Object workload_of(View& view, const Object& object);
+
+// Returns the key of the Problem that records a subject's finding.
+ObjectKey problem_key(const ObjectKey& subject);
+
+}  // namespace kubus::diagnosis

@@ -1,0 +1,69 @@
+// What is wrong with one subject.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "schemas/lib/object.h"
+
+namespace kubus::diagnosis {
+
+// If the Pods of a workload have several of these, the first is reported.
+enum class Reason : uint8_t {
+  kOutOfMemory,       // a container was killed for its memory
+  kCrashing,          // a container ends again and again, or its program can't be started
+  kImageUnavailable,  // the image can't be pulled, or its name is invalid
+  kConfigMissing,     // a ConfigMap, a Secret or one of their keys
+  kVolumeMissing,     // a claim, its volume or its StorageClass
+  kCannotStart,       // any other obstacle on the node: sandbox, mount, security context
+  kUnschedulable,
+  kNodeLost,  // of a node, and of a workload with Pods on it
+  kProbeFailing,
+  kPodFailed,  // a Pod has ended for good: it was evicted or rejected, or exited with an error
+  kDeletionStuck,
+  kQuotaExceeded,
+  kPodsRefused,  // the API refuses the Pods for another reason than a quota
+  kRolloutStuck,
+  kJobFailed,
+  kNoBackends,
+  kNodeNotReady,
+  kNodeFull,  // memory, disk or process IDs
+  kCertificateExpiring,
+  kCertificateExpired,
+};
+
+// "OutOfMemory": the reason as Problems and JSON output name it.
+std::string_view name_of(Reason reason);
+// Whether the reason is one of those that alternate in a loop of restarts.
+bool is_restart_reason(std::string_view name);
+
+struct Finding {
+  ObjectKey subject;
+  Reason reason = Reason::kCrashing;
+  // Sentences without a final period. They name no other object.
+  std::string impact;     // "2 of 3 Pods have crashed 4 times"
+  std::string remaining;  // "One old Pod still serves"; may be empty
+  // Both without counters, as a Problem has them: "Some Pods crash. Old Pods still serve"
+  std::string summary;
+  int64_t start = 0;  // Unix seconds
+
+  // ---- Witnesses, for explanations. Each may be empty. Texts are not escaped. ----
+  Object pod;  // the oldest Pod that has this reason
+  std::string container;
+  Object working_pod;  // the newest Pod of the workload that works
+  // What the kubelet, scheduler or store reported: "exit code 1", "exceeded quota: team, …"
+  std::string message;
+  std::optional<ObjectKey> missing;  // doesn't exist, or lacks `missing_key`
+  std::string missing_key;
+  // Another object that is involved: the claim, quota, node, Job, or the workload of a Service.
+  std::optional<ObjectKey> related;
+  // It only follows from the finding of `related`, whose witnesses it has.
+  bool consequence = false;
+
+  // "2 of 3 Pods have crashed 4 times. One old Pod still serves"
+  std::string text() const { return remaining.empty() ? impact : impact + ". " + remaining; }
+};
+
+}  // namespace kubus::diagnosis
