@@ -149,27 +149,4 @@ UndoStep without_rollouts(ObjectKey key, const std::string& why) {
   return step;
 }
 
-Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
-  std::vector<UndoStep> of_volumes;
-  std::set<std::string> names;
-  for (UndoStep& claim : *steps) {
-    const json::value* name = member(member(&claim.body, "spec"), "volumeName");
-    if (claim.action != UndoStep::Action::kCreate || name == nullptr ||
-        claim.key.kind->resource != "persistentvolumeclaims")
-      continue;
-    ObjectKey key{&schema::builtin_kind("", "persistentvolumes"), "",
-                  std::string(name->as_string())};
-    auto volume = current_value(source, key);
-    if (!volume) return volume.error();
-    names.insert(key.name);
-    of_volumes.push_back(plan_binding(key, *volume, &claim));
-  }
-  // Creating a deleted volume's object again wouldn't bring back its data.
-  std::erase_if(*steps, [&](const UndoStep& s) {
-    return s.key.kind->resource == "persistentvolumes" && names.contains(s.key.name);
-  });
-  steps->insert(steps->end(), of_volumes.begin(), of_volumes.end());
-  return {};
-}
-
 }  // namespace kubus::inquiry

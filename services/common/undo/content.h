@@ -23,7 +23,4 @@ Result<std::vector<UndoStep>> plan_rollouts(Source& source, const ObjectKey& ns,
 // Returns a step that only reports the loss of rollout history. The workload returns without it.
 UndoStep without_rollouts(ObjectKey key, const std::string& why);
 
-// Binds the claims that `steps` create to their former volumes, or marks their data as lost.
-Status plan_volumes(Source& source, std::vector<UndoStep>* steps);
-
 }  // namespace kubus::inquiry

@@ -11,6 +11,7 @@
 #include "services/common/inquiry/events.h"
 #include "services/common/inquiry/points.h"
 #include "services/common/undo/content.h"
+#include "services/common/undo/volumes.h"
 
 namespace kubus::inquiry {
 namespace {

@@ -18,19 +18,6 @@ namespace {
 namespace json = boost::json;
 using codec::member;
 
-std::string metadata_text(const json::value& v, std::string_view key) {
-  return string_in(member(&v, "metadata"), key);
-}
-
-// Removes the members `keys` of the object at `path`, if there is one.
-void erase_members(json::value* v, std::initializer_list<std::string_view> path,
-                   std::initializer_list<std::string_view> keys) {
-  for (std::string_view step : path)
-    v = v && v->is_object() ? v->get_object().if_contains(step) : nullptr;
-  if (v == nullptr || !v->is_object()) return;
-  for (std::string_view key : keys) v->get_object().erase(key);
-}
-
 bool has_controller(const json::value& object) {
   return std::ranges::any_of(array_in(value_in(object, "metadata"), "ownerReferences"),
                              [](const json::value& owner) { return flag_in(owner, "controller"); });
@@ -47,12 +34,6 @@ bool all_changed(const kit::EventView& e, F&& f) {
     return false;
   return std::all_of(e->changed()->begin(), e->changed()->end(),
                      [&](const auto* path) { return f(text_of(path)); });
-}
-
-UndoStep nothing(UndoStep step, std::string why) {
-  step.action = UndoStep::Action::kNothing;
-  step.note = std::move(why);
-  return step;
 }
 
 // The store creates them with each namespace.
@@ -90,6 +71,24 @@ json::value recreated(const json::value& before, const schema::KindInfo& kind) {
 }
 
 }  // namespace
+
+std::string metadata_text(const json::value& v, std::string_view key) {
+  return string_in(member(&v, "metadata"), key);
+}
+
+void erase_members(json::value* v, std::initializer_list<std::string_view> path,
+                   std::initializer_list<std::string_view> keys) {
+  for (std::string_view step : path)
+    v = v && v->is_object() ? v->get_object().if_contains(step) : nullptr;
+  if (v == nullptr || !v->is_object()) return;
+  for (std::string_view key : keys) v->get_object().erase(key);
+}
+
+UndoStep nothing(UndoStep step, std::string why) {
+  step.action = UndoStep::Action::kNothing;
+  step.note = std::move(why);
+  return step;
+}
 
 std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   std::string_view resource = text_of(e->resource());
@@ -179,34 +178,6 @@ bool returns_with_owner(const schema::KindInfo& kind, const json::value& object)
     if (kind.resource == resource) return has_controller(object);
   }
   return false;
-}
-
-UndoStep plan_binding(const ObjectKey& key, const json::value& volume, UndoStep* claim) {
-  UndoStep step;
-  step.key = key;
-  const json::value* spec = member(&volume, "spec");
-  const json::value* holder = member(spec, "claimRef");
-  bool taken = holder != nullptr && (string_in(holder, "namespace") != claim->key.ns ||
-                                     string_in(holder, "name") != claim->key.name);
-  bool deleted =
-      volume.is_null() || !metadata_text(volume, "deletionTimestamp").empty() ||
-      (holder != nullptr && string_in(spec, "persistentVolumeReclaimPolicy") == "Delete");
-  erase_members(&claim->body, {"metadata", "annotations"},
-                {"pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
-                 "volume.kubernetes.io/selected-node"});
-  if (deleted || taken) {
-    erase_members(&claim->body, {"spec"}, {"volumeName"});
-    claim->lost = true;
-    claim->note = "the data of its volume " + key.name + " doesn't return";
-    return nothing(std::move(step),
-                   taken ? "another claim has it now" : "it was deleted with its claim");
-  }
-  if (holder == nullptr) return nothing(std::move(step), "it is free");
-  step.action = UndoStep::Action::kPatch;
-  step.uid = metadata_text(volume, "uid");
-  step.body = json::parse(R"({"spec":{"claimRef":{"uid":null,"resourceVersion":null}}})");
-  step.changes = {{"spec.claimRef.uid", json::value(string_in(holder, "uid")), std::nullopt}};
-  return step;
 }
 
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {

@@ -36,14 +36,17 @@ struct UndoStep {
 
 UndoStep plan_step(const ChangedObject& object);
 
+// Returns the step without its action.
+UndoStep nothing(UndoStep step, std::string why);
+std::string metadata_text(const boost::json::value& v, std::string_view key);
+// Removes the members `keys` of the object at `path`, if there is one.
+void erase_members(boost::json::value* v, std::initializer_list<std::string_view> path,
+                   std::initializer_list<std::string_view> keys);
+
 // Returns whether the object is a Job or Pod that has run to its end.
 bool has_finished(const schema::KindInfo& kind, const boost::json::value& object);
 // Returns whether the object's controller creates it again.
 bool returns_with_owner(const schema::KindInfo& kind, const boost::json::value& object);
-
-// Returns the step that frees a volume for its former claim, which `claim` creates again. If the
-// volume is gone or taken, changes `claim` to get a new one. `volume`: its current value, or null.
-UndoStep plan_binding(const ObjectKey& key, const boost::json::value& volume, UndoStep* claim);
 
 // Orders the steps by dependency: creations first, deletions last. Objects that come and go with
 // their namespace need no step.

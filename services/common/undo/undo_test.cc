@@ -4,6 +4,7 @@
 
 #include "services/common/undo/revert.h"
 #include "services/common/undo/step.h"
+#include "services/common/undo/volumes.h"
 
 namespace kubus::inquiry {
 namespace {
