@@ -266,7 +266,7 @@ bool is_derived(const Object& object, const Place& place) {
   const std::string& kind = object.kind().kind;
   if (kind == "ServiceAccount") return object.name() == "default";
   if (kind == "ConfigMap") return object.name() == "kube-root-ca.crt";
-  if (kind == "Event" || kind == "AddressSet") return true;
+  if (kind == "Event" || kind == "AddressSet" || kind == "Problem") return true;
   return is_ours(object, place) && (has_owner(object) || kind == "Endpoints");
 }
 

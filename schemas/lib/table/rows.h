@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object.h"
 
@@ -39,27 +40,6 @@ class Row {
   const Object& object_;
   int64_t now_;
   json::array& cells_;
-};
-
-// Reads a field of a table that may be absent: get(pod.status(), &PodStatus::phase).
-template <class T, class Value>
-Value get(const T* table, Value (T::*field)() const) {
-  return table != nullptr ? (table->*field)() : Value();
-}
-
-// The elements of a FlatBuffers vector; none if the field is absent.
-template <class List>
-class Elements {
- public:
-  explicit Elements(const List* list) : list_(list) {}
-  auto begin() const { return list_ ? list_->begin() : typename List::const_iterator(); }
-  auto end() const { return list_ ? list_->end() : typename List::const_iterator(); }
-  size_t size() const { return list_ ? list_->size() : 0; }
-  bool empty() const { return size() == 0; }
-  auto operator[](size_t i) const { return list_->Get(static_cast<uint32_t>(i)); }
-
- private:
-  const List* list_;
 };
 
 std::string or_none(std::string s);

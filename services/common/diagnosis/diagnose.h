@@ -8,6 +8,10 @@
 #include "services/common/diagnosis/finding.h"
 #include "services/common/diagnosis/view.h"
 
+namespace kubus::problems::v1 {
+struct ProblemSpec;
+}
+
 namespace kubus::diagnosis {
 
 // Returns the finding about an object of any kind. For a Pod, ReplicaSet or Job that belongs to a
@@ -27,8 +31,12 @@ const std::vector<const schema::KindInfo*>& subject_kinds();
 
 // Returns the workload that the object is a part of, such as a Pod's Deployment; else the object.
 Object workload_of(View& view, const Object& object);
+// Returns the uid of the workload that the object is directly a part of; "" if there is none.
+std::string_view controller_uid(const Object& object);
 
-// Returns the key of the Problem that records a subject's finding.
+// Returns the key of the Problem or ClusterProblem that records a subject's finding.
 ObjectKey problem_key(const ObjectKey& subject);
+// Returns the content of an object of either kind; may be null.
+const problems::v1::ProblemSpec* spec_of(const Object& problem);
 
 }  // namespace kubus::diagnosis

@@ -141,7 +141,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-view", kRead, "autoscaling", "horizontalpodautoscalers horizontalpodautoscalers/status"},
     {"system:aggregate-to-view", kRead, "batch", "cronjobs cronjobs/status jobs jobs/status"},
     {"system:aggregate-to-view", kRead, "discovery.k8s.io", "endpointslices"},
-    {"system:aggregate-to-view", kRead, "kubus.io", "queues queues/status"},
+    {"system:aggregate-to-view", kRead, "kubus.io", "problems queues queues/status"},
     {"system:aggregate-to-view", kRead, "metrics.k8s.io", "pods"},
     {"system:aggregate-to-view", kRead, "networking.k8s.io", "ingresses ingresses/status networkpolicies"},
     {"system:aggregate-to-view", kRead, "policy", "poddisruptionbudgets poddisruptionbudgets/status"},
