@@ -6,23 +6,24 @@
 #include "cli/command/session.h"
 #include "cli/objects/resources.h"
 #include "services/common/inquiry/events.h"
-#include "services/common/inquiry/points.h"
+#include "services/common/inquiry/spans.h"
 
 namespace kubus::cli {
 
 // Returns the only object that the arguments name. kBadRequest shows an example with `verb`.
 Result<ObjectKey> one_object(const Invocation& call, const char* verb);
-// Drops the versions up to the last pruned one and prints a note that later ones get the blame for
-// their fields. `versions`: oldest first. kExpired: nothing is left.
-Status drop_pruned(Events* versions);
+
+// Prints its lines to standard error when it is destroyed.
+struct PrintedNotes {
+  PrintedNotes() = default;
+  PrintedNotes(const PrintedNotes&) = delete;
+  ~PrintedNotes();
+  Notes lines;
+};
 
 // --at of verbs that read objects.
 void add_at_option(Options* options);
 // The revision at which everything is read, 0 without --at, and its time or the current one.
-struct ReadPoint {
-  Revision revision;
-  int64_t time_ns = 0;
-};
 Result<ReadPoint> read_point(Session& session, const Invocation& call);
 
 // The revision after which a range starts: `--since` and `--from`. The option's own revision is not

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 
 #include "bus/kit/feed.h"
 #include "cli/command/session.h"
+#include "services/common/inquiry/previous_versions.h"
 
 namespace kubus::cli {
 
@@ -26,15 +26,13 @@ class EventPrinter {
 
  private:
   std::string text_of(const kit::EventView& event);
-  // Returns the object before the event; empty if it was pruned or events have no content of it.
-  Result<Object> before(const kit::EventView& event, const std::string& key);
-  void keep(const std::string& key, const Object& object);
+  // Returns the object before a modification; empty if it was pruned or can't be read.
+  Result<Object> before(const kit::EventView& event);
 
   Session& session_;
   Output output_;
   std::string source_;
-  std::map<std::string, Object> shown_;
-  size_t shown_bytes_ = 0;
+  PreviousVersions previous_;
 };
 
 }  // namespace kubus::cli

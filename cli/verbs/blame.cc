@@ -1,6 +1,3 @@
-#include "services/common/inquiry/blame.h"
-
-#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 
@@ -9,6 +6,7 @@
 #include "cli/objects/resources.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/object_history.h"
 
 namespace kubus::cli::verb_blame {
 namespace {
@@ -28,32 +26,14 @@ std::string why(const kit::EventView& e) {
   return out;
 }
 
-void print_json(const std::string& path, const json::value& value, const kit::EventView& e) {
-  json::object o{{"path", path}, {"value", value}};
-  json::object change = event_json(e, false);
-  for (const char* key : {"revision", "time", "actor", "user", "source", "cause"}) {
-    if (const json::value* v = change.if_contains(key)) o[key] = *v;
-  }
-  std::printf("%s\n", json::serialize(o).c_str());
-}
-
-Status print(const Invocation& call, const Events& events, const std::vector<Fields>& versions) {
-  std::string field = call.options.text("field");
-  bool as_json = call.options.text("output") == "json";
+void print_table(const std::vector<FieldOrigin>& origins) {
   std::vector<std::vector<std::string>> rows = {
       {"REVISION", "TIME", "BY", "BECAUSE OF", "FIELD", "VALUE"}};
-  size_t found = 0;
-  for (const auto& [path, b] : blame(versions)) {
-    if (!within(path, field)) continue;
-    ++found;
-    const kit::EventView& e = events[b.version];
-    if (as_json) print_json(path, b.value, e);
+  for (const auto& [path, value, e] : origins) {
     rows.push_back({std::to_string(e.revision().value()), time_text(e), actor_of(e), why(e), path,
-                    json::serialize(b.value)});
+                    json::serialize(value)});
   }
-  if (found == 0) return Error(Code::kNotFound, "the object has no field " + field);
-  if (!as_json) std::printf("%s", align(rows).c_str());
-  return {};
+  std::printf("%s", align(rows).c_str());
 }
 
 Status run(const Invocation& call) {
@@ -67,23 +47,17 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();
-  VersionRange range;
-  range.to = at->revision;
-  auto events = versions_of(**session, *key, range);
-  if (!events) return events.error();
-  std::reverse(events->begin(), events->end());
-  if (Status s = drop_pruned(&*events); !s) return s;
-  std::vector<Fields> versions;
-  for (const kit::EventView& e : *events)
-    versions.push_back(fields_of(*key->kind->type, value_of(e)));
-  std::string name = display_name(*key->kind, key->name);
-  if (versions.empty()) return Error(Code::kNotFound, name + " didn't exist then");
-  if (versions.back().empty()) {
-    return Error(Code::kNotFound, name + " was deleted at revision " +
-                                      std::to_string(events->back().revision().value()) +
-                                      "; use --at with an earlier one");
+  PrintedNotes notes;
+  auto origins =
+      origins_of(**session, *key, at->revision, call.options.text("field"), &notes.lines);
+  if (!origins) return origins.error();
+  if (output == "table") {
+    print_table(*origins);
+    return {};
   }
-  return print(call, *events, versions);
+  for (const FieldOrigin& origin : *origins)
+    std::printf("%s\n", json::serialize(origin_json(origin)).c_str());
+  return {};
 }
 
 }  // namespace

@@ -78,26 +78,11 @@ Result<std::vector<kit::EventFilter>> filters_of(const Invocation& call) {
   return out;
 }
 
-struct Span {
-  Revision after, to;
-};
-
-Result<Span> span_of(Session& session, const Invocation& call, const bus::LaneId& lane) {
-  std::string since = call.options.text("since");
-  auto to = end_at(session, "--until", call.options.text("until"), lane);
-  if (!to) return to.error();
-  if (since.empty() && call.options.flag("follow")) return Span{*to, *to};
-  auto range = history_range(session, lane);
-  if (!range) return range.error();
-  if (since.empty()) return Span{range->oldest, *to};
-  auto after = start_after(session, "--since", since, lane);
-  if (!after) return after.error();
-  if (*after < range->oldest) {
-    return Error(Code::kExpired, "the events after revision " + std::to_string(after->value()) +
-                                     " were compacted; the history starts after revision " +
-                                     std::to_string(range->oldest.value()));
-  }
-  return Span{*after, *to};
+Result<EventSpan> span_of(Session& session, const Invocation& call, const bus::LaneId& lane) {
+  PrintedNotes notes;
+  return resolve_span(session, {"--since", call.options.text("since")},
+                      {"--until", call.options.text("until")}, call.options.flag("follow"), lane,
+                      &notes.lines);
 }
 
 Status run(const Invocation& call) {

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/fields.h"
+#include "services/common/inquiry/object_history.h"
 
 namespace kubus::cli::verb_history {
 namespace {
@@ -71,21 +71,14 @@ Status run(const Invocation& call) {
   if (!key) return key.error();
   auto session = open_session(call);
   if (!session) return session.error();
+  auto after = start_after(**session, "--since", call.options.text("since"));
+  if (!after) return after.error();
   VersionRange range;
   range.limit = static_cast<uint32_t>(call.options.number("limit"));
-  range.with_previous = true;
-  if (std::string since = call.options.text("since"); !since.empty()) {
-    auto after = start_after(**session, "--since", since);
-    if (!after) return after.error();
-    range.after = *after;
-  }
-  auto events = versions_of(**session, *key, range);
-  if (!events) return events.error();
-  std::reverse(events->begin(), events->end());
-  size_t from = 0;
-  while (from < events->size() && (*events)[from].revision() <= range.after) ++from;
-  if (range.limit != 0 && events->size() - from > range.limit) from = events->size() - range.limit;
-  return print(**session, *events, from, output);
+  range.after = *after;
+  auto history = history_of(**session, *key, range);
+  if (!history) return history.error();
+  return print(**session, history->events, history->first, output);
 }
 
 }  // namespace

@@ -1,21 +1,13 @@
-#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
-#include "schemas/bus/event_generated.h"
-#include "services/common/inquiry/blame.h"
-#include "services/common/inquiry/cause_tree.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/explanations.h"
+#include "services/common/inquiry/causes.h"
 
 namespace kubus::cli::verb_why {
 namespace {
-
-// The newest versions of the current or the last object of the name.
-constexpr uint32_t kMaxVersions = 200;
 
 void declare(Options* options) {
   add_namespace_options(options);
@@ -25,88 +17,14 @@ void declare(Options* options) {
   options->text("output,o", "FORMAT", "text, json or dot", "text");
 }
 
-Result<Events> last_versions(Session& session, const Invocation& call, const ObjectKey& key) {
+Result<CauseTree> tree_of(Session& session, const Invocation& call, const ObjectKey& key) {
   auto at = read_point(session, call);
   if (!at) return at.error();
-  VersionRange range;
-  range.limit = kMaxVersions;
-  range.to = at->revision;
-  if (std::string since = call.options.text("since"); !since.empty()) {
-    auto after = start_after(session, "--since", since);
-    if (!after) return after.error();
-    range.after = *after;
-  }
-  auto versions = versions_of(session, key, range);
-  if (!versions) return versions.error();
-  // Those before belong to a deleted object of the same name.
-  Events out;
-  for (const kit::EventView& e : *versions) {
-    out.push_back(e);
-    if (e->type() == wire::EventType::Added) break;
-  }
-  std::reverse(out.begin(), out.end());
-  return out;
-}
-
-// Returns all revisions or, with a field, those that set its current value.
-Result<std::vector<uint64_t>> revisions_about(Events versions, const ObjectKey& key,
-                                              const std::string& field) {
-  std::vector<uint64_t> out;
-  if (field.empty()) {
-    for (const kit::EventView& e : versions) out.push_back(e.revision().value());
-    return out;
-  }
-  if (Status s = require_content(*key.kind); !s) return s.error();
-  if (Status s = drop_pruned(&versions); !s) return s.error();
-  std::vector<Fields> fields;
-  for (const kit::EventView& e : versions)
-    fields.push_back(fields_of(*key.kind->type, value_of(e, true)));
-  for (const auto& [path, b] : blame(fields)) {
-    if (within(path, field)) out.push_back(versions[b.version].revision().value());
-  }
-  std::sort(out.begin(), out.end());
-  out.erase(std::unique(out.begin(), out.end()), out.end());
-  if (out.empty()) return Error(Code::kNotFound, "the object has no field " + field);
-  return out;
-}
-
-// Reading objects is expensive; only these kinds have explanations.
-bool has_explanations(const kit::EventView& e) {
-  const schema::KindInfo* kind = e.kind();
-  if (kind == nullptr) return false;
-  for (const char* resource : {"pods", "events", "deployments", "nodes"}) {
-    if (kind->resource == resource) return true;
-  }
-  return false;
-}
-
-Result<CauseTree> tree_of(Session& session, const Events& events,
-                          const std::vector<uint64_t>& about) {
-  std::vector<uint64_t> explained;
-  for (const kit::EventView& e : events) {
-    if (has_explanations(e)) explained.push_back(e.revision().value());
-  }
-  auto found = events_with_objects(session, explained);
-  if (!found) return found.error();
-  // An explanation is shown only where it changed.
-  std::map<uint64_t, std::vector<std::string>> notes;
-  std::map<std::string, std::vector<std::string>> shown;
-  for (const kit::EventView& e : *found) {
-    std::vector<std::string> now = explanations_of(e);
-    if (std::exchange(shown[target_of(e)], now) != now)
-      notes[e.revision().value()] = std::move(now);
-  }
-  std::vector<CauseNode> nodes;
-  std::map<std::string, uint64_t> first;
-  for (const kit::EventView& e : events) {
-    uint64_t revision = e.revision().value();
-    std::string text = std::to_string(revision) + "  " + time_text(e) + "  " + short_line(e);
-    if (std::string trigger = trigger_of(e); !trigger.empty()) text += "  (" + trigger + ")";
-    uint64_t previous = first.emplace(target_of(e), revision).first->second;
-    nodes.push_back(
-        {revision, causes_of(e), previous, std::move(text), target_of(e), notes[revision]});
-  }
-  return CauseTree(std::move(nodes), {about.begin(), about.end()});
+  auto after = start_after(session, "--since", call.options.text("since"));
+  if (!after) return after.error();
+  PrintedNotes notes;
+  return cause_tree_of(session, key, {*after, at->revision, call.options.text("field")},
+                       &notes.lines);
 }
 
 Status run(const Invocation& call) {
@@ -117,16 +35,7 @@ Status run(const Invocation& call) {
   if (!key) return key.error();
   auto session = open_session(call);
   if (!session) return session.error();
-  auto versions = last_versions(**session, call, *key);
-  if (!versions) return versions.error();
-  if (versions->empty())
-    return Error(Code::kNotFound,
-                 display_name(*key->kind, key->name) + " has no changes in that time");
-  auto about = revisions_about(*versions, *key, call.options.text("field"));
-  if (!about) return about.error();
-  auto events = trace(**session, *about, {.causes = true, .effects = true});
-  if (!events) return events.error();
-  auto tree = tree_of(**session, *events, *about);
+  auto tree = tree_of(**session, call, *key);
   if (!tree) return tree.error();
   if (output == "json") {
     std::printf("%s\n", pretty_json(tree->json()).c_str());
