@@ -13,10 +13,31 @@ namespace {
 
 constexpr int64_t kNanosPerMicro = 1'000;
 
+// Every reader may ask about this lane: it has only the events that they may watch.
+bus::LaneId readable_lane() {
+  return {"", "", "*", "", ""};
+}
+
+// Stores of earlier releases have no filtered lanes, and serve during an upgrade.
+bool is_from_earlier_store(const Result<kit::Answer>& answer) {
+  return !answer && answer.error().message == "the lane is malformed";
+}
+
+wire::RequestT point_request(const Point& point) {
+  wire::RequestT request = replay::history_request(readable_lane(), Revision());
+  request.operations[0]->verb = wire::Verb::Heads;
+  request.operations[0]->revision = point.revision;
+  request.operations[0]->at_time = point.time_ns;
+  return request;
+}
+
 Result<Revision> revision_at(Source& source, int64_t time_ns) {
-  auto answer = source.call(replay::revision_at_request(time_ns));
-  if (!answer) return answer.error();
-  return Revision(answer->outcome().revision());
+  auto answer = source.call(point_request({.time_ns = time_ns}));
+  if (answer) return Revision(answer->outcome().head());
+  if (!is_from_earlier_store(answer)) return answer.error();
+  auto listed = source.call(replay::revision_at_request(time_ns));
+  if (!listed) return listed.error();
+  return Revision(listed->outcome().revision());
 }
 
 }  // namespace
@@ -45,19 +66,17 @@ Result<Point> parse_point(const std::string& option, const std::string& text, in
 
 // Nothing follows the last revision, and the answer has the bounds of the history.
 Result<HistoryRange> history_range(Source& source, const bus::LaneId& lane) {
-  auto answer = source.call(replay::history_request(lane, Revision(UINT64_MAX)));
+  auto ask = [&](const bus::LaneId& of) {
+    return source.call(replay::history_request(of, Revision(UINT64_MAX)));
+  };
+  auto answer = ask(lane == bus::LaneId() ? readable_lane() : lane);
+  if (is_from_earlier_store(answer)) answer = ask({});
   if (!answer) return answer.error();
   return HistoryRange{Revision(answer->outcome().oldest()), Revision(answer->outcome().revision())};
 }
 
 Result<Revision> revision_of(Source& source, const Point& point, const bus::LaneId& lane) {
-  if (point.revision == 0) {
-    auto found = revision_at(source, point.time_ns);
-    if (found) return found;
-    // The store refuses times before the first change.
-    auto began = time_of(source, Revision(1));
-    return began && *began > point.time_ns ? Result<Revision>(Revision()) : found;
-  }
+  if (point.revision == 0) return revision_at(source, point.time_ns);
   auto range = history_range(source, lane);
   if (!range) return range.error();
   std::string shown = "revision " + std::to_string(point.revision);
@@ -74,7 +93,9 @@ Result<Revision> revision_of(Source& source, const Point& point, const bus::Lane
 
 Result<int64_t> time_of(Source& source, Revision revision) {
   if (!revision) return 0;
-  auto answer = source.call(replay::history_request({}, Revision(revision.value() - 1)));
+  auto answer = source.call(point_request({.revision = revision.value()}));
+  if (is_from_earlier_store(answer))
+    answer = source.call(replay::history_request({}, Revision(revision.value() - 1)));
   if (!answer) return answer.error().code == Code::kExpired ? Result<int64_t>(0) : answer.error();
   const auto* events = answer->outcome().events();
   const auto* bytes = events && events->size() > 0 ? events->Get(0)->bytes() : nullptr;

@@ -1,12 +1,13 @@
 #include "services/common/replay/lane_source.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::replay {
-namespace {
 
 Result<Source::Page> page_of(const kit::Answer& answer, const schema::Registry& kinds,
                              Revision after, Revision to) {
@@ -22,12 +23,15 @@ Result<Source::Page> page_of(const kit::Answer& answer, const schema::Registry& 
     page.complete_to = event->revision();
     if (event->revision() <= to) page.events.push_back(*std::move(event));
   }
+  if (std::string_view token = text_of(outcome.continue_token()); !token.empty()) {
+    uint64_t position = 0;  // of a filtered lane
+    std::from_chars(token.data(), token.data() + token.size(), position);
+    page.complete_to = std::max(page.complete_to, Revision(position));
+  }
   // The lane may have no event for a long time before `to`.
   if (page.complete_to.value() >= outcome.head()) page.complete_to = std::max(page.complete_to, to);
   return page;
 }
-
-}  // namespace
 
 wire::RequestT history_request(const bus::LaneId& lane, Revision after) {
   wire::RequestT request = kit::events_after_request(lane, after);

@@ -10,7 +10,13 @@ namespace kubus::replay {
 
 // Like kit::events_after_request, for readers of the history: it continues across restores, where
 // followers get kExpired.
+// A lane with only a namespace, or "*" for all, is filtered: it has the events of all kinds that
+// the reader may watch. No kit::Feed can follow it.
 wire::RequestT history_request(const bus::LaneId& lane, Revision after);
+// Returns the events up to `to` in the answer to such a request. The page may be empty although
+// more follow.
+Result<Source::Page> page_of(const kit::Answer& answer, const schema::Registry& kinds,
+                             Revision after, Revision to);
 // A request whose outcome has the last revision at that time.
 wire::RequestT revision_at_request(int64_t time_ns);
 

@@ -231,6 +231,9 @@ Attributes attributes_of(const Access& a) {
   out.resource = a.kind == nullptr ? "*" : std::string_view(a.kind->resource);
   out.subresource = a.subresource;
   if (!administers) out.ns = a.ns;
+  // A role in a namespace can permit reading the Namespace itself.
+  bool reads = a.verb == Verb::Get || a.verb == Verb::History || needs(a, Permission::kFollow);
+  if (reads && out.group.empty() && out.resource == "namespaces") out.ns = a.name;
   // The name of a new object isn't part of the access: rules for certain names don't permit it.
   if (a.verb != Verb::Create || !a.subresource.empty()) out.name = a.name;
   return out;

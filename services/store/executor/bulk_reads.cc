@@ -33,6 +33,7 @@ bool reads_far(const View& view, const wire::Operation& op) {
     return !token.empty() && view.changes_between(Revision(sent), Revision(to)) > kFar;
   }
   if (op.verb() != wire::Verb::EventsAfter) return false;
+  if (!filtered_lane(op).empty()) return view.lies_far_behind({}, Revision(op.after()));
   auto kind = kind_of(op, view.kinds());
   if (!kind) return false;
   auto lane = lane_of(op, *kind);

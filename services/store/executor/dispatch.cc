@@ -82,7 +82,19 @@ Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema:
   return kind;
 }
 
+std::string_view filtered_lane(const wire::Operation& op) {
+  const wire::Lane* lane = op.lane();
+  if (lane == nullptr || wire::info(op.verb()).permission != Permission::kFollow) return "";
+  bool other = !text_of(lane->resource()).empty() || !text_of(lane->name()).empty() ||
+               !text_of(lane->node()).empty();
+  return other ? "" : text_of(lane->namespace_());
+}
+
 Status check_form(const Scope& s) {
+  // These verbs return entire objects, which a right to a subresource doesn't permit.
+  const wire::VerbInfo& verb = wire::info(s.op.verb());
+  if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
+    return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
   if (s.kind == nullptr) return {};
   if (Status st = check_verb(s); !st) return st;
   if (!s.kind->namespaced && !s.ns.empty())
@@ -129,21 +141,26 @@ Status authorize(const Scope& s) {
         check_impersonation(*s.caller.impersonator, *s.caller.identity, s.env.roles, s.view());
     if (!st) return st;
   }
-  if (s.op.verb() == Verb::Trace) return {};  // checked for each event found
+  // These are checked for each event found.
+  if (s.op.verb() == Verb::Trace || !filtered_lane(s.op).empty()) return {};
   const wire::Lane* lane = lane_in(s.op);
   Access access;
   access.actor = s.caller.actor;
   access.identity = s.caller.identity;
   access.verb = authorized_as(s);
-  access.kind = s.kind;
-  access.ns = lane == nullptr ? s.ns : text_of(lane->namespace_());
-  access.name = lane == nullptr ? s.name : text_of(lane->name());
+  // Only what restricts the answer may narrow the access: an audit covers all kinds, an archive and
+  // a node's lane cover all namespaces, and a list ignores the operation's name.
+  access.kind = s.op.verb() == Verb::Audit ? nullptr : s.kind;
+  if (access.kind != nullptr) {
+    access.ns = lane == nullptr ? s.ns : text_of(lane->namespace_());
+    access.name = lane == nullptr ? s.name : text_of(lane->name());
+  }
   access.subresource = s.subresource;
   if (lane != nullptr) access.node = text_of(lane->node());
   std::string node, name;
   if (wire::info(s.op.verb()).target == wire::Target::kCollection && s.op.verb() != Verb::Create) {
     name = selected_name(text_of(s.op.field_selector()));
-    if (!name.empty()) access.name = name;
+    access.name = name;
   }
   if (s.op.verb() == Verb::List)
     node = selected_node(*s.kind, text_of(s.op.field_selector()), text_of(s.op.label_selector()));

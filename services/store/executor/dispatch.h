@@ -22,4 +22,8 @@ Status run_verb(Scope& s);
 // The revision that the store must have reached before the request can run.
 Revision needed_revision(const wire::Request& request);
 
+// Returns the namespace of a filtered lane, or "*" for all; "" if the operation is on no such lane.
+// A filtered lane has the events of all kinds that the caller may watch.
+std::string_view filtered_lane(const wire::Operation& op);
+
 }  // namespace kubus::store
