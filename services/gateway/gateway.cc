@@ -6,6 +6,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/token/person.h"
 #include "services/common/bytestream/tickets.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/body.h"
@@ -80,6 +81,7 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
       readiness_(ports, client_),
       openapi_(ports.kinds),
       tokens_(ports, client_, std::move(tokens)),
+      user_tokens_(ports, client_),
       dialer_(dialer) {}
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
@@ -95,6 +97,12 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
                                   Error(Code::kUnauthorized,
                                         "Unauthorized: a client certificate of the cluster or a "
                                         "service account's token is needed"));
+  }
+  if (!token::person_of(*bearer).empty()) {
+    return user_tokens_.authenticate(*bearer, exchange, [this, exchange](auto guarded) {
+      if (!guarded) return reject_unauthenticated(*exchange, guarded.error());
+      handle_authenticated(*std::move(guarded));
+    });
   }
   tokens_.authenticate(*bearer, [this, exchange](Result<Peer> peer) {
     if (!peer) return reject_unauthenticated(*exchange, peer.error());

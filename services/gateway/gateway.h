@@ -11,6 +11,7 @@
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/auth/tokens.h"
+#include "services/gateway/auth/user_tokens.h"
 #include "services/gateway/http/http.h"
 #include "services/gateway/lists.h"
 #include "services/gateway/metrics.h"
@@ -52,6 +53,7 @@ class Gateway {
   Readiness readiness_;
   OpenApi openapi_;
   Tokens tokens_;
+  UserTokens user_tokens_;
   stream::StreamDialer& dialer_;
   metrics::Counter& requests_ =
       metrics::counter("kubus_gateway_requests_total", "HTTP requests received.");

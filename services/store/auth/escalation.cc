@@ -78,7 +78,8 @@ Granted granted_by(const Object& before, const Object& now, const Roles& roles, 
     return by_role(before, now);
   }
   if (kind.group.empty() && kind.kind == "ServiceAccount") return by_annotation(before, now, roles);
-  // The rights of a user of the bus are no rules.
+  // The rights of a user of the bus are no rules, and a token gets all that is bound to its name,
+  // now or later.
   if (kind.group == "kubus.io" && kind.kind == "User") return {all_rules(), ""};
   return {};
 }

@@ -5,6 +5,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/account.h"
+#include "schemas/lib/token/person.h"
 #include "schemas/lib/token/token.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
@@ -123,7 +124,20 @@ bool exists(const Scope& s, std::string_view resource, std::string_view ns, std:
   return found && found.object(kind).uid() == uid;
 }
 
+Result<token::AccountToken> verify_person(const Scope& s, std::string_view text) {
+  const schema::KindInfo& users = schema::builtin_kind("kubus.io", "users");
+  Stored user = s.find(users, "", token::person_of(text));
+  if (!user || !token::has_digest(user.object(users), token::digest_of(text)))
+    return Error(Code::kUnauthorized, "the token is unknown, or its user was deleted");
+  token::AccountToken out;
+  out.user = token::person_of(text);
+  out.account_uid = user.object(users).uid();
+  out.audiences = {std::string(token::kIssuer)};
+  return out;
+}
+
 Result<token::AccountToken> verify(const Scope& s, std::string_view text) {
+  if (!token::person_of(text).empty()) return verify_person(s, text);
   if (s.env.verifier == nullptr) return Error(Code::kUnauthorized, "the cluster has no tokens");
   auto claims = s.env.verifier->verify(text, s.env.ports.clock.wall_seconds());
   if (!claims) return claims.error();

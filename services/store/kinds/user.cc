@@ -1,7 +1,9 @@
-// User: checks permissions and the password hash.
+// User: checks permissions, the password hash, and the token's digest and name.
 #include <algorithm>
 
+#include "bus/actors.h"
 #include "bus/grants.h"
+#include "schemas/lib/base/hex.h"
 #include "services/store/kinds/bcrypt.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
@@ -25,6 +27,19 @@ Status check_grants(const Context& ctx, const json::object& before, const json::
   return errors.error(ctx.kind.kind, text_in(object_in(after, "metadata"), "name"));
 }
 
+// A token authenticates as the User's name. Names have no colon, which excludes "system:…".
+void check_token(std::string_view name, std::string_view digest, FieldErrors* errors) {
+  constexpr size_t kDigits = 64;
+  if (!is_hex(digest, kDigits))
+    errors->invalid("spec.tokenDigest", "<digest>", "must be a SHA-256 digest in lower-case hex");
+  auto is_named = [&](const bus::ActorInfo& actor) { return actor.name == name; };
+  if (name == "kubus-admin" || std::ranges::any_of(bus::actors(), is_named)) {
+    errors->forbidden("metadata.name",
+                      "the history uses this name for the administrator or a component; choose "
+                      "another one");
+  }
+}
+
 class User final : public KindBehaviour {
  public:
   Status admit(Context& ctx, json::object& object) const override {
@@ -43,6 +58,8 @@ class User final : public KindBehaviour {
     std::string_view hash = text_in(spec, "passwordHash");
     if (!hash.empty() && !is_bcrypt(hash))
       errors->invalid("spec.passwordHash", "<hash>", "must be a bcrypt hash");
+    if (std::string_view digest = text_in(spec, "tokenDigest"); !digest.empty())
+      check_token(text_in(object_in(object, "metadata"), "name"), digest, errors);
   }
 };
 

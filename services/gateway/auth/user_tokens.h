@@ -1,0 +1,49 @@
+// Authenticates the tokens of Users, and disconnects their clients when a token ends. Each request
+// reads its User from the store, so no gateway accepts a token after its deletion. Loop thread
+// only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "bus/kit/client.h"
+#include "bus/kit/feed.h"
+#include "services/gateway/http/http.h"
+
+namespace kubus::gateway {
+
+class UserTokens {
+ public:
+  using Done = std::function<void(Result<std::shared_ptr<Exchange>>)>;
+
+  // Callbacks of `client` must not run after this object's destruction.
+  UserTokens(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
+
+  // Calls `done` later with an exchange to use in place of the given one, which must not be kept.
+  // When the token ends, the connection is broken off, also after an upgrade, and its handler is
+  // told that the client has gone. kUnauthorized: the token is invalid; other errors are the
+  // store's.
+  void authenticate(const std::string& bearer, std::shared_ptr<Exchange> exchange, Done done);
+
+ private:
+  class Connection;
+  class GuardedExchange;
+  class GuardedSocket;
+  using Connections = std::multimap<std::string, Connection*>;  // by user
+
+  void read_user(const std::string& name, kit::Client::Done<Object> done);
+  void follow(const std::string& name, Revision read_at);
+  void check(const std::string& name);
+  void check_all();
+
+  bus::Ports ports_;
+  kit::Client& client_;
+  std::shared_ptr<Connections> open_ = std::make_shared<Connections>();
+  std::unique_ptr<kit::Feed> feed_;  // of Users; starts with the first valid token
+  bool expired_ = false;             // the feed must be restarted
+  std::unique_ptr<bus::Timer> retry_;
+};
+
+}  // namespace kubus::gateway
