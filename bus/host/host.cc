@@ -130,9 +130,7 @@ struct Host::Impl {
         log(options),
         clock(loop),
         workers(options.workers + 1, [this](auto f) { post(std::move(f)); }),
-        bus(
-            nats_options(options), [this](auto f) { post(std::move(f)); }, socket_watcher(loop),
-            clock, random, log, workers) {
+        bus(options.create_bus ? options.create_bus(loop, clock) : connect(options)) {
     std::signal(SIGPIPE, SIG_IGN);
     wait_for_signal();
     metrics::gauge("process_start_time_seconds", "When the process started, in Unix time.")
@@ -140,13 +138,19 @@ struct Host::Impl {
     if (options.serves_metrics) serve_metrics(options.credentials);
   }
 
+  std::unique_ptr<NatsBus> connect(const HostOptions& options) {
+    return std::make_unique<NatsBus>(
+        nats_options(options), [this](auto f) { post(std::move(f)); }, socket_watcher(loop), clock,
+        random, log, workers);
+  }
+
   void serve_metrics(const Credentials& credentials) {
     Subjects subjects{ClusterName(credentials.cluster)};
     Pattern own = Pattern::given(metrics::subject_of(subjects, credentials.actor).str());
-    scrapes = bus.subscribe(own, [this, subjects](const Message& request) {
+    scrapes = bus->subscribe(own, [this, subjects](const Message& request) {
       if (!subjects.reply_belongs_to(request.reply, "gateway")) return;
       if (update_metrics) update_metrics();
-      bus.publish(Subject::received(request.reply), as_bytes(metrics::text()), nullptr);
+      bus->publish(Subject::received(request.reply), as_bytes(metrics::text()), nullptr);
     });
   }
 
@@ -184,7 +188,7 @@ struct Host::Impl {
   SpdLog log;
   LoopClock clock;
   ThreadWorkers workers;
-  NatsBus bus;
+  std::unique_ptr<Bus> bus;
   std::unique_ptr<Timer> release_timer = clock.after(kStart, [this] { release_memory(); });
   std::unique_ptr<Timer> life_timer;
   std::unique_ptr<Subscription> scrapes;
@@ -196,14 +200,11 @@ Host::Host(HostOptions options) : impl_(std::make_unique<Impl>(std::move(options
 Host::~Host() = default;
 
 Ports Host::ports() {
-  return {impl_->bus, impl_->clock,   impl_->random,
-          impl_->log, impl_->workers, schema::builtin_registry()};
+  return {*impl_->bus, impl_->clock,   impl_->random,
+          impl_->log,  impl_->workers, schema::builtin_registry()};
 }
 std::unique_ptr<NatsBus> Host::connect(const Credentials& credentials) {
-  HostOptions options{.component = impl_->component, .credentials = credentials};
-  return std::make_unique<NatsBus>(
-      nats_options(options), [this](auto f) { post(std::move(f)); }, socket_watcher(impl_->loop),
-      impl_->clock, impl_->random, impl_->log, impl_->workers);
+  return impl_->connect({.component = impl_->component, .credentials = credentials});
 }
 boost::asio::io_context& Host::loop() {
   return impl_->loop;

@@ -41,6 +41,8 @@ struct HostOptions {
   std::string log_file;  // "" : stderr
   int workers = 2;
   bool serves_metrics = false;  // to the gateway; the credentials must permit it
+  // Creates the bus, in place of a connection to NATS with `credentials`.
+  std::function<std::unique_ptr<Bus>(boost::asio::io_context&, Clock&)> create_bus = {};
 };
 
 class Host {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <iostream>
 
+#include "cli/command/remote.h"
 #include "cli/output/safe_output.h"
 #include "schemas/lib/options/program.h"
-#include "schemas/lib/schema/registry.h"
 
 namespace kubus::cli {
 namespace {
@@ -57,15 +57,16 @@ int report(const Error& error) {
 }
 
 int run(const Verb& verb, const std::vector<std::string>& arguments) {
+  if (Status s = check_cluster_options(verb, arguments); !s) return report(s.error());
   auto options = options_of(verb).parse(arguments);
   if (!options) {
     std::cerr << "error: " << options.error().message << "; see `kubus help " << verb.name << "`\n";
     return kBadUsage;
   }
   if (options->flag("help")) return print_help(verb), 0;
-  Invocation call{*options, options->words(), schema::builtin_registry()};
-  Status status = verb.run(call);
-  return status ? call.exit_code : report(status.error());
+  int exit_code = 0;
+  Status status = run_on_cluster(verb, arguments, *options, &exit_code);
+  return status ? exit_code : report(status.error());
 }
 
 }  // namespace
@@ -95,6 +96,7 @@ Options options_of(const Verb& verb) {
   out.flag("help,h", "Show this help");
   out.text("state", "DIR",
            "State directory of the cluster (default: $KUBUS_STATE, else ~/.kubus/default)");
+  add_cluster_options(verb, &out);
   if (verb.reads_history)
     out.text("file", "FILE", "Read this exported file instead of a running cluster");
   if (verb.declare) verb.declare(&out);

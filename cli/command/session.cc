@@ -2,11 +2,24 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/command/private_replay.h"
+#include "cli/command/remote.h"
 #include "schemas/lib/base/duration.h"
 
 namespace kubus::cli {
 
 Result<std::unique_ptr<Session>> open_session(const Invocation& call) {
+  return call.remote != nullptr ? open_remote_session(call.remote) : open_machine_session(call);
+}
+
+Status check_on_machine(const Invocation& call) {
+  if (call.remote == nullptr || !call.remote->given) return {};
+  return Error(Code::kBadRequest,
+               "this command works on the machine where it runs and takes no --kubeconfig or "
+               "--context; run it on a machine of the cluster");
+}
+
+Result<std::unique_ptr<Session>> open_machine_session(const Invocation& call) {
+  if (Status s = check_on_machine(call); !s) return s.error();
   if (call.options.has("file")) {
     auto file = PrivateReplay::start({.file = call.options.text("file"), .range = {"--standing"}});
     if (!file) return file.error();

@@ -16,6 +16,8 @@ class Registry;
 
 namespace kubus::cli {
 
+struct Remote;
+
 // The command line that a verb runs with.
 struct Invocation {
   OptionValues options;
@@ -23,6 +25,7 @@ struct Invocation {
   const schema::Registry& kinds;   // that the arguments can name
   // The process's exit code if the verb succeeds: `exec` passes on another command's.
   mutable int exit_code = 0;
+  Remote* remote = nullptr;  // null: the cluster of this machine
 };
 
 struct Example {
@@ -40,6 +43,10 @@ enum class VerbGroup : uint8_t {
   kHidden  // for programs, not for people
 };
 
+// Verbs about objects, nodes, containers and history work from anywhere, through a gateway; the
+// others on a machine of the cluster.
+enum class VerbScope : uint8_t { kOfGroup, kAnywhere, kMachine };
+
 struct Verb {
   std::string name;
   VerbGroup group = VerbGroup::kHidden;
@@ -52,6 +59,7 @@ struct Verb {
   // decides the exit code.
   Status (*run)(const Invocation& call) = nullptr;
   bool reads_history = false;  // accepts --file: an exported file instead of a running cluster
+  VerbScope scope = VerbScope::kOfGroup;
 };
 
 // Every verb, in alphabetical order.

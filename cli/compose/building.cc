@@ -78,7 +78,9 @@ Status build_images(Session& session, const std::vector<Build>& builds,
     bool always = options.always || build.always;
     if (built.count(build.image) != 0) continue;
     if (!always && !imported_digest(session, build.image).empty()) continue;
-    Status possible = check_can_import(session.layout());
+    Status possible = session.is_remote()
+                          ? Error(Code::kBadRequest, "images are built on a machine of the cluster")
+                          : check_can_import(session.layout());
     if (possible && builder.empty()) builder = find_builder();
     if (possible && builder.empty())
       possible = Error(Code::kUnavailable,

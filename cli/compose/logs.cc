@@ -5,7 +5,6 @@
 
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/standard_stream.h"
-#include "services/common/bytestream/client.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -17,7 +16,7 @@ class PodLog {
  public:
   PodLog(std::string prefix, StandardStream& out) : prefix_(std::move(prefix)), out_(out) {}
 
-  void start(stream::StreamClient& client, const stream::Ticket& ticket) {
+  void start(stream::StreamDialer& dialer, const stream::Ticket& ticket) {
     stream::Stream::Handlers h;
     h.data = [this](stream::Channel, std::string_view bytes) { add(bytes); };
     h.ended = [this](const stream::End& e) {
@@ -25,7 +24,7 @@ class PodLog {
       status_ = e.status;
       ended_ = true;
     };
-    log_ = client.connect(ticket, std::move(h));
+    log_ = dialer.connect(ticket, std::move(h));
   }
 
   void give_back() {
@@ -69,7 +68,7 @@ Status print_logs(Session& session, const std::vector<Object>& pods, const LogOp
   for (const Object& pod : pods)
     width = std::max(width, pod.label(kServiceLabel).value_or("").size());
   StandardStream out(session.host().loop(), 1);
-  stream::StreamClient client(session.host().loop(), session.host().ports());
+  auto dialer = open_dialer(session);
   std::vector<std::unique_ptr<PodLog>> logs;
   for (const Object& pod : pods) {
     wire::ConnectT connect;
@@ -80,7 +79,7 @@ Status print_logs(Session& session, const std::vector<Object>& pods, const LogOp
                              std::move(connect));
     if (!ticket) return ticket.error();
     logs.push_back(std::make_unique<PodLog>(padded_name(pod, width), out));
-    logs.back()->start(client, *ticket);
+    logs.back()->start(*dialer, *ticket);
   }
   out.on_empty([&] {
     for (auto& log : logs) log->give_back();

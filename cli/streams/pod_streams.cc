@@ -5,7 +5,9 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
+#include "services/common/bytestream/client.h"
 #include "services/common/bytestream/tickets.h"
+#include "services/common/remote/gateway_bus.h"
 
 namespace kubus::cli {
 namespace {
@@ -101,6 +103,12 @@ Result<stream::Ticket> ticket_for(Session& session, const PodName& pod,
   auto answer = session.call(connect_request(pod, operation, std::move(connect)));
   if (!answer) return answer.error();
   return stream::ticket_of(answer->outcome());
+}
+
+std::unique_ptr<stream::StreamDialer> open_dialer(Session& session) {
+  bus::Ports ports = session.host().ports();
+  if (auto* gateway = dynamic_cast<remote::GatewayBus*>(&ports.bus)) return gateway->dialer();
+  return std::make_unique<stream::StreamClient>(session.host().loop(), ports);
 }
 
 }  // namespace kubus::cli

@@ -23,5 +23,7 @@ wire::RequestT connect_request(const PodName& pod, const std::string& operation,
 // Sends that request and returns the ticket for the stream.
 Result<stream::Ticket> ticket_for(Session& session, const PodName& pod,
                                   const std::string& operation, wire::ConnectT connect);
+// Returns what connects with the session's tickets: to kubelets, or through the gateway.
+std::unique_ptr<stream::StreamDialer> open_dialer(Session& session);
 
 }  // namespace kubus::cli

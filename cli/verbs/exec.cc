@@ -3,7 +3,6 @@
 #include "cli/output/terminal.h"
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/standard_stream.h"
-#include "services/common/bytestream/client.h"
 
 namespace kubus::cli::verb_exec {
 namespace {
@@ -100,9 +99,9 @@ Status run(const Invocation& call) {
   auto ticket = ticket_for(**session, *pod, "exec", std::move(connect));
   if (!ticket) return ticket.error();
   bus::Host& host = (*session)->host();
-  stream::StreamClient client(host.loop(), host.ports());
+  auto dialer = open_dialer(**session);
   Attachment attachment(host.loop(), in, tty);
-  attachment.start(client, *ticket);
+  attachment.start(*dialer, *ticket);
   (*session)->run_until([&] { return attachment.over(); });
   if (!attachment.end()) return Error(Code::kTimeout, "interrupted");
   call.exit_code = attachment.end()->exit_code;

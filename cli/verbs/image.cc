@@ -53,12 +53,13 @@ Status import_here(const Invocation& call, const Layout& layout) {
 
 Status import(const Invocation& call) {
   if (call.words.size() < 2) return Error(Code::kBadRequest, kUsage);
+  if (Status s = check_on_machine(call); !s) return s;
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
   if (Status s = check_can_import(layout); !s) return s;
   if (config->joined()) return import_here(call, layout);
-  auto session = open_session(call);
+  auto session = open_machine_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     const std::string& file = call.words[i];

@@ -1,7 +1,6 @@
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/standard_stream.h"
 #include "schemas/lib/base/duration.h"
-#include "services/common/bytestream/client.h"
 
 namespace kubus::cli::verb_logs {
 namespace {
@@ -49,7 +48,7 @@ Status run(const Invocation& call) {
   auto ticket = ticket_for(**session, *pod, "log", *std::move(connect));
   if (!ticket) return ticket.error();
 
-  stream::StreamClient client(host.loop(), host.ports());
+  auto dialer = open_dialer(**session);
   StandardStream out(host.loop(), 1);
   std::unique_ptr<stream::Stream> log;
   std::optional<stream::End> end;
@@ -65,7 +64,7 @@ Status run(const Invocation& call) {
     give_back();
   };
   h.ended = [&](const stream::End& e) { end = e; };
-  log = client.connect(*ticket, std::move(h));
+  log = dialer->connect(*ticket, std::move(h));
   (*session)->run_until([&] { return end && out.queued() == 0; });
   log.reset();
   return end ? end->status : Status();

@@ -80,6 +80,7 @@ extern const Verb kVerb{
     .examples = {{"kubus member list"}, {"kubus member remove m3"}, {"kubus member recover --yes"}},
     .declare = declare,
     .run = run,
+    .scope = VerbScope::kMachine,
 };
 
 }  // namespace kubus::cli::verb_member

@@ -72,6 +72,7 @@ extern const Verb kVerb{
     .examples = {{"kubus node remove n2 --ignore-daemonsets"}, {"kubus node remove n2 --lost"}},
     .declare = declare,
     .run = run,
+    .scope = VerbScope::kMachine,
 };
 
 }  // namespace kubus::cli::verb_node

@@ -5,7 +5,6 @@
 #include "cli/streams/local_ports.h"
 #include "cli/streams/pod_streams.h"
 #include "services/common/bytestream/bridge.h"
-#include "services/common/bytestream/client.h"
 #include "services/common/bytestream/tickets.h"
 
 namespace kubus::cli::verb_port_forward {
@@ -109,9 +108,8 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();
-  bus::Host& host = (*session)->host();
-  stream::StreamClient client(host.loop(), host.ports());
-  Forwarding forwarding(**session, client, *pod);
+  auto dialer = open_dialer(**session);
+  Forwarding forwarding(**session, *dialer, *pod);
   for (const PortPair& pair : pairs) {
     if (Status s = forwarding.listen(call.options.text("address"), pair); !s) return s;
   }

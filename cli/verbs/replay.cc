@@ -48,7 +48,7 @@ Status control(const Invocation& call) {
   std::string command;
   for (size_t i = 2; i < call.words.size(); ++i)
     command += (command.empty() ? "" : " ") + call.words[i];
-  auto session = open_session(call);
+  auto session = open_machine_session(call);
   if (!session) return session.error();
   auto answer = send_command(**session, call.words[1], command);
   if (!answer) return answer.error();
@@ -79,7 +79,9 @@ Status print(const Invocation& call, const replay::Speed& speed) {
   auto range = range_of(**session, call.options.text("from"), call.options.text("to"));
   if (!range) return range.error();
   play.range = *range;
-  if (speed.mode != replay::Speed::Mode::kMax) {
+  if (speed.mode != replay::Speed::Mode::kMax && (*session)->is_remote()) {
+    std::fprintf(stderr, "%s\n", kKeys);
+  } else if (speed.mode != replay::Speed::Mode::kMax) {
     std::fprintf(stderr, "replay %s: %s; or kubus replay control %s …\n", play.name.c_str(), kKeys,
                  play.name.c_str());
   }
@@ -127,7 +129,7 @@ Result<PrivateReplayOptions> private_options(const Invocation& call, Session* li
 Status serve(const Invocation& call) {
   std::unique_ptr<Session> live;
   if (call.options.text("file").empty()) {
-    auto session = open_session(call);
+    auto session = open_machine_session(call);
     if (!session) return session.error();
     live = *std::move(session);
   }
@@ -151,6 +153,7 @@ Status serve(const Invocation& call) {
 }
 
 Status republish(const Invocation& call) {
+  if (Status s = check_on_machine(call); !s) return s;
   auto session = Session::open(layout_of(call.options.text("state")));
   if (!session) return session.error();
   auto options = private_options(call, session->get());

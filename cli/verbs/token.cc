@@ -181,6 +181,7 @@ extern const Verb kVerb{
                  {"kubus token create --control-plane --api-address 10.0.0.100"}},
     .declare = declare,
     .run = run,
+    .scope = VerbScope::kMachine,
 };
 
 }  // namespace kubus::cli::verb_token

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
+#include <set>
 
 #include "cli/cluster/stats.h"
 #include "cli/command/session.h"
@@ -89,12 +90,17 @@ struct PodRows {
   }
 };
 
-Status print_pods(Session& session, const Invocation& call, const Selection& s,
-                  const usage::Stats& answers) {
+Status print_pods(Session& session, const Invocation& call, const Selection& s) {
   auto page = session.list_all(*s.kind, s.ns, call.options.text("selector"), "");
   if (!page) return page.error();
+  std::set<std::string> nodes;
+  for (const Object& pod : page->items) nodes.insert(pod.field("spec.nodeName").value_or(""));
+  nodes.erase("");
+  auto answers =
+      request_stats(session, "kubelet", {nodes.begin(), nodes.end()}, kTimeout, "pods/" + s.ns);
+  if (!answers) return answers.error();
   PodRows out{call.options.flag("all-namespaces"), call.options.flag("containers"), {}};
-  for (const auto& [node, answer] : answers) {
+  for (const auto& [node, answer] : *answers) {
     for (const json::value& pod : array_in(answer, "pods")) {
       std::string ns = string_in(pod, "namespace"), name = string_in(pod, "name");
       bool wanted = std::any_of(page->items.begin(), page->items.end(),
@@ -124,20 +130,20 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "`kubus top` shows nodes or pods");
   auto session = open_session(call);
   if (!session) return session.error();
-  std::string labels = of_pods ? "" : call.options.text("selector");
+  if (of_pods) return print_pods(**session, call, s);
+  const std::string& labels = call.options.text("selector");
   auto page = (*session)->list_all(schema::builtin_kind("", "nodes"), "", labels, "");
   if (!page) return page.error();
   std::vector<Object> nodes = page->items;
-  if (!of_pods && !s.names.empty()) {
+  if (!s.names.empty()) {
     std::erase_if(nodes, [&](const Object& n) {
       return std::find(s.names.begin(), s.names.end(), n.name()) == s.names.end();
     });
   }
   std::vector<std::string> names;
   for (const Object& node : nodes) names.emplace_back(node.name());
-  auto answers = request_stats(**session, "kubelet", names, kTimeout);
+  auto answers = request_stats(**session, "kubelet", names, kTimeout, "nodes");
   if (!answers) return answers.error();
-  if (of_pods) return print_pods(**session, call, s, *answers);
   print_nodes(nodes, *answers);
   return {};
 }

@@ -1,4 +1,5 @@
+add_subdirectory(remote)
 component(gateway
   DEPS kubus_os kubus_http kubus_bus_kit kubus_usage kubus_bytestream kubus_bus_host kubus_codec kubus_patch kubus_selectors kubus_object kubus_token kubus_versions kubus_writer
-       Boost::json
+       kubus_gateway_remote Boost::json
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/person.h"
 #include "services/common/bytestream/tickets.h"
+#include "services/common/remote/frames.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/discovery.h"
@@ -133,6 +134,7 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
   if (r.path == "/metrics") return answer_metrics(std::move(exchange));
+  if (r.path == remote::kPath) return serve_remote_cli(*exchange);
   if (answer_discovery(*exchange, ports_.kinds) || openapi_.answer(*exchange) ||
       answer_issuer(*exchange, tokens_.key()))
     return;
@@ -259,6 +261,17 @@ void Gateway::forward_ports(const std::shared_ptr<Exchange>& exchange, const Res
     });
   };
   answer_forward(dialer_, std::move(ask), exchange);
+}
+
+// Not for browsers: any page could use their client certificates.
+void Gateway::serve_remote_cli(Exchange& exchange) {
+  const HttpRequest& r = exchange.request();
+  if (!is_websocket(r) || choose_protocol(r, {remote::kProtocol}) != remote::kProtocol ||
+      !r.header("origin").empty())
+    return answer_error(exchange, Error(Code::kBadRequest, "this path is a WebSocket for `kubus`"));
+  wire::RequestT identity;
+  set_identity(r, &identity);
+  remote_clients_.serve(exchange.upgrade(remote::kProtocol), identity);
 }
 
 // The store decides who can get URLs that are no resources.

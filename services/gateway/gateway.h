@@ -17,6 +17,7 @@
 #include "services/gateway/metrics.h"
 #include "services/gateway/monitoring.h"
 #include "services/gateway/readiness.h"
+#include "services/gateway/remote/remote_clients.h"
 #include "services/gateway/watch/hub.h"
 
 namespace kubus::gateway {
@@ -42,6 +43,7 @@ class Gateway {
                  const Format& format, Result<kit::Answer> answer);
   void handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
   void forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path);
+  void serve_remote_cli(Exchange& exchange);
   void answer_metrics(std::shared_ptr<Exchange> exchange);
 
   bus::Ports ports_;
@@ -55,6 +57,7 @@ class Gateway {
   Tokens tokens_;
   UserTokens user_tokens_;
   stream::StreamDialer& dialer_;
+  RemoteClients remote_clients_{ports_, client_, dialer_};
   metrics::Counter& requests_ =
       metrics::counter("kubus_gateway_requests_total", "HTTP requests received.");
   metrics::Counter& failures_ =

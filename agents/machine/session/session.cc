@@ -32,6 +32,14 @@ Result<std::unique_ptr<Session>> Session::open(const Layout& layout, const std::
   return s;
 }
 
+std::unique_ptr<Session> Session::on_host(std::unique_ptr<bus::Host> host,
+                                          kit::ClientOptions options) {
+  std::unique_ptr<Session> s(new Session(Layout()));
+  s->host_ = std::move(host);
+  s->client_ = std::make_unique<kit::Client>(s->host_->ports(), std::move(options));
+  return s;
+}
+
 int64_t Session::now_ns() {
   int64_t time = time_ns_ ? time_ns_() : 0;
   return time != 0 ? time : host_->ports().clock.wall_ns();

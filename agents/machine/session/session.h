@@ -1,5 +1,4 @@
-// A connection to this machine's cluster. Single-threaded: requests run the loop until they are
-// answered.
+// A connection to a cluster. Single-threaded: requests run the loop until they are answered.
 #pragma once
 
 #include <functional>
@@ -18,10 +17,14 @@ class Session : public inquiry::Source {
  public:
   static Result<std::unique_ptr<Session>> open(const Layout& layout,
                                                const std::string& actor = "admin");
+  // On a host whose bus leads to a cluster elsewhere. Such a session has no layout.
+  static std::unique_ptr<Session> on_host(std::unique_ptr<bus::Host> host,
+                                          kit::ClientOptions options);
 
   bus::Host& host() { return *host_; }
   kit::Client& client() { return *client_; }
   const Layout& layout() const { return layout_; }
+  bool is_remote() const { return layout_.dir.empty(); }
   const schema::Registry& kinds() const override { return client_->kinds(); }
   int64_t now_ns() override;
   // now_ns() returns its result unless that is 0. It outlives the connection.
@@ -47,6 +50,8 @@ class Session : public inquiry::Source {
     return *std::move(answer);
   }
   bool interrupted() const { return interrupted_; }
+  // Ends all waiting, as Ctrl-C does.
+  void interrupt() { interrupted_ = true; }
 
  private:
   explicit Session(Layout layout) : layout_(std::move(layout)) {}

@@ -15,7 +15,7 @@ namespace websocket = beast::websocket;
 using boost::system::error_code;
 
 constexpr size_t kPartBytes = 64 << 10;
-constexpr auto kUpgradeTime = std::chrono::seconds(30);
+constexpr auto kUpgradeTime = std::chrono::seconds(30), kServerSilence = std::chrono::seconds(30);
 
 // What the handshake reads. Other headers may be larger than Beast's container takes.
 http::request<http::empty_body> handshake_of(const HttpRequest& request) {
@@ -27,6 +27,24 @@ http::request<http::empty_body> handshake_of(const HttpRequest& request) {
     if (value.size() <= kMaxValue) out.set(name, value);
   }
   return out;
+}
+
+Error refusal_of(const websocket::response_type& response, const error_code& code) {
+  constexpr size_t kMaxBody = 1024;
+  if (code != websocket::error::upgrade_declined)
+    return {Code::kUnavailable, "upgrading to a WebSocket: " + code.message()};
+  std::string text = response.body().empty() ? "status " + std::to_string(response.result_int())
+                                             : response.body().substr(0, kMaxBody);
+  switch (response.result()) {
+    case http::status::unauthorized:
+      return {Code::kUnauthorized, text};
+    case http::status::forbidden:
+      return {Code::kForbidden, text};
+    case http::status::not_found:
+      return {Code::kNotFound, text};
+    default:
+      return {Code::kUnavailable, text};
+  }
 }
 
 class Impl : public std::enable_shared_from_this<Impl> {
@@ -51,6 +69,26 @@ class Impl : public std::enable_shared_from_this<Impl> {
       self->pump();
       self->read();
     });
+  }
+
+  void open(const WebSocketTarget& target, std::function<void(Status)> done) {
+    stream_.set_option(websocket::stream_base::timeout{kUpgradeTime, kServerSilence, true});
+    stream_.set_option(websocket::stream_base::decorator([target](websocket::request_type& r) {
+      r.set(http::field::sec_websocket_protocol, target.protocol);
+      for (const auto& [name, value] : target.headers) r.erase(name);
+      for (const auto& [name, value] : target.headers) r.insert(name, value);
+    }));
+    stream_.read_message_max(0);
+    bool ipv6 = target.host.find(':') != std::string::npos;
+    std::string host = ipv6 ? "[" + target.host + "]" : target.host;
+    auto response = std::make_shared<websocket::response_type>();
+    stream_.async_handshake(
+        *response, host.append(":").append(target.port), target.path,
+        [self = shared_from_this(), response, done = std::move(done)](error_code code) {
+          if (code) return done(refusal_of(*response, code));
+          done({});
+          self->read();
+        });
   }
 
   void listen(WebSocket::Handlers handlers) {
@@ -181,6 +219,15 @@ std::shared_ptr<WebSocket> accept_websocket(TlsStream stream, const HttpRequest&
   auto impl = std::make_shared<Impl>(std::move(stream), std::move(keep));
   impl->accept(request, protocol);
   return std::make_shared<Handle>(std::move(impl));
+}
+
+void open_websocket(TlsStream stream, const WebSocketTarget& target, std::shared_ptr<void> keep,
+                    WebSocketDialed done) {
+  auto impl = std::make_shared<Impl>(std::move(stream), std::move(keep));
+  impl->open(target, [impl, done = std::move(done)](const Status& status) {
+    if (!status) return done(status.error());
+    done(std::shared_ptr<WebSocket>(std::make_shared<Handle>(impl)));
+  });
 }
 
 }  // namespace kubus::http

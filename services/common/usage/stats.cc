@@ -21,9 +21,10 @@ StatsRequest::StatsRequest(bus::Ports ports, const kit::Client& client, To to,
   if (awaited_.empty()) awaited_.insert(to.instances.begin(), to.instances.end());
   if (awaited_.empty()) patience = bus::Duration(0);
   timer_ = ports.clock.after(patience, [this] { finish(); });
-  subscriptions_.push_back(ports.bus.watch_state([this](bus::BusState state) {
+  subscriptions_.push_back(ports.bus.watch_state([this, scope = to.scope](bus::BusState state) {
     if (state != bus::BusState::kConnected) return;
-    for (const auto& [subject, reply] : requests_) ports_.bus.publish(subject, {}, &reply);
+    for (const auto& [subject, reply] : requests_)
+      ports_.bus.publish(subject, as_bytes(scope), &reply);
   }));
 }
 

@@ -25,6 +25,8 @@ class StatsRequest {
     std::string component;
     std::vector<std::string> instances;
     std::set<std::string> unreliable = {};  // not waited for if there are others
+    // What a gateway authorizes and returns to a remote CLI: "nodes", "pods" or "pods/NAMESPACE".
+    std::string scope = {};
   };
   // Calls `done` once, never from the constructor: when all instances have answered or are not
   // connected to the bus, or after `patience`. It may destroy this object.

@@ -1,0 +1,206 @@
+#include "cli/command/remote.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/json.hpp>
+#include <cstdio>
+#include <cstdlib>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/options/program.h"
+#include "schemas/lib/schema/registry.h"
+#include "services/common/os/files.h"
+#include "services/common/remote/gateway_bus.h"
+
+namespace kubus::cli {
+namespace {
+
+bool works_anywhere(const Verb& verb) {
+  if (verb.scope != VerbScope::kOfGroup) return verb.scope == VerbScope::kAnywhere;
+  return verb.group == VerbGroup::kObjects || verb.group == VerbGroup::kNodes ||
+         verb.group == VerbGroup::kContainers || verb.group == VerbGroup::kHistory;
+}
+
+bool declares_option(const Verb& verb, std::string_view name) {
+  Options own;
+  if (verb.declare) verb.declare(&own);
+  return std::ranges::any_of(own.all(), [&](const Option& o) { return o.name == name; });
+}
+
+std::string environment_value(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+std::vector<std::string> environment_kubeconfigs() {
+  std::string list = environment_value("KUBECONFIG");
+  return remote::kubeconfig_files(list.empty() ? environment_value("HOME") + "/.kube/config"
+                                               : list);
+}
+
+// `kubus up` suggests exporting this kubeconfig. Scripts that did so keep their actor and their
+// access to the machine.
+bool is_local_administrator(const remote::Context& context, const Layout& layout) {
+  auto own = remote::read_context({layout.kubeconfig()}, "");
+  return own && own->server == context.server && own->user.fields == context.user.fields;
+}
+
+// Returns null for this machine's cluster.
+Result<std::unique_ptr<Remote>> cluster_of_environment() {
+  std::unique_ptr<Remote> local;
+  Layout layout = layout_of("");
+  bool has_local = exists(layout.config()), named = !environment_value("KUBECONFIG").empty();
+  if (!environment_value("KUBUS_STATE").empty() || (has_local && !named)) return local;
+  std::vector<std::string> files = environment_kubeconfigs();
+  if (files.empty()) return local;
+  auto context = remote::read_context(files, "");
+  if (!context) {
+    if (has_local || !named) return local;
+    return context.error();
+  }
+  if (!context->is_kubus || is_local_administrator(*context, layout)) return local;
+  return std::make_unique<Remote>(Remote{*std::move(context), false, {}});
+}
+
+Result<std::unique_ptr<Remote>> cluster_for(const Verb& verb, const OptionValues& options) {
+  std::unique_ptr<Remote> local;
+  if (!works_anywhere(verb) || (verb.reads_history && options.has("file"))) return local;
+  bool has_file = options.has("kubeconfig") && !declares_option(verb, "kubeconfig");
+  bool given = has_file || options.has("context");
+  if (!options.text("state").empty()) {
+    if (given)
+      std::fputs("Warning: with --state, --kubeconfig and --context are ignored\n", stderr);
+    return local;
+  }
+  if (!given) return cluster_of_environment();
+  auto files = has_file ? std::vector{options.text("kubeconfig")} : environment_kubeconfigs();
+  if (files.empty())
+    return Error(Code::kBadRequest, "--context needs --kubeconfig, KUBECONFIG or ~/.kube/config");
+  auto context = remote::read_context(files, options.text("context"));
+  if (!context) return context.error();
+  return std::make_unique<Remote>(Remote{*std::move(context), true, {}});
+}
+
+// Adds what somebody with a kubeconfig needs to know to the error that there is no local cluster.
+void explain_missing_cluster(const Verb& verb, const OptionValues& options, Error* error) {
+  Layout layout = layout_of("");
+  if (options.has("state") || !environment_value("KUBUS_STATE").empty()) return;
+  auto config = read_config(layout);
+  if (config || config.error().message != error->message) return;
+  auto context = remote::read_context(environment_kubeconfigs(), "");
+  if (context && context->is_kubus) {
+    error->message = fmt::format(
+        "there is no cluster in {}. This form of `kubus {}` ignores kubeconfigs: run it on a "
+        "machine of the cluster",
+        layout.dir, verb.name);
+  } else if (context && works_anywhere(verb)) {
+    error->message += fmt::format(
+        ". The current context \"{}\" isn't marked as a Kubus cluster; "
+        "if it is one, name it with --context",
+        printable(context->name));
+  }
+}
+
+// The message of a refusal is a Status as JSON.
+Error connection_error(const remote::Context& context, const Error& error) {
+  boost::system::error_code ignored;
+  std::string why = string_in(boost::json::parse(error.message, ignored), "message");
+  if (why.empty()) why = error.message;
+  if (error.code == Code::kNotFound || error.code == Code::kForbidden)
+    why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
+  if (error.code == Code::kUnauthorized)
+    why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
+  return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
+                                            context.server, context.name, why))};
+}
+
+auto gateway_dialer(boost::asio::io_context* loop, const Remote* cluster,
+                    const http::WebSocketTarget& target) {
+  return [=](const http::WebSocketDialed& done) {
+    return http::dial_websocket(*loop, target, [=](Result<std::shared_ptr<http::WebSocket>> s) {
+      if (s) return done(std::move(s));
+      done(connection_error(cluster->context, s.error()));
+    });
+  };
+}
+
+}  // namespace
+
+void add_cluster_options(const Verb& verb, Options* options) {
+  if (!works_anywhere(verb)) return;
+  if (!declares_option(verb, "kubeconfig"))
+    options->text("kubeconfig", "FILE", "Use the cluster and the user of this kubeconfig");
+  options->text("context", "NAME", "Use this context of the kubeconfig");
+}
+
+Status check_cluster_options(const Verb& verb, const std::vector<std::string>& arguments) {
+  if (works_anywhere(verb)) return {};
+  for (const std::string& argument : arguments) {
+    if (argument == "--") break;
+    std::string name = argument.substr(0, argument.find('='));
+    if ((name != "--kubeconfig" && name != "--context") || declares_option(verb, name.substr(2)))
+      continue;
+    return Error(Code::kBadRequest,
+                 fmt::format("`kubus {}` works on the machine where it runs and takes no {}; run "
+                             "it on a machine of the cluster",
+                             verb.name, name));
+  }
+  return {};
+}
+
+Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
+                      const OptionValues& options, int* exit_code) {
+  auto chosen = cluster_for(verb, options);
+  if (!chosen) return chosen.error();
+  Remote* cluster = chosen->get();
+  Invocation call{options, options.words(), schema::builtin_registry()};
+  call.remote = cluster;
+  // Some verbs show all namespaces unless -n is given, and "default" is what no namespace means.
+  bool has_namespace = cluster && !cluster->context.ns.empty() && cluster->context.ns != "default";
+  if (has_namespace && declares_option(verb, "namespace") && !options.given("namespace")) {
+    arguments.insert(arguments.begin(), fmt::format("--namespace={}", cluster->context.ns));
+    auto with_namespace = options_of(verb).parse(arguments);
+    if (!with_namespace) return with_namespace.error();
+    call.options = *std::move(with_namespace);
+  }
+  Status status = verb.run(call);
+  *exit_code = call.exit_code;
+  if (cluster && !cluster->failure) return cluster->failure;
+  if (!status && status.error().code == Code::kNotFound)
+    explain_missing_cluster(verb, options, &status.error());
+  return status;
+}
+
+Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {
+  constexpr std::chrono::seconds kRequestTimeout{30};  // for large pages on slow lines
+  auto target = remote::target_of(cluster->context);
+  if (!target) return target.error();
+  target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
+  remote::GatewayBus* gateway = nullptr;
+  auto opened = std::make_shared<Session*>();
+  auto failed = [cluster, opened](Error error) {
+    cluster->failure = std::move(error);
+    if (*opened != nullptr) (*opened)->interrupt();
+  };
+  bus::HostOptions options{.component = "kubus", .log_level = bus::Level::kError, .workers = 1};
+  options.create_bus = [&](boost::asio::io_context& loop, bus::Clock& clock) {
+    auto created = std::make_unique<remote::GatewayBus>(
+        clock, remote::GatewayBusOptions{gateway_dialer(&loop, cluster, *target), failed});
+    gateway = created.get();
+    return created;
+  };
+  auto host = std::make_unique<bus::Host>(std::move(options));
+  while (!gateway->connected()) {
+    if (!cluster->failure) return cluster->failure.error();
+    if (host->loop().run_one() == 0) return Error(Code::kTimeout, "interrupted");
+  }
+  auto session = Session::on_host(
+      std::move(host), {ClusterName(gateway->cluster()), Actor(gateway->user()), kRequestTimeout});
+  *opened = session.get();
+  return session;
+}
+
+}  // namespace kubus::cli

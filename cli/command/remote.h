@@ -1,0 +1,36 @@
+// Chooses a verb's cluster: this machine's, or one from a kubeconfig. docs/remote.md has the rules.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cli/command/session.h"
+#include "services/common/remote/kubeconfig.h"
+
+namespace kubus::cli {
+
+// A cluster that is reached through its gateway.
+struct Remote {
+  remote::Context context;
+  bool given = false;  // by --kubeconfig or --context, not by the environment
+  // Why the connection has ended for good. It interrupts the verb and replaces its result.
+  Status failure;
+};
+
+// Declares --kubeconfig and --context if the verb works from anywhere. A verb may have declared a
+// --kubeconfig of its own, which then doesn't choose the cluster.
+void add_cluster_options(const Verb& verb, Options* options);
+
+// Returns kBadRequest if a verb about the machine is given --kubeconfig or --context.
+Status check_cluster_options(const Verb& verb, const std::vector<std::string>& arguments);
+
+// Runs the verb with the cluster that its options and the environment choose, and with the
+// context's namespace as if -n were given. `options` are the parsed `arguments`.
+Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
+                      const OptionValues& options, int* exit_code);
+
+// Connects to the gateway as the context's user. `cluster` must outlive the session.
+Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster);
+
+}  // namespace kubus::cli

@@ -1,0 +1,2 @@
+component(gateway_remote DEPS kubus_remote kubus_secrets kubus_usage
+  TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)

@@ -1,0 +1,91 @@
+#include "services/gateway/remote/lane_relay.h"
+
+#include "bus/kit/feed.h"
+#include "bus/kit/requests.h"
+
+namespace kubus::gateway {
+namespace {
+
+// Limits the reads of a busy lane.
+constexpr bus::Duration kReadDelay = std::chrono::milliseconds(10);
+constexpr bus::Duration kRetryDelay = std::chrono::seconds(1);
+// A quiet lane is read too: its last event may have been lost, or the user's permission.
+constexpr bus::Duration kCheckInterval = std::chrono::seconds(5);
+
+}  // namespace
+
+LaneRelay::LaneRelay(const RemotePeer& peer, uint32_t number, bus::LaneId lane)
+    : peer_(peer), number_(number), lane_(std::move(lane)) {
+  read_after(kReadDelay);
+}
+
+void LaneRelay::resume() {
+  if (std::exchange(stalled_, false)) read();
+}
+
+void LaneRelay::on_change() {
+  if (!std::exchange(changed_, true) && !reading_ && !stalled_) read_after(kReadDelay);
+}
+
+void LaneRelay::read_after(bus::Duration delay) {
+  timer_ = peer_.ports.clock.after(delay, [this] { read(); });
+}
+
+void LaneRelay::read() {
+  stalled_ = !peer_.has_room();
+  if (stalled_) return;
+  changed_ = false;
+  reading_ = true;
+  peer_.call(kit::events_after_request(lane_, position_),
+             [this, alive = std::weak_ptr(alive_)](const Result<kit::Answer>& answer) {
+               if (!alive.expired()) on_answer(answer);
+             });
+}
+
+void LaneRelay::on_answer(const Result<kit::Answer>& answer) {
+  reading_ = false;
+  Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+  if (!status) return on_error(status.error());
+  const wire::Outcome& outcome = answer->outcome();
+  Revision newest(outcome.revision());
+  if (newest < position_) return begin_at(newest);
+  for (flatbuffers::uoffset_t i = 0; outcome.events() && i < outcome.events()->size(); ++i) {
+    stalled_ = !peer_.has_room();
+    if (stalled_) return;
+    const auto* bytes = outcome.events()->Get(i)->bytes();
+    ByteView view = bytes ? ByteView(bytes->data(), bytes->size()) : ByteView();
+    auto event = kit::EventView::from(answer->payload().part(view), peer_.ports.kinds);
+    if (!event) return on_error(Error(Code::kInternal, "the store sent a malformed event"));
+    position_ = event->revision();
+    peer_.send(remote::FrameType::kEvent, number_, as_text(view));
+  }
+  if (position_ < Revision(outcome.head())) {
+    changed_ = true;
+  } else {
+    position_ = newest;
+  }
+  read_after(changed_ ? kReadDelay : kCheckInterval);
+}
+
+void LaneRelay::on_error(const Error& error) {
+  if (error.code == Code::kExpired) position_ = kUnknown;
+  if (error.code == Code::kExpired || error.code == Code::kTimeout ||
+      error.code == Code::kUnavailable || error.code == Code::kTooManyRequests) {
+    changed_ = true;  // further events don't hasten the next attempt
+    return read_after(kRetryDelay);
+  }
+  events_.reset();
+  peer_.send(remote::FrameType::kRefused, number_, error.message);
+}
+
+// Also after a compaction or a restore. The client's feed requests earlier events itself.
+void LaneRelay::begin_at(Revision revision) {
+  position_ = revision;
+  events_ = peer_.ports.bus.subscribe(peer_.client.subjects().events_of(lane_),
+                                      [this](const bus::Message&) { on_change(); });
+  peer_.send(remote::FrameType::kFollowing, number_, {});
+  changed_ = true;  // perhaps before the subscription
+  read_after(kReadDelay);
+}
+
+}  // namespace kubus::gateway

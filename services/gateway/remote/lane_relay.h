@@ -1,0 +1,39 @@
+// Sends a remote CLI the events of one lane. Events on the bus only trigger reads: every event that
+// the client gets was read from the store on behalf of its user, at the client's pace.
+#pragma once
+
+#include <memory>
+
+#include "services/gateway/remote/peer.h"
+
+namespace kubus::gateway {
+
+class LaneRelay {
+ public:
+  LaneRelay(const RemotePeer& peer, uint32_t number, bus::LaneId lane);
+  LaneRelay(const LaneRelay&) = delete;
+
+  // Continues after the client had no room.
+  void resume();
+
+ private:
+  static constexpr Revision kUnknown{UINT64_MAX};
+
+  void on_change();
+  void read();
+  void read_after(bus::Duration delay);
+  void on_answer(const Result<kit::Answer>& answer);
+  void on_error(const Error& error);
+  void begin_at(Revision revision);
+
+  const RemotePeer& peer_;
+  uint32_t number_;
+  bus::LaneId lane_;
+  Revision position_ = kUnknown;
+  bool changed_ = false, reading_ = false, stalled_ = false;
+  std::unique_ptr<bus::Subscription> events_;
+  std::unique_ptr<bus::Timer> timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kubus::gateway
