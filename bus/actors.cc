@@ -46,6 +46,7 @@ const std::vector<ActorInfo>& actors() {
        .lanes = {{.node = ActorInfo::kOwnNode}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
                    {{"get"}, {"namespaces/*", "runtimeclasses"}},
+                   {{"apply"}, {"lastoutputs"}, "", kKubus},
                    {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
       {.name = "dns", .place = kNode, .role = Role::kReader, .lanes = {kServices, kSlices}},
       // Reports which images the node has. The kind's rules limit what it can change.

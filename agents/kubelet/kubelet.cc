@@ -68,6 +68,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir),
       logs_(
           ports, runtime, [this] { return workers_.logs(); }, options_.logs),
+      outputs_(ports, client_),
       disk_(
           ports, runtime, identity_of(options_), [this] { return workers_.with_disk_limits(); },
           [this](const std::string& uid, const std::string& why) { workers_.evict(uid, {why}); }) {
@@ -114,9 +115,11 @@ void Kubelet::start_reclaimer() {
     for (const auto& [name, pod] : pods_.all()) out.push_back(pod);
     return out;
   };
-  reclaimer_ = std::make_unique<Reclaimer>(
-      ports_, Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods},
-      identity_of(options_), options_.reclaim);
+  reclaimer_ =
+      std::make_unique<Reclaimer>(ports_,
+                                  Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods,
+                                                   [this] { return volumes_.drop_kept(); }},
+                                  identity_of(options_), options_.reclaim);
   reclaimer_->start();
 }
 
@@ -145,6 +148,7 @@ void Kubelet::on_pod(const kit::Informer::Change& change) {
     std::string uid(change.before.uid());
     workers_.unset(uid, true);
     keys_.erase(uid);
+    outputs_.remove(uid);
     if (!change.now) known_.drop(change.before.key());
     drop_timer_ = ports_.clock.after(kForgetAfter, [this] { drop_unreferenced(); });
   }
@@ -222,6 +226,9 @@ void Kubelet::reconcile(kit::Pass& pass) {
   if (starts && workers_.is_busy(pod.uid()) && pass.defer_status(kStartWait)) return;
   PodWorkers::View view = workers_.view(pod);
   if (!view.known) return;
+  // Before the status: whoever sees the failure finds its output.
+  if (!options_.state_dir.empty())
+    outputs_.update(pod, view.observed, workers_.identity().log_dir(std::string(pod.uid())));
   if (view.desired.terminating && view.gone) return pass.remove(pod.key(), pod.uid(), 0);
   // The status of a finished Pod stays as it is once the runtime has removed its containers.
   if (!view.desired.finished || !view.observed.containers.empty()) report(pass, pod, view);

@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/logs/log_keeper.h"
+#include "agents/kubelet/logs/output_reporter.h"
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/offline/last_known.h"
@@ -96,6 +97,7 @@ class Kubelet {
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;
   LogKeeper logs_;
+  OutputReporter outputs_;
   DiskWatch disk_;
   std::map<std::string, std::string> keys_;  // of Pods, by uid
   std::set<std::string> recalled_;           // uids of Pods known from disk only

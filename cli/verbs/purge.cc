@@ -1,9 +1,15 @@
+#include <fmt/format.h>
+
 #include <cstdio>
 
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
 #include "cli/objects/resources.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "services/common/inquiry/object_reads.h"
+#include "services/common/storage/kept.h"
+#include "services/common/storage/storage.h"
 
 namespace kubus::cli::verb_purge {
 namespace {
@@ -39,20 +45,81 @@ Result<uint64_t> purge(Session& session, const ObjectKey& key, const Invocation&
   }
 }
 
+bool can_have_files(const schema::KindInfo& kind) {
+  return kind.resource == "persistentvolumeclaims" || kind.resource == "persistentvolumes" ||
+         kind.resource == "namespaces";
+}
+
+bool belongs_to(const Object& volume, const ObjectKey& key) {
+  if (key.kind->resource == "persistentvolumes") return volume.name() == key.name;
+  std::string claim = storage::claim_key_of(volume);
+  return key.ns.empty() ? claim.starts_with(key.name + "/") : claim == key.ns + "/" + key.name;
+}
+
+// Returns whether the volume's claim is gone. Its phase follows a moment later.
+Result<bool> has_lost_claim(Session& session, const Object& volume) {
+  std::string claim = storage::claim_key_of(volume);
+  size_t slash = claim.find('/');
+  auto found = inquiry::read_object(session, {&schema::builtin_kind("", "persistentvolumeclaims"),
+                                              claim.substr(0, slash), claim.substr(slash + 1)});
+  if (!found && found.error().code != Code::kNotFound) return found.error();
+  return !found ||
+         (found->uid() != storage::claim_uid_of(volume) && !storage::restores(*found, volume));
+}
+
+// Deletes the volumes that are kept for the deleted claims of `key`, and returns their number.
+Result<size_t> purge_files(Session& session, const ObjectKey& key, bool dry_run) {
+  auto volumes = inquiry::read_objects(
+      session, {&schema::builtin_kind("", "persistentvolumes"), "", {}}, "", "", Revision());
+  if (!volumes) return volumes.error();
+  size_t count = 0;
+  for (const Object& volume : *volumes) {
+    if (!storage::is_keepable(volume) || storage::claim_uid_of(volume).empty() ||
+        !belongs_to(volume, key))
+      continue;
+    auto kept = has_lost_claim(session, volume);
+    if (!kept) return kept.error();
+    if (!*kept) continue;
+    ++count;
+    std::string what = fmt::format("the kept files of the deleted claim {} on node {}",
+                                   printable(storage::claim_key_of(volume)),
+                                   volume.label(storage::kHostname).value_or("?"));
+    if (dry_run) {
+      fmt::print("--yes deletes {}\n", what);
+      continue;
+    }
+    kit::WriteOptions options;
+    options.uid = volume.uid();
+    auto answer = session.call(kit::delete_request(volume.key(), std::nullopt, options));
+    if (!answer) return answer.error();
+    fmt::print("deleting {}\n", what);
+  }
+  return count;
+}
+
 Status run(const Invocation& call) {
   auto selections = selections_of(call);
   if (!selections) return selections.error();
   if (selections->size() != 1 || selections->front().names.size() != 1)
     return Error(Code::kBadRequest, "name one object, as in `kubus purge configmap/db`");
   const std::vector<std::string>& paths = call.options.list("path");
-  if (paths.empty() != call.options.flag("all-past"))
-    return Error(Code::kBadRequest, "use either --path or --all-past");
   const Selection& s = selections->front();
   ObjectKey key = s.key(s.names[0]);
+  bool all_past = call.options.flag("all-past");
+  bool files = can_have_files(*key.kind) && paths.empty() && call.options.number("from") == 0 &&
+               call.options.number("to") == 0;
+  if (paths.empty() != all_past && !files)
+    return Error(Code::kBadRequest, "use either --path or --all-past");
   std::string shown = display_name(*key.kind, key.name);
   auto session = open_session(call);
   if (!session) return session.error();
   bool confirmed = call.options.flag("yes");
+  if (files) {
+    auto count = purge_files(**session, key, !confirmed);
+    if (!count) return count.error();
+    if (*count == 0 && !all_past) fmt::print("no files are kept for {}\n", shown);
+    if (!all_past) return {};
+  }
   auto done = purge(**session, key, call, paths, !confirmed);
   if (!done) return done.error();
   auto n = static_cast<unsigned long long>(*done);
@@ -76,12 +143,15 @@ extern const Verb kVerb{
     .name = "purge",
     .group = VerbGroup::kHistory,
     .summary = "Delete values from the history of an object, permanently",
-    .usage = {"purge KIND/NAME --path PATH… [options]", "purge KIND/NAME --all-past [options]"},
+    .usage = {"purge KIND/NAME --path PATH… [options]", "purge KIND/NAME --all-past [options]",
+              "purge pvc/NAME|namespace/NAME|pv/NAME [options]"},
     .details =
         "The current version stays as it is. Backups, exports and subscribers keep their "
-        "copies.",
+        "copies. For a claim, a namespace or a volume, `purge` also deletes the files that are "
+        "kept after a claim's deletion, unless --path, --from or --to is given.",
     .examples = {{"kubus purge configmap/db --path data.password", "counts the versions"},
                  {"kubus purge configmap/db --path data.password --yes"},
+                 {"kubus purge pvc/data --yes", "deletes the kept files of a deleted claim"},
                  {"kubus purge deployment/web --path 'spec.template.spec.containers[name=web].env' "
                   "--yes"}},
     .declare = declare,

@@ -65,6 +65,7 @@ struct Settings {
   bool schedulable = false;           // whether that one stays open for Pods
   // Outlives the controllers. Null: Services use the Pods of a dead machine until it is NotReady.
   nodelifecycle::Prober* prober = nullptr;
+  std::chrono::seconds keep_volumes = std::chrono::hours(24);  // after their claim's deletion
 };
 
 // What all controllers of a process share; outlives them.

@@ -19,6 +19,7 @@
   X(gc)                      \
   X(nodelifecycle)           \
   X(podgc)                   \
+  X(lastoutputs)             \
   X(volumes)                 \
   X(autoscaler)              \
   X(tokens)                  \

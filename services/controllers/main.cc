@@ -10,6 +10,9 @@ int main(int argc, char** argv) {
       .number("node-grace-seconds", "N", "Time after which the Pods of a silent node are evicted",
               40)
       .range(1, INT32_MAX);
+  program.options
+      .number("keep-volume-hours", "N", "Time for which the files of deleted claims stay", 24)
+      .range(0, 100'000);
   program.options.text("control-plane", "NODES",
                        "Nodes that run the control plane, separated by commas");
   program.options.flag("schedulable", "Leave those nodes open for Pods if there are others");
@@ -21,7 +24,8 @@ int main(int argc, char** argv) {
       .node_grace = std::chrono::seconds(program.values().number("node-grace-seconds")),
       .control_plane = program.values().text("control-plane"),
       .schedulable = program.values().flag("schedulable"),
-      .prober = &prober};
+      .prober = &prober,
+      .keep_volumes = std::chrono::hours(program.values().number("keep-volume-hours"))};
   controllers::Options options{
       .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
       .settings = std::move(settings)};

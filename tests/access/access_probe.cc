@@ -24,7 +24,8 @@ using wire::VerbInfo;
 const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
      {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
-      "patch events", "update events", "create tokenreviews", "create subjectaccessreviews"}},
+      "patch events", "update events", "create tokenreviews", "create subjectaccessreviews",
+      "apply lastoutputs"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},

@@ -3,7 +3,7 @@
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
-start_node
+start_node --keep-volume-hours 0
 kubus image import "$bin/../images/web.tar" >/dev/null
 volumes=$KUBUS_STATE/kubelet/volumes
 

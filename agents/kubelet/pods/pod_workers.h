@@ -87,6 +87,7 @@ class PodWorkers {
     bool known = false;  // it was planned against a complete list of the runtime
   };
   View view(const Object& pod) const;
+  const Identity& identity() const { return identity_; }
   // Returns whether an operation on the Pod is in progress, or waits for those of other Pods.
   bool is_busy(std::string_view uid) const;
   // Pods that run and have limits of ephemeral storage, without critical ones.

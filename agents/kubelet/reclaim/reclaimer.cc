@@ -9,6 +9,7 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr std::chrono::seconds kCheckEvery{10}, kMaxWaitForEviction{30};
+constexpr std::chrono::milliseconds kCheckWhileFreeing{250};
 constexpr std::chrono::minutes kCollectImagesEvery{5};
 constexpr int64_t kMinGrace = 1, kMaxGraceToWait = 3600;  // seconds
 
@@ -41,12 +42,32 @@ void Reclaimer::on_timeout() {
   Readings now = edges_.gauges->read(image_dir_);
   std::vector<Threshold> crossed = conditions_.update(now, ports_.clock.now());
   edges_.node.set_pressure(conditions_.pressure());
+  if (can_use_kept_space(crossed, now) && edges_.drop_kept()) {
+    timer_ = ports_.clock.after(kCheckWhileFreeing, [this] { on_timeout(); });
+    return;
+  }
   // Before the first list of images it isn't known what can be freed.
   if (edges_.node.images().empty()) return;
   images_.note(edges_.node.images());
   if (busy_ || waits_for_eviction()) return;
   if (!crossed.empty()) return relieve(crossed.front(), now);
   collect_images(now.of(Signal::kImageDisk));
+}
+
+// Whether the next thing to remove or evict is for space on the disk that has the volumes.
+bool Reclaimer::can_use_kept_space(const std::vector<Threshold>& crossed,
+                                   const Readings& now) const {
+  if (crossed.empty()) {
+    // A little earlier: by default the node is tainted for pressure at the same level.
+    constexpr int kPercentEarlier = 2;
+    const Gauge& disk = now.of(Signal::kImageDisk);
+    return now.one_disk && disk.total != 0 &&
+           missing_to(options_.image_high - kPercentEarlier, disk) > 0;
+  }
+  Signal signal = crossed.front().signal;
+  bool of_images = signal == Signal::kImageDisk || signal == Signal::kImageInodes;
+  return signal == Signal::kNodeDisk || signal == Signal::kNodeInodes ||
+         (of_images && now.one_disk);
 }
 
 // ---- images ----

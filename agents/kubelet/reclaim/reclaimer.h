@@ -1,5 +1,6 @@
-// Keeps a node usable: removes unused images when their disk fills up, reports pressure, and under
-// pressure frees what it can before it evicts Pods, one at a time. Loop thread only.
+// Keeps a node usable: removes the files of deleted claims and unused images when their disk fills
+// up, reports pressure, and under pressure frees what it can before it evicts Pods, one at a time.
+// Loop thread only.
 #pragma once
 
 #include <functional>
@@ -36,6 +37,7 @@ class Reclaimer {
     NodeAgent& node;
     PodWorkers& workers;
     std::function<std::vector<Object>()> pods;  // of this node
+    std::function<bool()> drop_kept;            // see VolumeKeeper
   };
   Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOptions options);
   void start();
@@ -44,6 +46,7 @@ class Reclaimer {
 
  private:
   void on_timeout();
+  bool can_use_kept_space(const std::vector<Threshold>& crossed, const Readings& now) const;
   void collect_images(const Gauge& disk);
   void on_collected(int64_t wanted, const ImageCollector::Freed& freed);
   void relieve(const Threshold& crossed, const Readings& now);

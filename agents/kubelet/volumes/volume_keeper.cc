@@ -1,5 +1,8 @@
 #include "agents/kubelet/volumes/volume_keeper.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <filesystem>
 
@@ -7,12 +10,15 @@
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/storage/directories.h"
+#include "services/common/storage/kept.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {
 
 constexpr bus::Duration kRetryDirectory = std::chrono::seconds(30);
+constexpr bus::Duration kWaitForDrop = std::chrono::seconds(15),
+                        kRetryDrop = std::chrono::seconds(60);
 // An older volume without a record is from an earlier release, and may have had files.
 constexpr int64_t kNewVolumeSeconds = 600;
 constexpr std::string_view kWorkers = "volumes";
@@ -27,6 +33,7 @@ bool keeps_data(const Object& volume) {
 VolumeKeeper::VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder& recorder,
                            const std::string& node, std::string state_dir)
     : ports_(ports),
+      client_(client),
       recorder_(recorder),
       state_dir_(std::move(state_dir)),
       volumes_(ports, client,
@@ -54,6 +61,33 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
         limit_size(dir, bytes);
       },
       [] {});
+}
+
+bool VolumeKeeper::drop_kept() {
+  if (std::ranges::any_of(deletions_, [](const auto& d) { return d.second == Deletion::kRunning; }))
+    return true;
+  Object last = volumes_.find("", dropping_);
+  if (last && (last.terminating() || storage::is_kept(last))) {
+    bus::Duration waited = ports_.clock.now() - dropping_since_;
+    if (waited < kRetryDrop) return waited < kWaitForDrop;
+  }
+  Object oldest;
+  for (const auto& [key, volume] : volumes_.all()) {
+    if (!storage::is_kept(volume)) continue;
+    if (!oldest || storage::released_at(volume) < storage::released_at(oldest)) oldest = volume;
+  }
+  if (!oldest) return false;
+  dropping_ = oldest.name();
+  dropping_since_ = ports_.clock.now();
+  kit::WriteOptions options;
+  options.uid = oldest.uid();
+  client_.remove(oldest.key(), std::nullopt, options, [this, oldest](const Status& status) {
+    if (!status) return ports_.log.warn("deleting a kept volume: " + status.error().message);
+    recorder_.warning(oldest, "KeptFilesDeleted",
+                      fmt::format("the disk is filling up: deleting the kept files of the claim {}",
+                                  storage::claim_key_of(oldest)));
+  });
+  return true;
 }
 
 // The directory goes last: first no claim is bound to the volume any more.

@@ -22,6 +22,10 @@ class VolumeKeeper {
   VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder& recorder,
                const std::string& node, std::string state_dir);
   void start() { volumes_.start(); }
+  // Starts deleting the volume that has been kept longest after its claim, unless a deletion is in
+  // progress. Returns false if no space is about to become free: nothing is kept, or the control
+  // plane doesn't agree in time. Without it, the files may be in use again.
+  bool drop_kept();
 
  private:
   enum class Deletion : uint8_t { kRunning, kDone, kFailed };
@@ -33,12 +37,15 @@ class VolumeKeeper {
   void remove(const Object& volume);
 
   bus::Ports ports_;
+  kit::Client& client_;
   kit::Recorder& recorder_;
   std::string state_dir_;
   kit::Informer volumes_;
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid
   std::map<std::string, bool> creations_;      // by uid: whether it is done
+  std::string dropping_;                       // the volume that drop_kept() chose last
+  bus::Instant dropping_since_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -241,6 +241,9 @@ std::string routed_bus_key(const Layout& layout) {
 
 ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   std::vector<std::string> more{"--node-grace-seconds", std::to_string(c.node_grace_seconds)};
+  // Controllers of an earlier release don't know the option.
+  if (c.keep_volume_hours != ClusterConfig().keep_volume_hours)
+    more.insert(more.end(), {"--keep-volume-hours", std::to_string(c.keep_volume_hours)});
   std::string nodes;
   for (const PlaneMachine& machine : machines_of(layout).machines)
     nodes += (nodes.empty() ? "" : ",") + machine.name;

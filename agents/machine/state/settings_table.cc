@@ -305,6 +305,9 @@ std::vector<Setting> control_plane() { return {
   {"keep-kind", "keepKinds", field<&C::keep_kinds>(), kCluster, kWithRestart, "KIND=TIME",
    "Shorter time for which to keep the values of one kind's past versions, such as pods=6h; can be "
    "repeated. Who changed what and when is kept as long as the other history"},
+  {"keep-volume-hours", "keepVolumeHours", field<&C::keep_volume_hours>(), kCluster, kWithRestart,
+   "N", "Hours for which the files of a deleted claim of kubus.io/local stay, so that `kubus undo` "
+   "can bring them back; 0: delete them at once", 0, 100'000},
 };}
 // clang-format on
 

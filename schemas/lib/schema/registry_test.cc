@@ -87,7 +87,8 @@ TEST(Registry, EveryKindHasItsMetadataFirst) {
     ASSERT_FALSE(kind->type->fields.empty());
     EXPECT_EQ(kind->type->fields[0].name, "metadata") << kind->kind;
     EXPECT_EQ(kind->type->fields[0].type, registry().type("kubus.meta.v1.ObjectMeta"));
-    bool secret = kind->kind == "Secret" || kind->kind == "User" || kind->kind == "NodeCredential";
+    bool secret = kind->kind == "Secret" || kind->kind == "User" ||
+                  kind->kind == "NodeCredential" || kind->kind == "LastOutput";
     EXPECT_EQ(kind->confidential, secret) << kind->kind;
   }
 }

@@ -12,7 +12,8 @@ namespace kubus::inquiry {
 // volume is gone or taken, changes `claim` to get a new one. `volume`: its current value, or null.
 UndoStep plan_binding(const ObjectKey& key, const boost::json::value& volume, UndoStep* claim);
 
-// Binds the claims that `steps` create to their former volumes, or marks their data as lost.
+// Binds the claims that `steps` create to their former volumes, kept or retained, or marks their
+// data as lost.
 Status plan_volumes(Source& source, std::vector<UndoStep>* steps);
 
 }  // namespace kubus::inquiry

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/kept.h"
 #include "services/common/storage/provisioning.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumes/provision.h"
@@ -144,12 +145,14 @@ class ClaimPlanner {
     if (!volume)
       return waiting(
           {"FailedBinding", "the requested volume " + in_quotes(name) + " doesn't exist"});
-    if (!storage::claim_key_of(volume).empty() && !storage::is_reserved_for(volume, claim_))
+    if (!storage::claim_key_of(volume).empty() && !storage::is_reserved_for(volume, claim_) &&
+        !storage::restores(claim_, volume))
       return waiting({"FailedBinding",
                       "the requested volume " + in_quotes(name) + " is bound to another claim",
                       true});
     std::string mismatch = storage::Requirements(claim_).mismatch(volume);
-    if (!mismatch.empty())
+    // The volume was the claim's own, even if an expansion wasn't finished.
+    if (!mismatch.empty() && !storage::restores(claim_, volume))
       return waiting({"VolumeMismatch",
                       "can't bind to the requested volume " + in_quotes(name) + ": " + mismatch,
                       true});
@@ -286,9 +289,14 @@ class ClaimPlanner {
         body["metadata"] = {{"annotations", {{storage::kBoundByController, "yes"}}}};
       out.writes.push_back(patch(volume, std::move(body)));
     }
-    if (storage::phase_of(volume) != "Bound")
-      out.writes.push_back(patch_status(volume, phase("Bound")));
-    out.writes.push_back(refer_to(claim_, std::string(volume.name()), {}));
+    if (storage::phase_of(volume) != "Bound") {
+      json::object status = phase("Bound");
+      status["message"] = nullptr;
+      out.writes.push_back(patch_status(volume, std::move(status)));
+    }
+    json::object annotations;
+    if (claim_.annotation(storage::kRestoresClaim)) annotations[storage::kRestoresClaim] = nullptr;
+    out.writes.push_back(refer_to(claim_, std::string(volume.name()), std::move(annotations)));
     out.writes.push_back(status_like(volume));
     return out;
   }

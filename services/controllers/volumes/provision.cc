@@ -1,11 +1,14 @@
 #include "services/controllers/volumes/provision.h"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <map>
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/pods/os.h"
+#include "services/common/storage/kept.h"
 #include "services/common/storage/provisioning.h"
 
 namespace kubus::controllers::volumes {
@@ -25,6 +28,13 @@ bool accepts_volumes(const Object& node) {
     if (text_of(c->type()) == "Ready") return text_of(c->status()) == "True";
   }
   return false;
+}
+
+bool belongs_to_pod(const Object& claim) {
+  const auto* owners = claim.meta().owner_references();
+  return owners != nullptr && std::any_of(owners->begin(), owners->end(), [](const auto* owner) {
+           return owner->controller().value_or(false) && text_of(owner->kind()) == "Pod";
+         });
 }
 
 json::object affinity_to(const std::string& hostname) {
@@ -58,6 +68,8 @@ json::object new_volume(const Object& claim, const Object& storage_class, const 
   std::string directory(node.annotation(storage::kVolumesDirectory).value_or(kDefaultDirectory));
   json::object out = storage::volume_for(claim, storage_class, storage::kDirectoryFinalizer);
   out["metadata"].as_object()["labels"] = json::object{{storage::kHostname, node.name()}};
+  if (belongs_to_pod(claim))
+    out["metadata"].at("annotations").as_object()[storage::kEphemeralVolume] = "yes";
   json::object& spec = out["spec"].as_object();
   spec["local"] = json::object{{"path", directory + "/" + storage::new_volume_name(claim)}};
   spec["nodeAffinity"] =

@@ -1,7 +1,12 @@
 #include "services/controllers/volumes/volume_plan.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/storage/kept.h"
 #include "services/common/storage/provisioning.h"
 #include "services/common/storage/storage.h"
 #include "services/controllers/values.h"
@@ -25,6 +30,8 @@ class VolumePlanner {
     // A reservation without a uid waits for its claim.
     if (uid.empty()) return enter("Available");
     if (v_.claim && v_.claim.uid() == uid) return follow_claim();
+    // The claim's own plan binds it.
+    if (v_.claim && storage::restores(v_.claim, volume_)) return {};
     if (!v_.claim_is_gone) return ask();
     return phase_ == "Released" || phase_ == "Failed" ? reclaim() : enter("Released");
   }
@@ -86,11 +93,24 @@ class VolumePlanner {
       return fail("VolumeFailedRecycle",
                   "recycling isn't supported: delete the data, then remove spec.claimRef");
     if (policy() != "Delete") return {};
-    if (is_own()) return remove();
+    if (is_own()) return keep_or_remove();
     // Its provisioner deletes it.
     if (volume_.annotation(storage::kProvisionedBy)) return {};
     return fail("VolumeFailedDelete",
                 "no provisioner deletes this volume: delete the data, then the PersistentVolume");
+  }
+
+  VolumePlan keep_or_remove() const {
+    int64_t until = std::min(storage::released_at(volume_), v_.now) + v_.keep_seconds;
+    if (!storage::is_kept(volume_) || !v_.node_exists || until <= v_.now) return remove();
+    VolumePlan out;
+    out.kept_for = until - v_.now;
+    std::string message = fmt::format(
+        "its files are kept until {}: `kubus undo` of the claim's deletion attaches them again",
+        time_text(storage::released_at(volume_) + v_.keep_seconds));
+    if (text_of(volume_.as<core::v1::PersistentVolume>()->status()->message()) != message)
+      out.writes.push_back(patch_status(volume_, {{"message", message}}));
+    return out;
   }
 
   VolumePlan fail(const char* reason, const std::string& message) const {

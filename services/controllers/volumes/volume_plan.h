@@ -13,13 +13,15 @@ struct VolumeView {
   const Object& claim;  // of the name in spec.claimRef; may be empty
   // The store has confirmed that the claim in spec.claimRef doesn't exist any more.
   bool claim_is_gone = false;
-  bool node_exists = true;  // that of the volume's directory
-  int64_t now = 0;          // unix seconds
+  bool node_exists = true;   // that of the volume's directory
+  int64_t now = 0;           // unix seconds
+  int64_t keep_seconds = 0;  // for which files stay after their claim
 };
 
 struct VolumePlan : Plan {
   bool confirm = false;  // find out whether the claim is gone
   bool remove = false;   // delete the object
+  int64_t kept_for = 0;  // seconds until the volume expires; 0: it isn't kept
 };
 
 VolumePlan plan_volume(const VolumeView& view);

@@ -79,6 +79,7 @@ class Volumes : public Controller {
 
   bus::Ports ports_;
   kit::Client& client_;
+  std::chrono::seconds keep_;  // the files of deleted claims
   kit::Informer &claims_, &volumes_, &classes_, &nodes_, &pods_;
   ClaimUsers users_;
   kit::Recorder recorder_;
@@ -94,6 +95,7 @@ class Volumes : public Controller {
 Volumes::Volumes(Shared& shared)
     : ports_(shared.ports),
       client_(shared.client),
+      keep_(shared.settings.keep_volumes),
       claims_(shared.informers.of("", "persistentvolumeclaims")),
       volumes_(shared.informers.of("", "persistentvolumes")),
       classes_(shared.informers.of("storage.k8s.io", "storageclasses")),
@@ -250,7 +252,8 @@ void Volumes::reconcile_volume(kit::Pass& pass) {
   auto node = volume.label(storage::kHostname);
   VolumePlan plan = plan_volume(
       {volume, claim, gone != gone_.end() && gone->second == storage::claim_uid_of(volume),
-       !node || nodes_.find("", *node), ports_.clock.wall_seconds()});
+       !node || nodes_.find("", *node), ports_.clock.wall_seconds(), keep_.count()});
+  if (plan.kept_for > 0) pass.again_after(std::chrono::seconds(plan.kept_for));
   if (plan.confirm) confirm(volume);
   if (plan.remove) pass.remove(volume.key(), volume.uid());
   act(pass, volume, plan);

@@ -9,7 +9,9 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/pods/last_output.h"
 #include "services/common/queues/names.h"
+#include "services/common/storage/kept.h"
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/outside.h"
 #include "services/store/errors/errors.h"
@@ -77,6 +79,25 @@ bool row_permits(const bus::ActorInfo& row, const Access& a) {
          std::ranges::any_of(row.permits, [&](const auto& p) { return permit_applies(p, a); });
 }
 
+Attributes log_attributes(std::string_view ns) {
+  Attributes out{"get"};
+  out.resource = "pods";
+  out.subresource = "log";
+  out.ns = ns;
+  return out;
+}
+
+// Whether the volume is kept for an undo that hasn't happened.
+bool is_unclaimed(const Object& volume, const View& view) {
+  static const schema::KindInfo& kClaims = schema::builtin_kind("", "persistentvolumeclaims");
+  if (!storage::is_kept(volume)) return false;
+  const auto* ref = volume.as<core::v1::PersistentVolume>()->spec()->claim_ref();
+  std::string_view ns = text_of(ref->namespace_()), name = text_of(ref->name());
+  if (ns.size() > kMaxNs || name.size() > kMaxName) return true;
+  Stored claim = view.find(kClaims, ns, name);
+  return !claim || !storage::restores(claim.object(kClaims), volume);
+}
+
 class FixedRoles final : public Authorizer {
  public:
   FixedRoles(const Roles& roles, std::optional<std::string> own_node)
@@ -125,6 +146,10 @@ class FixedRoles final : public Authorizer {
   }
 
   bool may_user(const Access& a, const View& view) const {
+    // The answer to a write shows the output, too.
+    if (a.kind == &pods::last_output_kind() &&
+        !roles_.allows(subject_of(*a.identity), log_attributes(a.ns), view))
+      return false;
     return reads_own_token(a) || roles_.allows(subject_of(*a.identity), attributes_of(a), view);
   }
 
@@ -185,19 +210,22 @@ class FixedRoles final : public Authorizer {
     return view.refers(node, *a.kind, a.ns, a.name);
   }
 
-  // A kubelet maintains the volumes on its own disk, and reads those whose claims its Pods use.
+  // A kubelet maintains the volumes on its own disk, and reads those whose claims its Pods use. It
+  // deletes kept ones when the disk is full.
   static bool may_volumes(const Access& a, std::string_view node, const View& view) {
     static const schema::KindInfo& kClaims = schema::builtin_kind("", "persistentvolumeclaims");
     if (a.verb == Verb::List) return a.selected_node == node;
     bool patches = a.verb == Verb::Patch && a.subresource.empty();
-    if (a.name.empty() || (a.verb != Verb::Get && !patches)) return false;
+    bool deletes = a.verb == Verb::Delete;
+    if (a.name.empty() || (a.verb != Verb::Get && !patches && !deletes)) return false;
     Stored stored = view.find(*a.kind, a.ns, a.name);
-    if (!stored) return true;
+    if (!stored) return !deletes;
     Object volume = stored.object(*a.kind);
-    if (volume.label("kubernetes.io/hostname") == node) return true;
+    if (volume.label("kubernetes.io/hostname") == node)
+      return !deletes || is_unclaimed(volume, view);
     const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
     const auto* claim = spec ? spec->claim_ref() : nullptr;
-    return !patches && claim &&
+    return a.verb == Verb::Get && claim &&
            view.refers(node, kClaims, text_of(claim->namespace_()), text_of(claim->name()));
   }
 
@@ -226,6 +254,8 @@ std::string user_of(const Access& a) {
 Attributes attributes_of(const Access& a) {
   const wire::VerbInfo& verb = wire::info(a.verb);
   bool administers = verb.permission == Permission::kAdminister;
+  if (a.kind == &pods::last_output_kind() && !administers && !wire::is_write(a.verb))
+    return log_attributes(a.ns);
   Attributes out{administers ? verb.name : verb.listed_as};
   out.group = a.kind == nullptr ? "*" : std::string_view(a.kind->group);
   out.resource = a.kind == nullptr ? "*" : std::string_view(a.kind->resource);

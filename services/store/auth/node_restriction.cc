@@ -4,6 +4,8 @@
 #include <array>
 #include <set>
 
+#include "bus/actors.h"
+#include "services/common/pods/last_output.h"
 #include "services/store/auth/roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
@@ -124,6 +126,10 @@ std::string_view node_of_user(const wire::Identity& user) {
   Subject subject = subject_of(user);
   bool node = subject.user.starts_with(kPrefix) && subject.in_group("system:nodes");
   return node ? subject.user.substr(kPrefix.size()) : std::string_view();
+}
+
+bool is_hidden_from(std::string_view actor, const schema::KindInfo& kind) {
+  return &kind == &pods::last_output_kind() && !bus::node_of_agent(actor).empty();
 }
 
 Status check_node_write(const NodeWrite& write) {

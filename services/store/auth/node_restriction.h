@@ -17,6 +17,10 @@ namespace kubus::store {
 // Returns NAME for the user system:node:NAME in the group system:nodes; "" for other users.
 std::string_view node_of_user(const wire::Identity& user);
 
+// Whether the answer to the actor's write lacks the object: a LastOutput has the output of Pods on
+// other nodes.
+bool is_hidden_from(std::string_view actor, const schema::KindInfo& kind);
+
 struct NodeWrite {
   std::string_view node;  // that writes
   const schema::KindInfo& kind;

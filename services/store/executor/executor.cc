@@ -7,6 +7,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/auth/node_restriction.h"
 #include "services/store/executor/audit.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/publish.h"
@@ -354,6 +355,7 @@ void Executor::show_again(const wire::Operation& op, OutcomeData* out) const {
   std::string_view subresource = text_of(op.subresource());
   bool whole = subresource.empty() || subresource == "status";
   if (kind == nullptr || !whole || !op.return_object() || out->gone) return;
+  if (is_hidden_from(text_of(event->actor()), *kind)) return;
   auto stored = env_.state.latest().find_at(*kind, text_of(event->namespace_()),
                                             text_of(event->name()), out->revision);
   if (stored) out->object = std::move(stored->bytes);

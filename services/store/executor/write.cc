@@ -4,6 +4,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/store/auth/node_restriction.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/audit.h"
@@ -374,7 +375,7 @@ Status store_change(Scope& s, Draft* draft) {
 
 void answer_with(Scope& s, const Draft& draft, Buffer bytes, Revision revision) {
   s.out->revision = revision;
-  if (!s.op.return_object()) return;
+  if (!s.op.return_object() || is_hidden_from(s.caller.actor, *draft.kind)) return;
   if (s.subresource == "binding" || s.subresource == "eviction") return;
   if (s.subresource != "scale") {
     s.out->object = Payload(std::move(bytes));

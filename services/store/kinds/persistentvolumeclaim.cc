@@ -1,5 +1,8 @@
 // PersistentVolumeClaim: gets the default class and keeps its spec, apart from its size.
+#include <fmt/format.h>
+
 #include "schemas/lib/quantity.h"
+#include "services/common/storage/kept.h"
 #include "services/store/kinds/claim_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/limit_ranges.h"
@@ -119,6 +122,23 @@ void check_claim_changes(const json::object& before, const json::object& after,
   }
 }
 
+// Rejects a claim of an undo whose files are gone. A dry run thereby tells users who can't read
+// volumes whether their data returns, and nothing about the volumes of other claims.
+Status check_kept_files(const Context& ctx, const json::object& claim) {
+  static const KindInfo& kVolumes = schema::builtin_kind("", "persistentvolumes");
+  const json::object& meta = object_in(claim, "metadata");
+  std::string name(text_in(object_in(claim, "spec"), "volumeName"));
+  if (name.empty() || !has(object_in(meta, "annotations"), storage::kRestoresClaim)) return {};
+  constexpr size_t kMaxVolumeName = 253;
+  std::optional<Object> volume;
+  if (name.size() <= kMaxVolumeName) volume = ctx.lookup.get({&kVolumes, "", name});
+  if (volume && storage::has_files_of(*volume, ctx.ns, text_in(meta, "name"))) return {};
+  return Error(Code::kConflict,
+               fmt::format("the claim has the annotation {}, but its spec.volumeName names no "
+                           "volume that is kept for it",
+                           storage::kRestoresClaim));
+}
+
 class PersistentVolumeClaim final : public KindBehaviour {
  public:
   void prepare_create(Context&, json::object& object) const override {
@@ -131,6 +151,7 @@ class PersistentVolumeClaim final : public KindBehaviour {
   }
 
   Status admit(Context& ctx, json::object& object) const override {
+    if (Status s = check_kept_files(ctx, object); !s) return s;
     json::object& spec = make_object(object, "spec");
     const json::object& annotations = object_in(object_in(object, "metadata"), "annotations");
     if (has(spec, "storageClassName") || has(annotations, kOldClassAnnotation)) return {};
