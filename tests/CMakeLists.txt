@@ -18,6 +18,7 @@ add_subdirectory(gateway)
 add_subdirectory(oracle)
 add_subdirectory(policy)
 add_subdirectory(sim)
+add_subdirectory(undo)
 
 # e2e_test(NAME SCRIPT [SKIP] [LABEL label]): a flow on real parts. It runs alone unless a lane below lists it. SKIP: it may find
 # that it cannot run here (exit code 77). Programs that it runs must be part of the target e2e-programs.
@@ -38,6 +39,7 @@ e2e_test(e2e_cluster_controllers ${CMAKE_CURRENT_SOURCE_DIR}/e2e/cluster_control
 e2e_test(e2e_manifests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/manifests.sh)
 e2e_test(e2e_kubectl ${CMAKE_CURRENT_SOURCE_DIR}/e2e/kubectl.sh SKIP)
 e2e_test(e2e_events ${CMAKE_CURRENT_SOURCE_DIR}/e2e/events.sh)
+e2e_test(e2e_undo ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo.sh SKIP)
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
 e2e_test(e2e_replay ${CMAKE_CURRENT_SOURCE_DIR}/e2e/replay.sh)
 e2e_test(e2e_replay_killed ${CMAKE_CURRENT_SOURCE_DIR}/e2e/replay_killed.sh)
@@ -95,7 +97,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events
   e2e_examples e2e_helm e2e_kubectl e2e_manifests e2e_operations e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
-  e2e_secrets_at_rest e2e_subscriber e2e_users e2e_windows golden
+  e2e_secrets_at_rest e2e_subscriber e2e_undo e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
   e2e_collectors e2e_compose e2e_nfs e2e_queues machines_access machines_certificates machines_dead_machine machines_dual_stack machines_firewall machines_images machines_join machines_late_address machines_monitoring

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/kit/request_group.h"
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/verbs.h"
@@ -82,7 +83,8 @@ void Calls::call(wire::RequestT request, Done done) {
   if (request.operations.empty()) {
     return fail_soon({Code::kBadRequest, "the request has no operations"}, std::move(done));
   }
-  if (request.id.empty()) request.id = ports_.random.uuid();
+  if (request.id.empty() || request.id.back() == kGroupSeparator)
+    request.id += ports_.random.uuid();
   if (pending_.count(request.id)) {
     return fail_soon({Code::kConflict, "a request with this id is outstanding"}, std::move(done));
   }

@@ -3,6 +3,8 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/command_group.h"
+#include "services/common/undo/exports.h"
 
 namespace kubus::cli {
 namespace {
@@ -25,7 +27,12 @@ Result<const char*> apply_manifest(Session& session, const Manifest& manifest,
                                    const ApplyOptions& options) {
   auto before = session.get(manifest.key);
   if (!before && before.error().code != Code::kNotFound) return before.error();
-  auto answer = session.call(apply_request(manifest, options));
+  Manifest sent = manifest;
+  auto restores = inquiry::prepare_export(session, sent.key, &sent.value);
+  if (!restores) return restores.error();
+  wire::RequestT request = apply_request(sent, options);
+  request.operations.front()->force |= *restores;
+  auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
   const wire::Outcome& outcome = answer->outcome();
   if (outcome.created()) return "created";

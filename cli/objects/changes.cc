@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/command_group.h"
 #include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus::cli {
@@ -88,7 +89,7 @@ Result<bool> change_object(Session& session, const ObjectKey& key,
     if (patch->empty()) return {};
     kit::WriteOptions options;
     options.revision = current->revision();
-    auto answer = session.call(kit::merge_patch_request(key, *patch, options));
+    auto answer = call_in_command(session, kit::merge_patch_request(key, *patch, options));
     if (!answer) return answer.error();
     changed = true;
     return {};

@@ -46,6 +46,10 @@ extern const Verb kVerb{
     .group = VerbGroup::kObjects,
     .summary = "Create or update objects from manifests (server-side apply)",
     .usage = {"apply -f FILE|FOLDER|- [options]"},
+    .details =
+        "Applies each manifest, also if others are refused. `kubus undo` reverts the entire "
+        "command. The unedited output of `kubus get --at POINT -o yaml` restores the fields of "
+        "that version, whoever changed them since.",
     .examples = {{"kubus apply -f web.yaml"},
                  {"cat web.yaml | kubus apply -f -"},
                  {"kubus apply -f manifests/ -n shop --dry-run"}},

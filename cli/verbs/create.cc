@@ -1,6 +1,7 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/manifests.h"
 #include "services/common/inquiry/object_reads.h"
 
@@ -17,7 +18,7 @@ Result<std::string> create(Session& session, const Manifest& m, bool dry_run) {
   auto request = kit::create_request(*m.key.kind, m.key.ns, m.value, {});
   if (!request) return request.error();
   request->dry_run = dry_run;
-  auto answer = session.call(*std::move(request));
+  auto answer = call_in_command(session, *std::move(request));
   if (!answer) return answer.error();
   if (!m.key.name.empty()) return m.key.name;
   auto object = object_in(*answer, *m.key.kind, answer->outcome().object());

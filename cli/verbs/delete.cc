@@ -2,6 +2,7 @@
 
 #include "agents/machine/session/waiting.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/manifests.h"
 #include "schemas/bus/envelope_generated.h"
 
@@ -58,7 +59,7 @@ Result<bool> remove(Session& session, const ObjectKey& key, const OptionValues& 
   if (options.flag("now")) op->grace_seconds = 1;
   if (options.flag("force")) op->grace_seconds = 0;
   request.operations.push_back(std::move(op));
-  auto answer = session.call(std::move(request));
+  auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
   return answer->outcome().gone();
 }
@@ -70,6 +71,8 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto keys = targets(call, **session);
   if (!keys) return keys.error();
+  // Waits afterwards: one object may wait for the deletion of another, as a claim for its Pod.
+  std::vector<ObjectKey> terminating;
   for (const ObjectKey& key : *keys) {
     auto gone = remove(**session, key, call.options, *how);
     bool missing = !gone && gone.error().code == Code::kNotFound;
@@ -77,7 +80,9 @@ Status run(const Invocation& call) {
     if (!gone) return gone.error();
     std::printf("%s deleted\n", display_name(*key.kind, key.name).c_str());
     std::fflush(stdout);
-    if (*gone || !call.options.flag("wait")) continue;
+    if (!*gone && call.options.flag("wait")) terminating.push_back(key);
+  }
+  for (const ObjectKey& key : terminating) {
     Status s = await_object(**session, key, Deadline(**session, std::nullopt),
                             [](const Object& o) { return !o; });
     if (!s) return Error(s.error().code, s.error().message + "; the deletion continues");

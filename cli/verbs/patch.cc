@@ -2,6 +2,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/command_group.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli::verb_patch {
@@ -48,7 +49,7 @@ Status run(const Invocation& call) {
     wire::RequestT request = kit::merge_patch_request(key, *text, options);
     request.operations[0]->patch_type = *type;
     request.dry_run = call.options.flag("dry-run");
-    auto answer = (*session)->call(std::move(request));
+    auto answer = call_in_command(**session, std::move(request));
     if (!answer) return answer.error();
     bool same = Revision(answer->outcome().revision()) == before->revision();
     std::printf("%s patched%s\n", display_name(*key.kind, key.name).c_str(),

@@ -2,6 +2,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/command_group.h"
 
 namespace kubus::cli::verb_scale {
 namespace {
@@ -30,7 +31,7 @@ Status scale(Session& session, const ObjectKey& key, const OptionValues& options
                      name + " has " + has + " replicas, not " + options.text("current-replicas"));
       write.revision = current->revision();
     }
-    auto answer = session.call(kit::merge_patch_request(key, patch, write));
+    auto answer = call_in_command(session, kit::merge_patch_request(key, patch, write));
     return answer ? Status() : Status(answer.error());
   });
   if (done) std::printf("%s scaled\n", name.c_str());

@@ -1,186 +1,133 @@
+#include "services/common/undo/undo.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
 #include <cstdio>
-#include <map>
 
+#include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
+#include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/terminal.h"
-#include "schemas/bus/envelope_generated.h"
-#include "schemas/bus/event_generated.h"
-#include "schemas/lib/base/printable.h"
-#include "schemas/lib/base/strings.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/undo/plan.h"
 
 namespace kubus::cli::verb_undo {
 namespace {
 
-// Status changes invalidate the plan; then it is made again.
-constexpr int kMaxAttempts = 10;
-constexpr size_t kMaxShown = 12;
-
 void declare(Options* options) {
-  options->flag("yes,y", "Undo the request; without it only show the plan");
-  options->flag("all", "Show all consequences that need no step, and each change of an Event");
+  options->flag("yes,y", "Undo the change; without it only show the plan");
+  options->text("namespace,n", "NAME", "Namespace of the object; limits `last` if given",
+                "default");
+  options->flag("all-namespaces,A", "`last` searches all namespaces, also if the context has one");
+  options->flag("one-request", "Undo only this request, not the others of the same command");
+  options->flag("all", "Show every step, field and change, and the consequences that need no step");
+  options->text("output,o", "FORMAT", "text or json", "text");
 }
 
-void print_step(const UndoStep& step) {
-  std::string name = display_name(*step.key.kind, step.key.name);
-  if (!step.key.ns.empty()) name += " -n " + step.key.ns;
-  switch (step.action) {
-    case UndoStep::Action::kPatch:
-      std::printf("~ %s\n", name.c_str());
-      write_unescaped(stdout, unified(step.changes, Terminal::is_terminal(STDOUT_FILENO)));
-      break;
-    case UndoStep::Action::kCreate:
-      std::printf("+ %s%s%s\n", name.c_str(), step.lost ? ": " : "", step.note.c_str());
-      break;
-    case UndoStep::Action::kDelete:
-      std::printf("- %s\n", name.c_str());
-      break;
-    case UndoStep::Action::kNothing:
-      std::printf("  %s: %s\n", name.c_str(), step.note.c_str());
-      break;
+// What the arguments name: a revision, an object, or neither for `last`.
+struct Target {
+  uint64_t revision = 0;
+  ObjectKey key;
+};
+
+Result<Target> target_named(const Invocation& call) {
+  Target out;
+  std::string word = call.words.size() == 1 ? call.words[0] : "";
+  if (word == "last") return out;
+  auto [end, code] = std::from_chars(word.data(), word.data() + word.size(), out.revision);
+  if (code == std::errc() && end == word.data() + word.size() && out.revision != 0) return out;
+  if (call.words.size() != 2 && word.find('/') == std::string::npos) {
+    return Error(Code::kBadRequest,
+                 "name one revision, an object or `last`, as in `kubus undo 1200` or `kubus undo "
+                 "deployment/shop`");
   }
-  for (const std::string& path : step.conflicts)
-    std::printf("  ! %s was changed since\n", printable(path).c_str());
+  auto key = one_object(call, "undo");
+  if (!key) return key.error();
+  return Target{0, *std::move(key)};
 }
 
-// Prints a line for each object: why it needs no step, and how many changes it had.
-void print_consequences(const std::vector<Consequence>& consequences, bool all) {
-  std::vector<std::pair<std::string, size_t>> lines;
-  std::map<std::string, size_t> known;
-  for (const Consequence& f : consequences) {
-    std::string line = target_of(f.event) + ": " + f.handling;
-    auto [at, is_new] = known.emplace(line, lines.size());
-    if (is_new) lines.emplace_back(line, 0);
-    ++lines[at->second].second;
-  }
-  for (size_t i = 0; i < lines.size(); ++i) {
-    if (!all && i == kMaxShown) {
-      std::printf("  … and %zu more (--all)\n", lines.size() - i);
-      return;
-    }
-    std::string times =
-        lines[i].second == 1 ? "" : "  (" + std::to_string(lines[i].second) + " changes)";
-    std::printf("  %s%s\n", lines[i].first.c_str(), times.c_str());
-  }
-}
-
-// The request that ends a Namespace can delete hundreds of Events.
-void print_request(const Events& request, bool all) {
-  auto is_event = [](const kit::EventView& e) { return text_of(e->resource()) == "events"; };
-  auto events = static_cast<size_t>(std::count_if(request.begin(), request.end(), is_event));
-  bool folds = !all && events > 1;
-  for (const kit::EventView& e : request) {
-    if (!folds || !is_event(e)) std::printf("%s\n", event_line(e).c_str());
-  }
-  if (folds) std::printf("  … %zu changes of Events (--all)\n", events);
-}
-
-void print_plan(const UndoPlan& plan, bool consequences, bool all) {
-  std::printf("changes of the request:\n");
-  print_request(plan.request, all);
-  std::printf("to undo them:\n");
-  for (const UndoStep& step : plan.steps) print_step(step);
-  if (plan.consequences.empty() || !consequences) return;
-  std::printf("consequences that need no step:\n");
-  print_consequences(plan.consequences, all);
-}
-
-Error conflict_of(const UndoPlan& plan) {
-  std::string out;
-  for (const UndoStep& step : plan.steps) {
-    for (const std::string& path : step.conflicts) {
-      out += (out.empty() ? "" : ", ") + display_name(*step.key.kind, step.key.name) + " " + path;
-    }
-  }
-  return Error(Code::kConflict, "these fields were changed since, so nothing was undone: " + out);
+Result<uint64_t> revision_to_undo(Session& session, const Invocation& call, const Target& target) {
+  if (target.revision != 0) return target.revision;
+  if (target.key.kind != nullptr) return last_change_by_person(session, target.key);
+  bool limited = call.options.given("namespace") && !call.options.flag("all-namespaces");
+  return last_change_by_person_in(session, limited ? call.options.text("namespace") : "");
 }
 
 // Names the causes of the request, which may be what the user wants to undo.
 std::string causes_text(const UndoPlan& plan) {
-  std::string out;
   for (const kit::EventView& e : plan.request) {
-    if (!e->cause() || !e->cause()->revisions()) continue;
-    for (uint64_t r : *e->cause()->revisions()) out += (out.empty() ? "" : " ") + std::to_string(r);
-    if (!out.empty()) break;
+    std::vector<uint64_t> causes = causes_of(e);
+    if (!causes.empty())
+      return fmt::format("; the request was caused by {}", fmt::join(causes, " "));
   }
-  return out.empty() ? "" : "; the request was caused by " + out;
+  return "";
 }
 
-Result<kit::Answer> send(Session& session, const UndoPlan& plan, uint64_t revision, bool dry_run) {
-  auto request = request_of(plan, revision);
-  if (!request) return request.error();
-  request->dry_run = dry_run;
-  return session.call(*std::move(request));
+// With the revision: `last` can mean another change by then.
+std::string command_for(const UndoPlan& plan) {
+  return fmt::format("`kubus undo {}{} --yes`", plan.revision,
+                     plan.scope == UndoScope::kRequest ? " --one-request" : "");
 }
 
-bool has_steps(const UndoPlan& plan) {
-  for (const UndoStep& step : plan.steps) {
-    if (step.action != UndoStep::Action::kNothing) return true;
+// Returns the last line of the output, or the error for a result that is incomplete.
+Result<std::string> conclusion(const UndoPlan& plan, const Status& sent, bool yes) {
+  if (!sent && !plan.undone_at) return sent.error();
+  if (!sent) {
+    return Error(sent.error().code,
+                 fmt::format("only a part was undone: {}; {} continues with the rest",
+                             sent.error().message, command_for(plan)));
   }
-  return false;
-}
-
-// Returns kConflict naming what the plan can't restore, if there is any.
-Status check_complete(const UndoPlan& plan, const std::string& outcome) {
-  std::string lost;
-  for (const UndoStep& step : plan.steps) {
-    if (step.lost) lost += "\n  " + display_name(*step.key.kind, step.key.name) + ": " + step.note;
+  std::string done, incomplete;
+  if (plan.undone_at) {
+    done = fmt::format("undone at revision {}", plan.undone_at.value());
+    incomplete = fmt::format("only a part was {}; this didn't return", done);
+  } else if (!yes && has_steps(plan)) {
+    done = fmt::format("nothing was changed; {} executes the plan", command_for(plan));
+    incomplete = fmt::format("{}, but this won't return", done);
+  } else {
+    done = fmt::format("there is nothing to undo{}", causes_text(plan));
+    incomplete = "nothing was undone";
   }
-  if (lost.empty()) return {};
-  return Error(Code::kConflict, outcome + ":" + lost);
-}
-
-Status execute(Session& session, UndoPlan plan, uint64_t revision, bool dry_run) {
-  for (int attempt = 1;; ++attempt) {
-    auto answer = send(session, plan, revision, dry_run);
-    if (answer && dry_run) return {};
-    if (answer) {
-      size_t last = answer->reply().outcomes() ? answer->reply().outcomes()->size() - 1 : 0;
-      std::string done = "undone at revision " + std::to_string(answer->outcome(last).revision());
-      if (Status s = check_complete(plan, "only a part was " + done); !s) return s;
-      std::printf("%s\n", done.c_str());
-      return {};
-    }
-    bool outdated = answer.error().code == Code::kConflict ||
-                    answer.error().code == Code::kNotFound ||
-                    answer.error().code == Code::kAlreadyExists;
-    if (!outdated || attempt == kMaxAttempts) return answer.error();
-    auto again = plan_undo(session, revision);
-    if (!again) return again.error();
-    if (again->conflicts) return conflict_of(*again);
-    if (!has_steps(*again)) return answer.error();
-    plan = *std::move(again);
-  }
+  if (Status s = check_complete(plan, incomplete); !s) return s.error();
+  return done;
 }
 
 Status run(const Invocation& call) {
-  uint64_t revision = 0;
-  std::string word = call.words.size() == 1 ? call.words[0] : "";
-  auto [end, code] = std::from_chars(word.data(), word.data() + word.size(), revision);
-  if (code != std::errc() || end != word.data() + word.size() || revision == 0)
-    return Error(Code::kBadRequest, "name one revision, as in `kubus undo 1200`");
+  const std::string& format = call.options.text("output");
+  if (format != "text" && format != "json")
+    return Error(Code::kBadRequest,
+                 fmt::format("--output must be text or json, not \"{}\"", format));
+  auto target = target_named(call);
+  if (!target) return target.error();
   auto session = open_session(call);
   if (!session) return session.error();
-  auto plan = plan_undo(**session, revision);
+  auto revision = revision_to_undo(**session, call, *target);
+  if (!revision) return revision.error();
+  auto plan =
+      plan_undo(**session, *revision,
+                call.options.flag("one-request") ? UndoScope::kRequest : UndoScope::kCommand);
   if (!plan) return plan.error();
-  bool yes = call.options.flag("yes"), all = call.options.flag("all");
-  print_plan(*plan, !yes || all, all);
-  if (plan->conflicts) return conflict_of(*plan);
-  if (!has_steps(*plan)) {
-    if (Status s = check_complete(*plan, "nothing was undone"); !s) return s;
-    std::printf("there is nothing to undo%s\n", causes_text(*plan).c_str());
-    return {};
+  bool yes = call.options.flag("yes");
+  Status sent = yes ? Status() : dry_run_undo(**session, &*plan);
+  if (format == "text") {
+    write_unescaped(stdout, undo_text(*plan, {.all = call.options.flag("all"),
+                                              .color = Terminal::is_terminal(STDOUT_FILENO),
+                                              .now_ns = (*session)->now_ns()}));
+    std::fflush(stdout);
   }
-  if (Status s = execute(**session, *std::move(plan), revision, !yes); !s) return s;
-  if (!yes) std::printf("nothing was changed; --yes executes the plan\n");
-  return {};
+  if (yes) sent = execute_undo(**session, &*plan);
+  auto line = conclusion(*plan, sent, yes);
+  if (format == "json") {
+    boost::json::object out = undo_json(*plan);
+    out["complete"] = line.ok();
+    std::printf("%s\n", pretty_json(out).c_str());
+  } else if (line) {
+    std::printf("%s\n", line->c_str());
+  }
+  return line ? Status() : Status(line.error());
 }
 
 }  // namespace
@@ -188,15 +135,22 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "undo",
     .group = VerbGroup::kHistory,
-    .summary = "Undo the changes of one request",
-    .usage = {"undo REVISION [--yes]"},
+    .summary = "Undo a change",
+    .usage = {"undo REVISION [--yes]", "undo KIND/NAME [--yes]", "undo last [--yes]"},
     .details =
-        "Reverts all changes of the request that made this revision, in one atomic request. "
-        "Changes nothing if somebody changed the same fields since. A deleted Namespace returns "
-        "with its content, and a deleted workload with its rollout history. "
-        "If something can't return, such as the data of a deleted volume, restores the rest, names "
-        "it and exits with 1.",
-    .examples = {{"kubus undo 1200", "shows the plan"}, {"kubus undo 1200 --yes"}},
+        "Reverts all changes of the command that made this revision, such as one `kubus apply` or "
+        "`kubectl delete -f`. An object or `last` selects the latest change by a person, which can "
+        "be an undo. Changes nothing if somebody changed the same fields since. A deleted "
+        "Namespace "
+        "returns with its content, and another object with its dependents and rollout history. "
+        "Values of Secrets are restored, but never shown.\n\n"
+        "If something can't return, such as the data of a deleted volume or an object that you may "
+        "not write, restores the rest, names it and exits with 1; so does the plan. Up to 512 "
+        "objects and 2 MiB are one atomic request. If a larger undo is interrupted, undo the same "
+        "revision again to continue.",
+    .examples = {{"kubus undo last", "shows the plan"},
+                 {"kubus undo deployment/shop --yes"},
+                 {"kubus undo 1200 --yes"}},
     .declare = declare,
     .run = run,
 };

@@ -2,15 +2,14 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <map>
 #include <set>
 
-#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/patch/rollback.h"
-#include "services/common/inquiry/events.h"
-#include "services/common/inquiry/points.h"
 #include "services/common/undo/content.h"
+#include "services/common/undo/owners.h"
+#include "services/common/undo/past.h"
 #include "services/common/undo/volumes.h"
 
 namespace kubus::inquiry {
@@ -18,237 +17,191 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr uint64_t kMaxOperations = 512;  // of a request; the store's limit
-
-// Finds the changes of the same request: their revisions are consecutive.
-Result<Events> changes_of_request(Source& source, uint64_t revision) {
-  auto range = history_range(source);
-  if (!range) return range.error();
-  uint64_t newest = range->newest.value();
-  if (revision > newest) {
-    return Error(Code::kBadRequest, "revision " + std::to_string(revision) +
-                                        " is in the future; the newest is " +
-                                        std::to_string(newest));
-  }
-  std::vector<uint64_t> around;
-  for (uint64_t r = revision - std::min(revision - 1, kMaxOperations);
-       r <= std::min(newest, revision + kMaxOperations); ++r)
-    around.push_back(r);
-  auto all = trace(source, around, {});
-  if (!all) return all.error();
-  auto own = std::find_if(all->begin(), all->end(),
-                          [&](const auto& e) { return e.revision().value() == revision; });
-  if (own == all->end()) {
-    return Error(Code::kExpired, "revision " + std::to_string(revision) + " was compacted");
-  }
-  std::vector<uint64_t> same;
-  std::string id = string_of((*own)->request_id()), actor = string_of((*own)->actor());
-  for (const kit::EventView& e : *all) {
-    bool is = e.revision().value() == revision ||
-              (!id.empty() && string_of(e->request_id()) == id && string_of(e->actor()) == actor);
-    if (is) same.push_back(e.revision().value());
-  }
-  return trace(source, same, {.objects = true});
+ObjectKey changed_key(const kit::EventView& e) {
+  return {e.kind(), string_of(e->namespace_()), string_of(e->name())};
 }
 
-// Traces without objects, which reaches farther, then reads the objects.
-Result<Events> consequences(Source& source, const Events& request) {
-  std::vector<uint64_t> own, effects;
-  for (const kit::EventView& e : request) own.push_back(e.revision().value());
-  auto all = trace(source, own, {.effects = true});
-  if (!all) return all.error();
-  for (const kit::EventView& e : *all) {
-    if (!std::binary_search(own.begin(), own.end(), e.revision().value()))
-      effects.push_back(e.revision().value());
-  }
-  return events_with_objects(source, effects);
+// Whether the change began or finished a deletion.
+bool deletes(const kit::EventView& e) {
+  std::vector<std::string> changed = strings_of(e->changed());
+  return e->type() == wire::EventType::Deleted ||
+         std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end();
 }
 
-Result<json::value> before_of(Source& source, const kit::EventView& e) {
-  if (e->type() == wire::EventType::Added || e->previous_object() == 0) return json::value();
-  auto before = trace(source, {e->previous_object()}, {.objects = true});
-  if (!before) return before.error();
-  if (before->empty()) {
-    return Error(Code::kExpired, "the version before revision " +
-                                     std::to_string(e.revision().value()) + " was compacted");
-  }
-  if (is_purged((*before)[0])) {
-    return Error(Code::kBadRequest,
-                 "values of the version before revision " + std::to_string(e.revision().value()) +
-                     (is_pruned((*before)[0]) ? " were pruned" : " were purged") +
-                     "; it can't be restored");
-  }
-  return value_of((*before)[0], e->type() == wire::EventType::Deleted);
-}
+class Planner {
+ public:
+  Planner(Source& source, UndoPlan* plan)
+      : source_(source), plan_(*plan), start_(plan->request.front().revision().value() - 1) {}
 
-// Combines the changes of one object, oldest first, to a step.
-Result<UndoStep> step_of(Source& source, const Events& changes) {
-  const kit::EventView& first = changes.front();
-  ChangedObject t;
-  t.key = {first.kind(), string_of(first->namespace_()), string_of(first->name())};
-  if (t.key.kind == nullptr || t.key.kind->confidential) {
-    return Error(Code::kBadRequest, "events have no content of " + string_of(first->resource()) +
-                                        " " + string_of(first->name()) +
-                                        "; the change can't be undone");
+  Status run() {
+    for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_changes,
+                       &Planner::add_content, &Planner::add_dependents, &Planner::add_rollouts}) {
+      if (Status s = (this->*stage)(); !s) return s;
+    }
+    for (UndoStep& step : plan_.steps) {
+      if (Status s = link_owners(source_, &step); !s) return s;
+      plan_.conflicts |= !step.conflicts.empty();
+    }
+    if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
+    plan_.steps = ordered(std::move(plan_.steps));
+    return {};
   }
-  if (is_pruned(changes.back()) && changes.back()->type() != wire::EventType::Deleted) {
-    return Error(Code::kExpired, "the values of " + t.key.str() + " at revision " +
-                                     std::to_string(changes.back().revision().value()) +
-                                     " were pruned; the change can't be undone");
-  }
-  auto before = before_of(source, first);
-  if (!before) return before.error();
-  t.before = *std::move(before);
-  t.after = value_of(changes.back());
-  auto now = current_value(source, t.key);
-  if (!now) return now.error();
-  t.now = *std::move(now);
-  return plan_step(t);
-}
 
-// Returns the Namespaces whose deletion the request began or finished, with that revision.
-std::map<std::string, Revision> deleted_namespaces(const Events& request) {
-  std::map<std::string, Revision> out;
-  for (const kit::EventView& e : request) {
-    if (text_of(e->resource()) != "namespaces") continue;
-    std::vector<std::string> changed = strings_of(e->changed());
-    if (e->type() == wire::EventType::Deleted ||
-        std::find(changed.begin(), changed.end(), "metadata.deletionTimestamp") != changed.end())
-      out.emplace(string_of(e->name()), e.revision());
+ private:
+  Status find_namespaces() {
+    for (const kit::EventView& e : plan_.request) {
+      if (text_of(e->resource()) != "namespaces" || !deletes(e)) continue;
+      auto at = before_deletion(source_, changed_key(e), e.revision());
+      if (!at) return at.error();
+      namespaces_.emplace(string_of(e->name()), *at);
+    }
+    return {};
   }
-  return out;
-}
 
-// The content isn't taken from the effects of the request: a timer ends a chain of causes.
-Status add_content(Source& source, const std::map<std::string, Revision>& namespaces,
-                   std::vector<UndoStep>* steps) {
-  for (const auto& [name, revision] : namespaces) {
-    ObjectKey key{&schema::builtin_kind("", "namespaces"), "", name};
-    if (auto now = read_object(source, key); now && now->terminating())
-      continue;  // its step says so
-    auto content = plan_content(source, key, revision);
-    if (!content) return content.error();
-    steps->insert(steps->end(), content->begin(), content->end());
+  // The effects add what controllers did beyond the owners' rules, such as evicting a bare Pod.
+  Status find_changes() {
+    if (Status s = take(plan_.request, true); !s) return s;
+    std::vector<uint64_t> own;
+    for (const kit::EventView& e : plan_.request) own.push_back(e.revision().value());
+    auto effects = trace(source_, own, {.effects = true});
+    if (!effects) return effects.error();
+    std::erase_if(*effects, [&](const kit::EventView& e) {
+      return std::ranges::binary_search(own, e.revision().value());
+    });
+    return take(*effects, false);
   }
-  return {};
-}
 
-// Inserts the rollout history before the workloads, whose controllers would start a new one.
-Status add_rollouts(Source& source, const std::map<std::string, Revision>& deleted,
-                    UndoPlan* plan) {
-  std::set<std::string> namespaces;
-  for (const UndoStep& step : plan->steps) namespaces.insert(step.key.ns);
-  auto writes = [](const std::vector<UndoStep>& steps) {
-    return static_cast<uint64_t>(std::count_if(steps.begin(), steps.end(), [](const UndoStep& s) {
-      return s.action != UndoStep::Action::kNothing;
-    }));
-  };
-  for (const std::string& name : namespaces) {
-    bool whole = deleted.contains(name);
-    auto steps = plan_rollouts(source, {&schema::builtin_kind("", "namespaces"), "", name},
-                               whole ? deleted.at(name) : plan->request.front().revision(), whole,
-                               plan->steps);
+  // Sorts changes into those to undo and those that need no step.
+  Status take(Events events, bool direct) {
+    std::erase_if(events, [&](const kit::EventView& e) {
+      auto deleted = namespaces_.find(string_of(e->namespace_()));
+      return deleted != namespaces_.end() && e.revision() > deleted->second;
+    });
+    // Owners matter only where an object comes or goes.
+    std::vector<uint64_t> wanted;
+    for (const kit::EventView& e : events) {
+      if ((e->type() == wire::EventType::Added || deletes(e)) && !is_record(text_of(e->resource())))
+        wanted.push_back(e.revision().value());
+    }
+    auto full = events_with_objects(source_, wanted);
+    if (!full) return full.error();
+    auto next = full->begin();
+    for (const kit::EventView& e : events) {
+      if (e.kind() == nullptr) return Error(Code::kBadRequest, unknown_resource(e));
+      bool has_object = next != full->end() && next->revision() == e.revision();
+      std::string handling = handled_elsewhere(has_object ? *next++ : e, direct);
+      if (!handling.empty()) {
+        plan_.consequences.push_back({e, std::move(handling)});
+        continue;
+      }
+      auto [at, is_new] = index_.emplace(changed_key(e), changes_.size());
+      if (is_new) changes_.emplace_back();
+      changes_[at->second].push_back(e);
+    }
+    return {};
+  }
+
+  static std::string unknown_resource(const kit::EventView& e) {
+    return "this program doesn't know the resource " + string_of(e->resource()) +
+           "; use the release of the cluster";
+  }
+
+  Status add_changes() {
+    for (Events& changes : changes_) {
+      std::ranges::sort(changes, {}, &kit::EventView::revision);
+      auto step = step_of(changes);
+      if (!step) return step.error();
+      plan_.steps.push_back(*std::move(step));
+    }
+    return {};
+  }
+
+  // Combines the changes of one object to a step.
+  Result<UndoStep> step_of(const Events& changes) {
+    const kit::EventView &first = changes.front(), &last = changes.back();
+    ChangedObject t;
+    t.key = changed_key(first);
+    if (text_of(first->subresource()) == "approval")
+      return lost_step(t.key, "an approval or denial is final");
+    if (first->type() != wire::EventType::Added) {
+      Result<Revision> at = Revision(first.revision().value() - 1);
+      if (deletes(first)) at = before_deletion(source_, t.key, first.revision());
+      if (!at) return at.error();
+      auto before = restorable_value(source_, t.key, *at);
+      if (!before) return lost_or_error(t.key, before.error());
+      t.before = *std::move(before);
+      if (deletes(last) && !t.before.is_null()) {
+        deleted_.emplace(metadata_text(t.before, "uid"), t.key);
+        start_ = std::min(start_, *at);
+      }
+    }
+    if (last->type() != wire::EventType::Deleted) {
+      auto after = past_value(source_, t.key, last.revision());
+      if (!after) return lost_or_error(t.key, after.error());
+      t.after = *std::move(after);
+    }
+    auto step = plan_against_present(source_, std::move(t));
+    if (step && text_of(last->subresource()) == "resize") step->subresource = "resize";
+    return step;
+  }
+
+  void add(std::vector<UndoStep> steps) {
+    for (UndoStep& step : steps) {
+      if (index_.emplace(step.key, 0).second) plan_.steps.push_back(std::move(step));
+    }
+  }
+
+  // The content isn't taken from the effects of the request: a timer ends a chain of causes.
+  Status add_content() {
+    for (const auto& [name, at] : namespaces_) {
+      ObjectKey key{&schema::builtin_kind("", "namespaces"), "", name};
+      if (auto now = read_object(source_, key); now && now->terminating())
+        continue;  // its step says so
+      auto content = plan_content(source_, name, at);
+      if (!content) return content.error();
+      add(*std::move(content));
+    }
+    return {};
+  }
+
+  Status add_dependents() {
+    auto steps = plan_dependents(source_, deleted_, start_, &plan_.unchecked);
     if (!steps) return steps.error();
-    if (writes(*steps) > 0 && writes(*steps) + writes(plan->steps) > kMaxOperations) {
-      ObjectKey all{steps->front().key.kind, name, "*"};
-      *steps = {without_rollouts(all, "it has too many objects for one request")};
-    }
-    plan->steps.insert(plan->steps.begin(), steps->begin(), steps->end());
+    add(*std::move(steps));
+    return {};
   }
-  return {};
-}
 
-Status add_operation(const UndoStep& step, wire::RequestT* request) {
-  kit::WriteOptions options;
-  options.uid = step.uid;
-  options.field_manager = patch::kUndoManager;
-  options.return_object = false;
-  wire::RequestT one;
-  switch (step.action) {
-    case UndoStep::Action::kPatch:
-      options.revision = step.revision;
-      one = kit::merge_patch_request(step.key, json::serialize(step.body), options);
-      break;
-    case UndoStep::Action::kDelete:
-      one = kit::delete_request(step.key, std::nullopt, options);
-      break;
-    case UndoStep::Action::kCreate: {
-      auto created = kit::create_request(*step.key.kind, step.key.ns, step.body, options);
-      if (!created) return created.error();
-      one = *std::move(created);
-      break;
+  Status add_rollouts() {
+    std::set<std::string> namespaces;
+    for (const UndoStep& step : plan_.steps) namespaces.insert(step.key.ns);
+    for (const std::string& name : namespaces) {
+      auto steps = plan_rollouts(source_, name, start_, plan_.steps);
+      if (!steps) return steps.error();
+      add(*std::move(steps));
     }
-    case UndoStep::Action::kNothing:
-      return {};
+    return {};
   }
-  request->operations.push_back(std::move(one.operations[0]));
-  return {};
-}
+
+  Source& source_;
+  UndoPlan& plan_;
+  Revision start_;  // before the command, and before the deletions that it finished began
+  std::map<std::string, Revision> namespaces_;  // deleted ones: the revision before that began
+  std::vector<Events> changes_;                 // for each object, in order of its first change
+  std::map<ObjectKey, size_t> index_;           // into changes_; has every object with a step
+  DeletedObjects deleted_;
+};
 
 }  // namespace
 
-Result<UndoPlan> plan_undo(Source& source, uint64_t revision) {
-  UndoPlan out;
-  auto request = changes_of_request(source, revision);
+Result<UndoPlan> plan_undo(Source& source, uint64_t revision, UndoScope scope) {
+  auto request = changes_with(source, revision, scope);
   if (!request) return request.error();
+  UndoPlan out;
+  out.revision = revision;
+  out.scope = scope;
   out.request = *std::move(request);
-  std::vector<Events> objects;  // in order of their first change
-  std::map<std::string, size_t> known;
-  std::map<std::string, Revision> namespaces = deleted_namespaces(out.request);
-  auto take = [&](const kit::EventView& e) {
-    if (namespaces.contains(string_of(e->namespace_()))) return;
-    std::string key = string_of(e->group()) + "/" + string_of(e->resource()) + "/" +
-                      string_of(e->namespace_()) + "/" + string_of(e->name());
-    auto [at, is_new] = known.emplace(key, objects.size());
-    if (is_new) objects.emplace_back();
-    objects[at->second].push_back(e);
-  };
-  for (const kit::EventView& e : out.request) {
-    std::string handling = handled_elsewhere(e, true);
-    if (handling.empty()) {
-      take(e);
-    } else {
-      out.consequences.push_back({e, handling});
-    }
-  }
-  auto effects = consequences(source, out.request);
-  if (!effects) return effects.error();
-  for (const kit::EventView& e : *effects) {
-    std::string handling = handled_elsewhere(e, false);
-    if (handling.empty()) {
-      take(e);
-    } else {
-      out.consequences.push_back({e, handling});
-    }
-  }
-  for (const auto& changes : objects) {
-    auto step = step_of(source, changes);
-    if (!step) return step.error();
-    out.conflicts |= !step->conflicts.empty();
-    out.steps.push_back(*std::move(step));
-  }
-  if (Status s = add_content(source, namespaces, &out.steps); !s) return s.error();
-  if (Status s = plan_volumes(source, &out.steps); !s) return s.error();
-  if (Status s = add_rollouts(source, namespaces, &out); !s) return s.error();
-  out.steps = ordered(std::move(out.steps));
+  if (Status s = Planner(source, &out).run(); !s) return s.error();
   return out;
-}
-
-Result<wire::RequestT> request_of(const UndoPlan& plan, uint64_t revision) {
-  wire::RequestT request;
-  request.atomic = true;
-  request.cause = std::make_unique<wire::CauseT>();
-  request.cause->trigger = wire::Trigger::User;
-  request.cause->revisions = {revision};
-  for (const UndoStep& step : plan.steps) {
-    if (Status s = add_operation(step, &request); !s) return s.error();
-  }
-  if (request.operations.size() > kMaxOperations) {
-    return Error(Code::kTooLarge, std::to_string(request.operations.size()) +
-                                      " writes exceed the limit of a request, " +
-                                      std::to_string(kMaxOperations));
-  }
-  return request;
 }
 
 }  // namespace kubus::inquiry

@@ -1,4 +1,4 @@
-// The plan of `kubus undo`: the changes of a request, and the steps that undo them.
+// The plan of an undo: the changes of a command, and the steps that undo them.
 #pragma once
 
 #include <string>
@@ -6,6 +6,7 @@
 
 #include "services/common/inquiry/events.h"
 #include "services/common/inquiry/source.h"
+#include "services/common/undo/request.h"
 #include "services/common/undo/step.h"
 
 namespace kubus::inquiry {
@@ -16,17 +17,21 @@ struct Consequence {
 };
 
 struct UndoPlan {
-  Events request;  // all changes of the request, oldest first
+  uint64_t revision = 0;  // that was asked for
+  UndoScope scope = UndoScope::kCommand;
+  Events request;  // all changes of the command, oldest first, without objects
   std::vector<UndoStep> steps;
   std::vector<Consequence> consequences;  // that need no step
+  // Resources that the reader may not list, and that may have had dependents of a deleted object.
+  std::vector<std::string> unchecked;
   bool conflicts = false;
+  Revision undone_at;  // of the last write of an execution; 0: nothing was written
 };
 
-// Reads everything again on each call. kExpired: the revision or the version before it was
-// compacted. kBadRequest: events have no content of the object.
-Result<UndoPlan> plan_undo(Source& source, uint64_t revision);
-
-// Returns an atomic request with preconditions; it has no operation if there is nothing to do.
-Result<wire::RequestT> request_of(const UndoPlan& plan, uint64_t revision);
+// Compares the state before the command with the current one, so a plan has only the steps that are
+// still needed. An object whose earlier version can't be read gets a `lost` step. Fails like
+// changes_with().
+Result<UndoPlan> plan_undo(Source& source, uint64_t revision,
+                           UndoScope scope = UndoScope::kCommand);
 
 }  // namespace kubus::inquiry

@@ -127,7 +127,30 @@ class Reverter {
   std::vector<std::string>* conflicts_;
 };
 
+bool is_blank(const json::value* v) {
+  if (v == nullptr || v->is_null()) return true;
+  if (v->is_array()) return v->get_array().empty();
+  return v->is_object() &&
+         std::ranges::all_of(v->get_object(), [](const auto& m) { return is_blank(&m.value()); });
+}
+
+void collect_unmet(const json::value& patch, const json::value* have, const std::string& path,
+                   std::vector<std::string>* out) {
+  if (!patch.is_object()) {
+    if (is_blank(&patch) ? !is_blank(have) : !same(&patch, have)) out->push_back(path);
+    return;
+  }
+  for (const auto& m : patch.get_object())
+    collect_unmet(m.value(), member(have, m.key()), member_path(path, m.key()), out);
+}
+
 }  // namespace
+
+std::vector<std::string> unmet_fields(const json::value& patch, const json::value& object) {
+  std::vector<std::string> out;
+  collect_unmet(patch, &object, "", &out);
+  return out;
+}
 
 Reverted revert(const schema::TypeInfo& type, const json::value& before, const json::value& after,
                 const json::value& now) {

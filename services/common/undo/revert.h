@@ -25,6 +25,11 @@ Reverted revert(const schema::TypeInfo& type, const boost::json::value& before,
 // Returns the JSON merge patch that turns `from` into `to`.
 boost::json::object merge_patch(const boost::json::object& from, const boost::json::object& to);
 
+// Returns the paths of the fields of a merge patch that have another value in `object`. An empty
+// map or struct equals an absent one.
+std::vector<std::string> unmet_fields(const boost::json::value& patch,
+                                      const boost::json::value& object);
+
 // Removes what server and controllers manage.
 boost::json::value user_part_of(boost::json::value object);
 

@@ -1,5 +1,7 @@
 #include "services/common/undo/step.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
@@ -8,8 +10,12 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
+#include "schemas/lib/patch/ownership.h"
+#include "schemas/lib/token/account.h"
 #include "services/common/inquiry/events.h"
+#include "services/common/inquiry/people.h"
 #include "services/common/undo/revert.h"
 
 namespace kubus::inquiry {
@@ -42,32 +48,149 @@ bool comes_with_namespace(const ObjectKey& key) {
          (key.kind->resource == "configmaps" && key.name == "kube-root-ca.crt");
 }
 
-// Replaces the creation of such an object by a patch with what users added to it.
-UndoStep after_namespace(UndoStep step) {
+// Turns the creation of such an object into a patch with what users added to it. `now`: the new
+// object, if it exists already.
+UndoStep after_namespace(UndoStep step, const json::value& now) {
   erase_members(&step.body, {"metadata"}, {"name", "namespace"});
   erase_members(&step.body, {}, {"data"});
+  step.managers = nullptr;
+  step.owners.clear();
+  if (unmet_fields(step.body, now).empty())
+    return nothing(std::move(step), "it is created with its namespace");
   Fields added = fields_of(*step.key.kind->type, step.body);
   added.erase("metadata");
-  if (added.empty()) return nothing(std::move(step), "it is created with its namespace");
   step.action = UndoStep::Action::kPatch;
   step.changes = compare({}, added);
   return step;
 }
 
-// Removes what belongs to the deleted object: its owners, its node, and labels with its uid.
-json::value recreated(const json::value& before, const schema::KindInfo& kind) {
-  json::value out = user_part_of(before);
-  erase_members(&out, {"metadata"}, {"ownerReferences"});
-  if (kind.resource == "pods") erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
-  const json::value* manual = member(member(&out, "spec"), "manualSelector");
-  if (kind.resource == "jobs" && (manual == nullptr || *manual == false)) {
-    constexpr std::string_view kUid = "batch.kubernetes.io/controller-uid",
-                               kOldUid = "controller-uid";
-    erase_members(&out, {"spec"}, {"selector"});
-    erase_members(&out, {"metadata", "labels"}, {kUid, kOldUid});
-    erase_members(&out, {"spec", "template", "metadata", "labels"}, {kUid, kOldUid});
+// Events of Secrets have the metadata instead of the object.
+json::value object_or_metadata(const kit::EventView& e) {
+  const auto* bytes = e->metadata();
+  auto metadata = bytes ? Object::from(*e.kind(), e.payload().part({bytes->data(), bytes->size()}))
+                        : std::nullopt;
+  return metadata ? codec::to_value(*e.kind(), metadata->bytes()) : value_of(e, true);
+}
+
+std::vector<patch::Manager> managers_in(const json::value& object) {
+  auto managers = patch::managers_of(object);
+  return managers ? *std::move(managers) : std::vector<patch::Manager>();
+}
+
+json::value managers_value(std::vector<patch::Manager> managers) {
+  std::erase_if(managers, [](const patch::Manager& m) { return m.fields.empty(); });
+  if (managers.empty()) return {};
+  std::ranges::stable_sort(
+      managers, {}, [](const patch::Manager& m) { return std::tuple(!m.apply, m.time, m.name); });
+  json::value holder = json::object{{"metadata", json::object()}};
+  patch::set_managers(holder, managers);
+  return holder.at("metadata").at("managedFields");
+}
+
+// Restored fields return to their former managers, whose next apply would conflict otherwise.
+json::value restored_managers(const ChangedObject& t, const json::value& target) {
+  patch::Difference made = patch::difference(*t.key.kind->type, t.now, target);
+  std::vector<patch::Manager> managers = managers_in(t.now);
+  for (patch::Manager& m : managers) m.fields.take_away(made.changed.united(made.removed));
+  for (patch::Manager& was : managers_in(t.before)) {
+    patch::FieldSet share = was.fields.set().common(made.changed);
+    auto same = std::ranges::find_if(managers, [&](const patch::Manager& m) {
+      return m.name == was.name && m.apply == was.apply && m.subresource == was.subresource;
+    });
+    if (same != managers.end()) {
+      same->fields.add(share);
+    } else {
+      was.fields = std::move(share);
+      managers.push_back(std::move(was));
+    }
   }
-  return out;
+  return managers_value(std::move(managers));
+}
+
+bool is_terminating(const json::value& object) {
+  return !metadata_text(object, "deletionTimestamp").empty();
+}
+
+UndoStep as_lost(UndoStep step, std::string why) {
+  step.lost = true;
+  step.owners.clear();
+  return nothing(std::move(step), std::move(why));
+}
+
+UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
+  if (t.now.is_null()) return nothing(std::move(step), "it doesn't exist any more");
+  if (t.after.is_null() || (step.uid != metadata_text(t.after, "uid") && !t.restored))
+    return nothing(std::move(step), "another object has its name now");
+  if (is_terminating(t.now)) return nothing(std::move(step), "it is being deleted already");
+  step.action = UndoStep::Action::kDelete;
+  if (t.key.kind->resource == "namespaces") step.note = "with everything that is in it now";
+  return step;
+}
+
+UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
+  const schema::KindInfo& kind = *t.key.kind;
+  step.body = recreated(t.before, kind);
+  if (!returns_with_owner(kind, t.before))
+    step.owners = array_in(value_in(t.before, "metadata"), "ownerReferences");
+  if (t.now.is_null()) {
+    std::vector<patch::Manager> managers = managers_in(t.before);
+    std::erase_if(managers, [](const patch::Manager& m) { return m.subresource == "status"; });
+    step.managers = managers_value(std::move(managers));
+    step.action = UndoStep::Action::kCreate;
+    if (has_finished(kind, t.before)) step.note = "it had finished, and runs again";
+    return step;
+  }
+  if (comes_with_namespace(t.key)) return after_namespace(std::move(step), t.now);
+  if (!t.restored && step.uid != metadata_text(t.before, "uid") &&
+      step.body != recreated(t.now, kind))
+    return as_lost(std::move(step), "another object has its name now");
+  // A resumed undo must still report what the first part couldn't restore.
+  for (const char* field : {"volumeName", "clusterIP"}) {
+    std::string_view was = text_in(member(&t.before, "spec"), field);
+    if (!was.empty() && was != text_in(member(&t.now, "spec"), field))
+      return as_lost(std::move(step),
+                     fmt::format("it exists again, but not with {} {}", field, was));
+  }
+  return nothing(std::move(step), "it exists again");
+}
+
+UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
+  if (t.now.is_null()) return as_lost(std::move(step), "it was deleted later; undo that first");
+  if (step.uid != metadata_text(t.after, "uid") && !t.restored)
+    return as_lost(std::move(step), "another object has its name now");
+  Reverted reverted = revert(*t.key.kind->type, t.before, t.after, t.now);
+  step.conflicts = std::move(reverted.conflicts);
+  if (reverted.value == t.now && step.conflicts.empty())
+    return nothing(std::move(step), "it is in its earlier state already");
+  set_patch(t.now, reverted.value, &step);
+  step.managers = restored_managers(t, reverted.value);
+  return step;
+}
+
+// What an object needs comes before it, also if the undo takes several requests.
+int rank_of(const UndoStep& s) {
+  const std::string& resource = s.key.kind->resource;
+  auto is = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::find(names, resource) != names.end();
+  };
+  switch (s.action) {
+    case UndoStep::Action::kCreate:
+      if (s.key.ns.empty()) return 0;
+      // Limits must not refuse what was there before them.
+      if (is({"resourcequotas", "limitranges"})) return 5;
+      // A controller would create its own claims and rollout history.
+      if (is({"deployments", "statefulsets", "daemonsets", "jobs", "cronjobs", "pods",
+              "replicationcontrollers"}))
+        return 4;
+      return is({"replicasets", "controllerrevisions"}) ? 3 : 2;
+    case UndoStep::Action::kPatch:
+      return resource == "persistentvolumes" || comes_with_namespace(s.key) ? 1 : 6;
+    case UndoStep::Action::kDelete:
+      return s.key.ns.empty() ? 8 : 7;
+    case UndoStep::Action::kNothing:
+      break;
+  }
+  return 9;
 }
 
 }  // namespace
@@ -90,27 +213,75 @@ UndoStep nothing(UndoStep step, std::string why) {
   return step;
 }
 
-std::string handled_elsewhere(const kit::EventView& e, bool direct) {
-  std::string_view resource = text_of(e->resource());
-  for (const char* record : {"events", "leases", "endpoints", "endpointslices"}) {
-    if (resource == record && !direct) return "controllers maintain it";
+UndoStep lost_step(ObjectKey key, std::string why) {
+  UndoStep step;
+  step.key = std::move(key);
+  return as_lost(std::move(step), std::move(why));
+}
+
+Revision revision_in(const json::value& object) {
+  std::string text = metadata_text(object, "resourceVersion");
+  uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return Revision(number);
+}
+
+json::value recreated(const json::value& before, const schema::KindInfo& kind) {
+  json::value out = user_part_of(before);
+  erase_members(&out, {"metadata"}, {"ownerReferences"});
+  if (kind.resource == "pods") erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
+  const json::value* manual = member(member(&out, "spec"), "manualSelector");
+  if (kind.resource == "jobs" && (manual == nullptr || *manual == false)) {
+    constexpr std::string_view kUid = "batch.kubernetes.io/controller-uid",
+                               kOldUid = "controller-uid";
+    erase_members(&out, {"spec"}, {"selector"});
+    erase_members(&out, {"metadata", "labels"}, {kUid, kOldUid});
+    erase_members(&out, {"spec", "template", "metadata", "labels"}, {kUid, kOldUid});
   }
-  bool status = text_of(e->subresource()) == "status" ||
-                all_changed(e, [](std::string_view p) { return begins(p, "status"); });
-  if (status) return "status follows the spec";
-  if (text_of(e->subresource()) == "binding") return "Pods stay on their node";
-  bool ends = e->type() == wire::EventType::Deleted || all_changed(e, [](std::string_view p) {
-                return p == "metadata.deletionTimestamp" ||
-                       p == "metadata.deletionGracePeriodSeconds" || begins(p, "status");
-              });
-  bool owned = has_controller(value_of(e, true));
-  if (owned && (!direct || ends)) return "its owner manages it";
-  bool by_user = !text_of(e->user()).empty() ||
-                 (e->cause() != nullptr && e->cause()->trigger() == wire::Trigger::User);
-  if (!direct && by_user) return "a user changed it later";
+  // Its token named the uid of the account, and gets replaced.
+  if (kind.resource == "secrets" && text_in(out, "type") == token::kSecretType)
+    erase_members(&out, {"metadata", "annotations"}, {token::kAccountUid});
+  return out;
+}
+
+void set_patch(const json::value& now, const json::value& target, UndoStep* step) {
+  const schema::KindInfo& kind = *step->key.kind;
+  step->action = UndoStep::Action::kPatch;
+  step->note.clear();
+  step->uid = metadata_text(now, "uid");
+  step->revision = revision_in(now);
+  step->bytes = json::serialize(now).size();
+  step->body = merge_patch(now.as_object(), target.as_object());
+  step->changes = compare(fields_of(*kind.type, now), fields_of(*kind.type, target));
+  if (!kind.confidential) return;
+  // Annotations can have copies of the values.
+  for (FieldChange& change : step->changes) change.before = change.after = std::nullopt;
+}
+
+std::string handled_elsewhere(const kit::EventView& e, bool direct) {
+  std::string_view resource = text_of(e->resource()), subresource = text_of(e->subresource());
+  bool derived = is_record(resource) || resource == "endpoints" || resource == "endpointslices";
+  // People can write Leases and Events, too.
+  if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
+    return "controllers maintain it";
+  if (direct && subresource == "approval") return "";
+  if (subresource == "status" ||
+      all_changed(e, [](std::string_view p) { return begins(p, "status"); }))
+    return "status follows the spec";
+  if (subresource == "binding") return "Pods stay on their node";
+  json::value object = object_or_metadata(e);
+  if (direct) {
+    bool ends = e->type() == wire::EventType::Deleted || is_terminating(object);
+    return ends && returns_with_owner(*e.kind(), object) ? "its owner manages it" : "";
+  }
+  // plan_dependents() finds those that their owner doesn't create again.
+  if (has_controller(object)) return "its owner manages it";
+  if (author_of(e) != Author::kSystem) return "a user changed it later";
+  bool added = e->type() == wire::EventType::Added;
+  if (added && resource == "persistentvolumeclaims") return "it stays, with its data";
+  if (added && resource == "persistentvolumes") return "it follows its claim";
   // The owner of a pruned version is unknown, but it was an effect of the request.
-  if (!direct && (e->type() == wire::EventType::Modified || is_pruned(e)))
-    return "controllers manage it";
+  if (e->type() == wire::EventType::Modified || is_pruned(e)) return "controllers manage it";
   return "";
 }
 
@@ -118,45 +289,20 @@ UndoStep plan_step(const ChangedObject& t) {
   UndoStep step;
   step.key = t.key;
   step.uid = metadata_text(t.now, "uid");
-  std::string revision = metadata_text(t.now, "resourceVersion");
-  uint64_t number = 0;
-  std::from_chars(revision.data(), revision.data() + revision.size(), number);
-  step.revision = Revision(number);
-  bool ends = !metadata_text(t.now, "deletionTimestamp").empty();
-  if (t.before.is_null()) {  // the request created it
-    if (t.now.is_null()) return nothing(std::move(step), "it doesn't exist any more");
-    if (!t.after.is_null() && step.uid != metadata_text(t.after, "uid"))
-      return nothing(std::move(step), "another object has its name now");
-    if (ends) return nothing(std::move(step), "it is being deleted already");
-    step.action = UndoStep::Action::kDelete;
-    return step;
-  }
-  if (ends && metadata_text(t.before, "deletionTimestamp").empty()) {
-    step.lost = true;
-    return nothing(std::move(step), "it is being deleted; undo this again once it is gone");
-  }
-  if (t.now.is_null()) {
-    // The request only started the deletion; others finished it.
-    bool request_deleted = !metadata_text(t.after, "deletionTimestamp").empty() &&
-                           metadata_text(t.before, "deletionTimestamp").empty();
-    if (!t.after.is_null() && !request_deleted)
-      return nothing(std::move(step), "it was deleted later");
-    step.action = UndoStep::Action::kCreate;
-    step.body = recreated(t.before, *t.key.kind);
-    return step;
-  }
-  if (t.after.is_null()) return nothing(std::move(step), "it exists again");
-  if (step.uid != metadata_text(t.before, "uid"))
-    return nothing(std::move(step), "another object has its name now");
-  Reverted reverted = revert(*t.key.kind->type, t.before, t.after, t.now);
-  step.conflicts = std::move(reverted.conflicts);
-  step.body = merge_patch(t.now.as_object(), reverted.value.as_object());
-  step.changes =
-      compare(fields_of(*t.key.kind->type, t.now), fields_of(*t.key.kind->type, reverted.value));
-  if (step.body.as_object().empty() && step.conflicts.empty())
-    return nothing(std::move(step), "it is in its earlier state already");
-  step.action = UndoStep::Action::kPatch;
-  return step;
+  step.revision = revision_in(t.now);
+  if (t.before.is_null()) return undo_creation(t, std::move(step));
+  bool was_active = !is_terminating(t.before);
+  if (was_active && is_terminating(t.now))
+    return as_lost(std::move(step), "it is being deleted; undo this again once it is gone");
+  // A request may only start a deletion, which others finish.
+  if (t.after.is_null() || (was_active && is_terminating(t.after)))
+    return undo_deletion(t, std::move(step));
+  return undo_edit(t, std::move(step));
+}
+
+bool is_record(std::string_view resource) {
+  return resource == "events" || resource == "leases" || resource == "problems" ||
+         resource == "clusterproblems" || resource == "lastoutputs";
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {
@@ -177,7 +323,10 @@ bool returns_with_owner(const schema::KindInfo& kind, const json::value& object)
        {"pods", "replicasets", "jobs", "controllerrevisions", "endpointslices", "resourceclaims"}) {
     if (kind.resource == resource) return has_controller(object);
   }
-  return false;
+  // The claim of an ephemeral volume.
+  return kind.resource == "persistentvolumeclaims" &&
+         std::ranges::any_of(array_in(value_in(object, "metadata"), "ownerReferences"),
+                             [](const json::value& o) { return text_in(o, "kind") == "Pod"; });
 }
 
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
@@ -192,27 +341,9 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))
       s = nothing(std::move(s), "it is deleted with its namespace");
     if (s.action == Action::kCreate && created.contains(s.key.ns) && comes_with_namespace(s.key))
-      s = after_namespace(std::move(s));
+      s = after_namespace(std::move(s), nullptr);
   }
-  auto rank = [](const UndoStep& s) {
-    bool cluster = s.key.ns.empty();
-    const std::string& resource = s.key.kind->resource;
-    switch (s.action) {
-      case Action::kCreate:
-        // Pods need their service accounts. Limits must not refuse what was there before them.
-        if (resource == "resourcequotas" || resource == "limitranges") return 3;
-        return cluster ? 0 : resource == "pods" ? 2 : 1;
-      case Action::kPatch:
-        return 4;
-      case Action::kDelete:
-        return cluster ? 6 : 5;
-      case Action::kNothing:
-        break;
-    }
-    return 7;
-  };
-  std::stable_sort(steps.begin(), steps.end(),
-                   [&](const UndoStep& a, const UndoStep& b) { return rank(a) < rank(b); });
+  std::ranges::stable_sort(steps, {}, rank_of);
   return steps;
 }
 

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <charconv>
 
+#include "bus/kit/request_group.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/gateway/api/body.h"
@@ -219,6 +220,15 @@ std::string source_of(const HttpRequest& request) {
   return (request.address + " " + request.header("user-agent")).substr(0, kMaxSource);
 }
 
+// kubectl sends the same UUID with all requests of a command.
+std::string request_id_of(const HttpRequest& request) {
+  constexpr size_t kUuidLength = 36;
+  std::string session = request.header("kubectl-session");
+  bool valid = session.size() == kUuidLength &&
+               session.find_first_not_of("0123456789abcdef-") == std::string::npos;
+  return valid ? kit::id_in_group(session) : "";
+}
+
 // By the name of an HTTP request's verb. A watch begins with a list.
 wire::Verb wire_verb(const std::string& verb, const ResourcePath& path) {
   if (is_stream(path)) return wire::Verb::Connect;
@@ -289,6 +299,7 @@ Result<wire::RequestT> translate(const HttpRequest& request, const ResourcePath&
   auto op = operation_on(path, kinds);
   if (Status s = fill(request, path, verb, kinds, &out, op.get()); !s) return s.error();
   set_identity(request, &out);
+  if (wire::is_write(op->verb)) out.id = request_id_of(request);
   out.operations.push_back(std::move(op));
   return out;
 }

@@ -1,6 +1,7 @@
 // create, and the subresources that are created rather than updated: binding and eviction.
 #include "services/store/errors/errors.h"
 #include "services/store/executor/disruption.h"
+#include "services/store/executor/undo_managers.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
 
@@ -115,6 +116,7 @@ Status run_create(Scope& s) {
   draft.kind = s.kind;
   draft.ns = s.ns;
   draft.now = *std::move(value);
+  keep_managers_of_undo(s, &draft);
   return create_object(s, &draft);
 }
 

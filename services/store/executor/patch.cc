@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/store/executor/undo_managers.h"
 #include "services/store/executor/write.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/values.h"
@@ -115,6 +116,7 @@ Status run_patch(Scope& s) {
     patch::update_last_applied(*s.kind, draft.old, &draft.now);
   } else if (text_of(s.op.field_manager()) == patch::kUndoManager) {
     draft.rollback = true;
+    if (owners) keep_managers_of_undo(s, &draft);
   }
   return change_object(s, &draft);
 }
