@@ -3,12 +3,13 @@
 #include <algorithm>
 
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/points.h"
 
 namespace kubus::cli {
 namespace {
 
 constexpr size_t kMaxWaiting = 10'000;
-constexpr std::chrono::milliseconds kRetryAfter{300};
+constexpr std::chrono::milliseconds kRetryAfter{300}, kAskForHeadEvery{200};
 
 bool is_temporary(const Error& error) {
   return error.code == Code::kTimeout || error.code == Code::kUnavailable ||
@@ -16,6 +17,27 @@ bool is_temporary(const Error& error) {
 }
 
 }  // namespace
+
+Result<bus::LaneId> lane_for(Session& session, const Invocation& call,
+                             const std::vector<kit::EventFilter>& filters) {
+  if (filters.size() == 1 && filters.front().kinds.size() == 1) return filters.front().lane();
+  // A feed would retry a forbidden lane without end.
+  auto check = [&](const bus::LaneId& lane) {
+    return session.call(replay::history_request(lane, Revision(UINT64_MAX)));
+  };
+  bus::LaneId lane;
+  if (!call.remote) {
+    auto allowed = check(lane);
+    return allowed ? Result<bus::LaneId>(lane) : allowed.error();
+  }
+  for (const kit::EventFilter& filter : filters) {
+    std::string ns = filter.namespaces.size() == 1 ? filter.namespaces.front() : "*";
+    lane.ns = lane.ns.empty() || lane.ns == ns ? ns : "*";
+    if (filter.kinds.size() != 1) continue;
+    if (auto allowed = check(filter.lane()); !allowed) return allowed.error();
+  }
+  return lane;
+}
 
 EventReader::EventReader(Session& session, bus::LaneId lane, Revision after, Revision to,
                          bool follow)
@@ -36,6 +58,10 @@ Result<std::optional<kit::EventView>> EventReader::next() {
         continue;
       }
       if (!follow_) return std::optional<kit::EventView>();
+      if (lane_.resource.empty() && !lane_.ns.empty()) {
+        if (Status s = await_head(); !s) return s.error();
+        continue;
+      }
       follow_on();
     }
     interrupted_ = !session_.run_until([&] { return !waiting_.empty() || behind_ || expired_; });
@@ -78,6 +104,16 @@ Status EventReader::read_page() {
   bool waited = false;
   auto timer = session_.host().ports().clock.after(kRetryAfter, [&] { waited = true; });
   interrupted_ = !session_.run_until([&] { return waited; });
+  return {};
+}
+
+// A filtered lane has no subject to subscribe to.
+Status EventReader::await_head() {
+  interrupted_ = !session_.run_for(kAskForHeadEvery);
+  if (interrupted_) return {};
+  auto range = inquiry::history_range(session_, lane_);
+  if (!range) return is_temporary(range.error()) ? Status() : range.error();
+  to_ = range->newest;
   return {};
 }
 

@@ -6,11 +6,18 @@
 #include <memory>
 #include <optional>
 
+#include "bus/kit/event_filter.h"
 #include "bus/kit/feed.h"
 #include "cli/command/session.h"
 #include "services/common/replay/lane_source.h"
 
 namespace kubus::cli {
+
+// Returns the narrowest lane with all events that the filters match. Through the gateway, several
+// kinds are read from a filtered lane, which omits what the user may not watch. kForbidden: the
+// user may not watch a kind that a filter names.
+Result<bus::LaneId> lane_for(Session& session, const Invocation& call,
+                             const std::vector<kit::EventFilter>& filters);
 
 class EventReader {
  public:
@@ -25,6 +32,7 @@ class EventReader {
 
  private:
   Status read_page();
+  Status await_head();
   void follow_on();
   std::optional<kit::EventView> take();
 
