@@ -10,6 +10,10 @@
 #include "cli/command/session.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
+#include "cli/users/bindings.h"
+#include "cli/users/person.h"
+#include "schemas/lib/table/table.h"
+#include "schemas/lib/token/person.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli::verb_user {
@@ -20,12 +24,18 @@ namespace json = boost::json;
 constexpr auto kLoginTimeout = std::chrono::seconds(10);
 
 void declare(Options* options) {
+  options->list("role", "ROLE", "A person's role: view, edit, admin, cluster-admin or any other");
+  options->list("namespace,n", "NAME", "Namespaces in which the roles apply, as in shop,blog");
+  options->flag("all-namespaces,A", "The roles apply in the whole cluster, as without -n");
+  options->text("kubeconfig", "FILE",
+                "New file for the person's kubeconfig (default: standard output)");
+  options->text("server", "URL", "The API's address in that file (default: the cluster's own)");
   options
       ->list("may", "RIGHT",
              "watch:RESOURCE[.GROUP][/NAMESPACE[/NAME]], also get:, history:, write: and stream:; "
              "admission:NAME, provider:NAME; * stands for all kinds")
       .take_several();
-  options->text("out", "FILE", "New file for the credentials (default: standard output)");
+  options->text("out", "FILE", "New file for a program's credentials (default: standard output)");
 }
 
 const schema::KindInfo& users() {
@@ -38,7 +48,9 @@ Result<std::vector<std::string>> rights_of(const Invocation& call) {
   for (const std::string& given : call.options.list("may")) {
     for (std::string& right : split(given, ',')) out.push_back(std::move(right));
   }
-  if (out.empty()) return Error(Code::kBadRequest, "name the user's rights with --may");
+  if (out.empty())
+    return Error(Code::kBadRequest,
+                 "name a person's role with --role, or a program's rights with --may");
   for (const std::string& text : out) {
     if (auto grant = bus::parse_grant(text, call.kinds); !grant) return grant.error();
   }
@@ -78,15 +90,12 @@ bool await_login(Session& session, const json::object& credentials) {
   return connected;
 }
 
-Status create(const Invocation& call) {
-  if (call.words.size() != 2)
-    return Error(Code::kBadRequest, "usage: kubus user create NAME --may RIGHT…");
-  const std::string& name = call.words[1];
+Status create_program(const Invocation& call, const std::string& name) {
   std::string out = call.options.text("out");
   auto may = rights_of(call);
   if (!may) return may.error();
   if (!out.empty() && exists(out)) return Error(Code::kBadRequest, out + " exists already");
-  auto session = open_session(call);
+  auto session = open_machine_session(call);
   if (!session) return session.error();
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
@@ -116,6 +125,20 @@ Status create(const Invocation& call) {
   return {};
 }
 
+Status create(const Invocation& call) {
+  if (call.words.size() != 2) {
+    return Error(Code::kBadRequest,
+                 "usage: kubus user create NAME --role ROLE, or NAME --may RIGHT…");
+  }
+  auto given = [&](const char* option) { return call.options.given(option); };
+  if ((given("role") || given("kubeconfig") || given("server")) && (given("may") || given("out"))) {
+    return Error(Code::kBadRequest,
+                 "--role, --kubeconfig and --server are for a person, --may and --out for a "
+                 "program on the bus");
+  }
+  return given("role") ? create_person(call, call.words[1]) : create_program(call, call.words[1]);
+}
+
 Status list(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
@@ -125,8 +148,18 @@ Status list(const Invocation& call) {
     std::fprintf(stderr, "there are no external users\n");
     return {};
   }
-  print_objects(users(), page->items, Output::kTable, false,
-                (*session)->host().ports().clock.wall_seconds());
+  auto bindings = all_bindings(**session);
+  if (!bindings) return bindings.error();
+  table::RowBuilder builder((*session)->host().ports().clock.wall_seconds());
+  std::vector<std::vector<std::string>> rows{{"NAME", "MAY", "AGE", "ROLES"}};
+  for (const Object& user : page->items) {
+    std::vector<std::string>& row = rows.emplace_back();
+    for (const json::value& cell : builder.cells(user))
+      row.emplace_back(cell.is_string() ? cell.get_string().c_str() : "<none>");
+    std::string roles = token::is_person(user) ? roles_text(bindings_of(*bindings, row[0])) : "";
+    row.push_back(roles.empty() ? "<none>" : roles);
+  }
+  std::fputs(align(rows).c_str(), stdout);
   return {};
 }
 
@@ -135,6 +168,11 @@ Status remove(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
+    auto user = (*session)->get({&users(), "", call.words[i]});
+    if (user && token::is_person(*user)) {
+      if (Status s = delete_person(**session, *user); !s) return s;
+      continue;
+    }
     auto answer =
         (*session)->call(kit::delete_request({&users(), "", call.words[i]}, std::nullopt, {}));
     if (!answer) return answer.error();
@@ -146,6 +184,11 @@ Status remove(const Invocation& call) {
 Status run(const Invocation& call) {
   std::string what = call.words.empty() ? "" : call.words[0];
   if (what == "create") return create(call);
+  if (call.options.given("kubeconfig")) {
+    return Error(Code::kBadRequest,
+                 "--kubeconfig names the file that `kubus user create` writes; choose the cluster "
+                 "with KUBECONFIG or --context");
+  }
   if (what == "list") return list(call);
   if (what == "delete") return remove(call);
   return Error(Code::kBadRequest, "usage: kubus user create, list or delete");
@@ -156,9 +199,16 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "user",
     .group = VerbGroup::kIntegration,
-    .summary = "Manage external users of the bus",
-    .usage = {"user create NAME --may RIGHT… [--out FILE]", "user list", "user delete NAME…"},
-    .examples = {{"kubus user create dashboard --may watch:pods watch:deployments/shop --out "
+    .summary = "Give people and programs access to the cluster",
+    .usage = {"user create NAME --role ROLE [-n NAMESPACE] [--kubeconfig FILE]",
+              "user create NAME --may RIGHT… [--out FILE]", "user list", "user delete NAME…"},
+    .details =
+        "With `--role`, the user is a person with a token for `kubus` and `kubectl`. With "
+        "`--may`, it is a program on the bus. `delete` ends either at once, with its open "
+        "connections, and removes a person from all role bindings.",
+    .examples = {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
+                 {"kubus user create bob --role view -A --kubeconfig bob.yaml"},
+                 {"kubus user create dashboard --may watch:pods watch:deployments/shop --out "
                   "dashboard.json"},
                  {"kubus user create guard --may admission:images --out guard.json"},
                  {"kubus user create labeller --may watch:pods/shop,write:pods/shop --out "
@@ -166,6 +216,7 @@ extern const Verb kVerb{
                  {"kubus user delete dashboard"}},
     .declare = declare,
     .run = run,
+    .scope = VerbScope::kAnywhere,
 };
 
 }  // namespace kubus::cli::verb_user

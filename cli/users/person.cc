@@ -1,0 +1,185 @@
+#include "cli/users/person.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <boost/json.hpp>
+#include <cstdio>
+
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/passwords.h"
+#include "bus/kit/requests.h"
+#include "cli/command/remote.h"
+#include "cli/users/bindings.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/yaml.h"
+#include "schemas/lib/token/person.h"
+#include "services/common/os/files.h"
+
+namespace kubus::cli {
+namespace {
+
+namespace json = boost::json;
+
+struct ApiEndpoint {
+  std::string cluster, server, authority_pem;
+};
+
+// Returns an address that other machines can reach, if the cluster has one.
+Result<ApiEndpoint> endpoint_of(const Invocation& call, Session& session) {
+  std::string cluster = session.client().options().cluster.value();
+  if (call.remote)
+    return ApiEndpoint{cluster, call.remote->context.server, call.remote->context.authority_pem};
+  auto config = read_config(session.layout());
+  if (!config) return config.error();
+  auto plane = read_control_plane(session.layout());
+  if (!plane) return plane.error();
+  auto authority = read_file(session.layout().pki("ca.crt"));
+  if (!authority) return authority.error();
+  std::string address = *plane ? (*plane)->api_address : "";
+  if (address.empty()) address = config->address.empty() ? config->listen : config->address;
+  return ApiEndpoint{cluster, fmt::format("https://{}:{}", address, config->api_port), *authority};
+}
+
+// The names differ for each person and cluster, so kubeconfigs can be merged.
+std::string kubeconfig_of(const ApiEndpoint& api, const std::string& user, const std::string& token,
+                          const std::string& ns) {
+  auto named = [](const std::string& name, const char* key, json::object value) {
+    return json::array(1, json::object{{"name", name}, {key, std::move(value)}});
+  };
+  std::string cluster_name = fmt::format("kubus-{}", api.cluster);
+  std::string name = fmt::format("{}@{}", user, cluster_name);
+  json::object cluster{{"server", api.server}};
+  if (!api.authority_pem.empty())
+    cluster["certificate-authority-data"] = codec::base64(as_bytes(api.authority_pem));
+  cluster["extensions"] = named("kubus", "extension", {{"cluster", api.cluster}});
+  json::object context{{"cluster", cluster_name}, {"user", name}};
+  if (!ns.empty()) context["namespace"] = ns;
+  return codec::to_yaml(json::object{{"apiVersion", "v1"},
+                                     {"kind", "Config"},
+                                     {"clusters", named(cluster_name, "cluster", cluster)},
+                                     {"contexts", named(name, "context", context)},
+                                     {"current-context", name},
+                                     {"users", named(name, "user", {{"token", token}})}});
+}
+
+// Returns the different values of an option, which may be separated by commas. An empty one, as of
+// an unset variable, must not be taken for all namespaces.
+Result<std::vector<std::string>> distinct_values(const Invocation& call, const char* option) {
+  std::vector<std::string> out;
+  for (const std::string& given : call.options.list(option)) {
+    for (std::string& value : split(given + ",", ',')) {
+      if (value.empty()) return Error(Code::kBadRequest, fmt::format("--{} is empty", option));
+      if (std::ranges::count(out, value) == 0) out.push_back(std::move(value));
+    }
+  }
+  return out;
+}
+
+// "" stands for all namespaces.
+Result<std::vector<std::string>> role_namespaces(const Invocation& call) {
+  auto given = distinct_values(call, "namespace");
+  if (!given || (!given->empty() && !call.options.flag("all-namespaces"))) return given;
+  // The namespace of the administrator's context arrives as -n.
+  bool of_context = call.remote && *given == std::vector{call.remote->context.ns};
+  if (!given->empty() && !of_context)
+    return Error(Code::kBadRequest, "-n can't be combined with -A");
+  return std::vector<std::string>(1);
+}
+
+Result<wire::RequestT> person_request(Session& session, const std::string& name,
+                                      const std::string& token,
+                                      const std::vector<std::string>& roles,
+                                      const std::vector<std::string>& namespaces) {
+  json::value user{{"metadata", {{"name", name}}},
+                   {"spec", {{"tokenDigest", token::digest_of(token)}}}};
+  auto request = kit::create_request(schema::builtin_kind("kubus.io", "users"), "", user, {});
+  if (!request) return request;
+  request->atomic = true;
+  auto bindings = all_bindings(session);
+  if (!bindings) return bindings.error();
+  // `kubectl delete user` leaves the bindings, which a new person of that name must not inherit.
+  for (const Object& binding : *bindings) {
+    if (is_created_for(binding, name)) add_unbinding(binding, name, &*request);
+  }
+  for (const std::string& ns : namespaces) {
+    for (const std::string& role : roles) {
+      if (Status s = add_binding(session, name, role, ns, &*request); !s) return s.error();
+    }
+  }
+  return request;
+}
+
+// Returns the error of the operation that failed, without the position in the request.
+Status send_atomically(Session& session, wire::RequestT request) {
+  constexpr std::string_view kFailed = " of this request failed: ";
+  auto answer = session.call(std::move(request));
+  if (answer) return {};
+  Error error = answer.error();
+  if (size_t at = error.message.find(kFailed); at != std::string::npos)
+    error.message.erase(0, at + kFailed.size());
+  return error;
+}
+
+}  // namespace
+
+Status create_person(const Invocation& call, const std::string& name) {
+  const std::string &file = call.options.text("kubeconfig"), &server = call.options.text("server");
+  auto roles = distinct_values(call, "role"), namespaces = role_namespaces(call);
+  if (!roles || !namespaces) return (roles ? namespaces : roles).error();
+  if (!server.empty() && !server.starts_with("https://"))
+    return Error(Code::kBadRequest, "--server takes a URL such as https://k8s.example.com:6443");
+  if (!file.empty() && exists(file))
+    return Error(Code::kBadRequest, file + " exists already; --kubeconfig names the new file");
+  auto session = open_session(call);
+  if (!session) return session.error();
+  auto api = endpoint_of(call, **session);
+  if (!api) return api.error();
+  if (!server.empty()) api->server = server;
+  std::string token = token::person_token(name, random_password());
+  auto request = person_request(**session, name, token, *roles, *namespaces);
+  if (!request) return request.error();
+  std::string text = kubeconfig_of(*api, name, token, namespaces->front());
+  // Writes the file first: the token exists nowhere else.
+  if (Status s = file.empty() ? Status() : write_file(file, text, kSecretMode); !s) return s;
+  if (Status s = send_atomically(**session, *std::move(request)); !s) {
+    if (!file.empty()) ::unlink(file.c_str());
+    return s;
+  }
+  if (file.empty()) std::fputs(text.c_str(), stdout);
+  // Includes what was bound to the name before.
+  auto bindings = all_bindings(**session);
+  fmt::print(file.empty() ? stderr : stdout, "user {} created{}\n", name,
+             bindings ? ": " + roles_text(bindings_of(*bindings, name)) : "");
+  if (!file.empty()) fmt::print("{} is the only copy of the token for {}\n", file, api->server);
+  return {};
+}
+
+Status delete_person(Session& session, const Object& user) {
+  std::string name(user.name());
+  auto deletion = [&] {
+    kit::WriteOptions same;
+    same.uid = user.uid();
+    return kit::delete_request({&user.kind(), "", name}, std::nullopt, same);
+  };
+  auto bindings = all_bindings(session);
+  Status together = bindings ? Status() : Status(bindings.error());
+  if (together) {
+    std::vector<Object> own = bindings_of(*bindings, name);
+    wire::RequestT request = deletion();
+    request.atomic = true;
+    for (const Object& binding : own) add_unbinding(binding, name, &request);
+    together = send_atomically(session, std::move(request));
+    if (together) {
+      fmt::print("user {} deleted{}\n", name,
+                 own.empty() ? "" : ", with the roles " + roles_text(own));
+      return {};
+    }
+  }
+  if (auto alone = session.call(deletion()); !alone) return alone.error();
+  return Error(together.error().code, fmt::format("user {} deleted, but its bindings remain: {}",
+                                                  name, together.error().message));
+}
+
+}  // namespace kubus::cli
