@@ -88,6 +88,24 @@ TEST_F(Diagnosis, EndsALoopOfRestartsWithALongerRun) {
   EXPECT_EQ(of(loops), "");
 }
 
+TEST_F(Diagnosis, GivesAllPointsOfALoopOneReason) {
+  for (const char* state : {"RunContainerError", "CrashLoopBackOff"}) {
+    Object wrong = pod("wrong", "", false, waiting(state) + ended(2, 128, "StartError"));
+    pass(5);
+    EXPECT_EQ(of(wrong), "CannotStart: The Pod can't start") << state;
+  }
+  for (const char* reason : {"OOMKilled", "Error"}) {
+    Object large = pod("large", "", true, running() + ended(2, 137, reason),
+                       R"("resources":{"limits":{"memory":"1Mi"}},)");
+    EXPECT_EQ(of(large), "OutOfMemory: The Pod has run out of memory twice") << reason;
+  }
+  Object job = put("jobs", "j", "");
+  failed_pod("a", part_of(job));
+  failed_pod("b", part_of(job));
+  pass(300);
+  EXPECT_EQ(of(job), "PodFailed: 2 Pods have failed");
+}
+
 TEST_F(Diagnosis, ReportsProbesOnlyAfterTheirTime) {
   Object slow =
       pod("slow", "", false, running(), R"("readinessProbe":{"initialDelaySeconds":60},)");

@@ -55,6 +55,7 @@ class PodReader {
     if (out_.reason && *out_.reason <= reason) return false;
     out_.reason = reason;
     out_.since = since;
+    out_.ends = 0;
     out_.message = std::move(message);
     out_.container = string_of(get(container, &ContainerStatus::name));
     return true;
@@ -120,7 +121,7 @@ class PodReader {
         read_waiting(*c, *waiting);
       } else if (get(c->state(), &ContainerState::running) && !c->ready().value_or(false)) {
         all_run = false;
-        read_probes(*c);
+        if (const auto* spec = spec_of(*c)) read_probes(*c, *spec);
       }
     }
     if (out_.reason || !all_run || condition_in(status_, "Ready", "True")) return;
@@ -199,8 +200,34 @@ class PodReader {
     if (running && moment_.reached(running->started_at().value_or(ended) + proof)) return;
     int64_t since = loops ? ended - ran : ended;
     if (unready_) since = std::min(since, unready_since());
-    if (report(memory ? Reason::kOutOfMemory : Reason::kCrashing, since, end_text(*end), &c))
+    Reason reason = reason_of_end(c, *end);
+    if (report(reason, since, end_text(*end), &c) && reason != Reason::kCannotStart)
       out_.ends = static_cast<int>(std::clamp<int64_t>(ends, 1, INT32_MAX));
+  }
+
+  Reason reason_of_end(const ContainerStatus& c,
+                       const core::v1::ContainerStateTerminated& end) const {
+    std::string_view reason = text_of(end.reason());
+    if (reason == "StartError" || reason == "ContainerCannotRun") return Reason::kCannotStart;
+    if (reason == "OOMKilled") return Reason::kOutOfMemory;
+    // Runtimes miss some kills for memory. Without a probe, nothing else sends SIGKILL.
+    const core::v1::Container* spec = spec_of(c);
+    if (end.exit_code() != 137 || !spec || spec->liveness_probe() || spec->startup_probe())
+      return Reason::kCrashing;
+    for (const auto* limit :
+         Elements(get(spec->resources(), &core::v1::ResourceRequirements::limits))) {
+      if (text_of(limit->key()) == "memory") return Reason::kOutOfMemory;
+    }
+    return Reason::kCrashing;
+  }
+
+  const core::v1::Container* spec_of(const ContainerStatus& c) const {
+    for (auto list : {&PodSpec::init_containers, &PodSpec::containers}) {
+      for (const auto* spec : Elements(get(spec_, list))) {
+        if (text_of(spec->name()) == text_of(c.name())) return spec;
+      }
+    }
+    return nullptr;
   }
 
   bool restarts_always(const ContainerStatus& c) const {
@@ -210,14 +237,6 @@ class PodReader {
     }
     std::string_view policy = text_of(get(spec_, &PodSpec::restart_policy));
     return policy.empty() || policy == "Always";
-  }
-
-  void read_probes(const ContainerStatus& c) {
-    for (auto list : {&PodSpec::init_containers, &PodSpec::containers}) {
-      for (const auto* spec : Elements(get(spec_, list))) {
-        if (text_of(spec->name()) == text_of(c.name())) read_probes(c, *spec);
-      }
-    }
   }
 
   void read_probes(const ContainerStatus& c, const core::v1::Container& spec) {

@@ -283,7 +283,13 @@ class WorkloadReader {
     if (kind_ == "Pod") return true;
     int recent = 0;
     for (const Part& part : parts_) recent += part.pods ? part.pods->failed_recently : 0;
-    return recent >= 2 && (kind_ == "Job" || working_ < wanted_);
+    if (kind_ != "Job") return recent >= 2 && working_ < wanted_;
+    // The pauses between a Job's tries grow to minutes.
+    const auto* status = workload_.as<batch::v1::Job>()->status();
+    bool retries = wanted_ > 0 && (live_ == 0 || recent > 0) &&
+                   witness(Reason::kPodFailed).second >= 2 &&
+                   get(status, &batch::v1::JobStatus::succeeded).value_or(0) == 0;
+    return recent >= 2 || retries;
   }
 
   // Whether the Pod only waits for a lost node, which has a finding, and others do its work.
