@@ -24,6 +24,7 @@
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \
+  X(problems)                \
   X(disruption)
 
 namespace kubus::controllers {
@@ -48,6 +49,12 @@ constexpr Entry kAll[] = {KUBUS_CONTROLLERS(KUBUS_ENTRY)};
 #undef KUBUS_ENTRY
 
 }  // namespace
+
+std::vector<std::string_view> controller_names() {
+  std::vector<std::string_view> out;
+  for (const Entry& e : kAll) out.push_back(e.name);
+  return out;
+}
 
 std::vector<std::unique_ptr<Controller>> create_controllers(
     Shared& shared, const std::vector<std::string_view>& names) {

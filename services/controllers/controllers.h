@@ -12,6 +12,9 @@
 
 namespace kubus::controllers {
 
+// Returns the names of all controllers.
+std::vector<std::string_view> controller_names();
+
 // Creates the controllers with these names, in the order in which they are listed; all if `names`
 // is empty.
 std::vector<std::unique_ptr<Controller>> create_controllers(

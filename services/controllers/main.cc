@@ -16,6 +16,7 @@ int main(int argc, char** argv) {
   program.options.text("control-plane", "NODES",
                        "Nodes that run the control plane, separated by commas");
   program.options.flag("schedulable", "Leave those nodes open for Pods if there are others");
+  program.options.flag("no-problems", "Keep no Problems, to measure what they cost");
   bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   const bus::Credentials& credentials = program.credentials();
@@ -29,6 +30,10 @@ int main(int argc, char** argv) {
   controllers::Options options{
       .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
       .settings = std::move(settings)};
+  if (program.values().flag("no-problems")) {
+    options.names = controllers::controller_names();
+    std::erase(options.names, "problems");
+  }
   bus::Host host(program.host_options());
   controllers::Controllers controllers(host.ports(),
                                        bus::as_candidate(program, std::move(options)));

@@ -20,6 +20,12 @@ bool reports_node_status(const wire::Event& event) {
          text_of(event.actor()).starts_with("kubelet:");
 }
 
+// Problems open and close when a state has lasted, which may be minutes after the last change.
+bool writes_problem(const wire::Event& event) {
+  return text_of(event.resource()).ends_with("problems") &&
+         text_of(event.actor()).starts_with("controllers");
+}
+
 }  // namespace
 
 std::string describe_write(const wire::Event& event) {
@@ -51,6 +57,7 @@ void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story) {
     const wire::Event& event = chronicle.events()[i].event();
     if (renews_or_expires(event)) continue;
     if (reports_node_status(event) && reported.insert(name_of(event)).second) continue;
+    if (writes_problem(event) && reported.insert(name_of(event)).second) continue;
     return story.wrong("rest", describe_write(event));
   }
   if (std::string why = unsettled(chronicle); !why.empty()) story.wrong("rest", why);

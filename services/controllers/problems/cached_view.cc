@@ -1,0 +1,278 @@
+#include "services/controllers/problems/cached_view.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "services/common/diagnosis/diagnose.h"
+
+namespace kubus::controllers::problems {
+namespace {
+
+std::string object_topic(const schema::KindInfo& kind, std::string_view ns, std::string_view name) {
+  return fmt::format("{}/{}/{}", kind.number, ns, name);
+}
+
+std::string list_topic(const schema::KindInfo& kind, std::string_view ns) {
+  return fmt::format("{}/{}", kind.number, ns);
+}
+
+std::string slices_topic(std::string_view ns, std::string_view service) {
+  return fmt::format("slices/{}/{}", ns, service);
+}
+
+std::string warnings_topic(std::string_view ns, std::string_view uid) {
+  return fmt::format("warnings/{}/{}", ns, uid);
+}
+
+// With the namespace, because anybody can name an owner in another one. "" for no owner.
+std::string owner_topic(std::string_view ns, std::string_view uid) {
+  return uid.empty() ? "" : fmt::format("owner/{}/{}", ns, uid);
+}
+
+// Returns the group that the object belongs to; "" : none.
+std::string group_topic(const Object& object) {
+  if (!object) return "";
+  if (object.kind().kind == "Event")
+    return warnings_topic(object.ns(), object.field("involvedObject.uid").value_or(""));
+  if (object.kind().kind != "EndpointSlice")
+    return owner_topic(object.ns(), diagnosis::controller_uid(object));
+  return slices_topic(object.ns(), object.label("kubernetes.io/service-name").value_or(""));
+}
+
+// Readers of lists use the metadata and the spec.
+bool changes_list(const kit::Informer::Change& c) {
+  return !c.before || !c.now || c.before.generation() != c.now.generation() ||
+         !same_lifecycle(c.before, c.now) || !c.before.has_labels_of(c.now);
+}
+
+}  // namespace
+
+bus::Duration time_until(bus::Clock& clock, int64_t second) {
+  constexpr int64_t kMaxSeconds = 60, kSecond = 1'000'000'000;
+  int64_t now = clock.wall_ns();
+  int64_t seconds = std::clamp<int64_t>(second - now / kSecond, 1, kMaxSeconds);
+  return std::chrono::nanoseconds(seconds * kSecond - now % kSecond);
+}
+
+CachedView::CachedView(Shared& shared, OnDirty on_dirty)
+    : shared_(shared), on_dirty_(std::move(on_dirty)) {
+  for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
+    bool partly = kind->confidential || kind->kind == "ConfigMap";
+    kit::Informer& informer = partly ? shared.informers.metadata(kind->group, kind->resource)
+                                     : shared.informers.of(kind->group, kind->resource);
+    follow(informer, !kind->confidential);
+  }
+  follow(shared.informers.of("discovery.k8s.io", "endpointslices"), false);
+  follow(shared.informers.of("storage.k8s.io", "storageclasses"), false);
+  for (const char* resource : {"problems", "clusterproblems"}) {
+    kit::Informer& informer = shared.informers.of("kubus.io", resource);
+    informers_[informer.options().kind->number] = &informer;
+  }
+  follow_part(schema::builtin_kind("", "secrets"), "", "type=kubernetes.io/tls");
+  follow_part(schema::builtin_kind("", "configmaps"), "kube-system",
+              "metadata.name=kube-root-ca.crt");
+  follow_part(schema::builtin_kind("kubus.io", "nodecredentials"), "", "");
+}
+
+void CachedView::follow(kit::Informer& informer, bool subjects) {
+  informers_[informer.options().kind->number] = &informer;
+  informer.on_change([this, subjects](const kit::Informer::Change& c) { on_object(c, subjects); });
+}
+
+void CachedView::follow_part(const schema::KindInfo& kind, std::string ns, std::string fields) {
+  auto& informer = parts_[kind.number] = std::make_unique<kit::Informer>(
+      shared_.ports, shared_.client,
+      kit::InformerOptions{
+          .kind = &kind, .ns = std::move(ns), .field_selector = std::move(fields)});
+  informer->on_change([this](const kit::Informer::Change& c) {
+    if (const Object& any = c.now ? c.now : c.before) on_dirty_(any.key(), revision_of(c));
+  });
+  informer->start();
+}
+
+std::vector<kit::Informer*> CachedView::informers() const {
+  std::vector<kit::Informer*> out;
+  for (const auto& [number, informer] : informers_) out.push_back(informer);
+  return out;
+}
+
+// ---- changes ----
+
+void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
+  const Object& any = change.now ? change.now : change.before;
+  if (!any) return;
+  const schema::KindInfo& kind = any.kind();
+  Revision revision = revision_of(change);
+  if (changes_list(change)) notify(list_topic(kind, any.ns()), revision);
+  if (kind.kind == "Pod") {
+    on_pod(Name(any.ns(), any.name()), change.now, revision);
+    return arm_pod_timer();
+  }
+  notify(object_topic(kind, any.ns(), any.name()), revision);
+  if (std::string topic = group_topic(change.before); !topic.empty()) {
+    groups_[topic].erase(std::string(any.name()));
+    if (groups_[topic].empty()) groups_.erase(topic);
+    notify(topic, revision);
+  }
+  if (std::string topic = group_topic(change.now); !topic.empty()) {
+    groups_[topic][std::string(any.name())] = change.now;
+    notify(topic, revision);
+  }
+  // The metadata of a ConfigMap shows only a deletion.
+  if (subjects && (kind.kind != "ConfigMap" || any.terminating() ||
+                   (change.before && change.before.terminating())))
+    on_dirty_(any.key(), revision);
+}
+
+void CachedView::count(const diagnosis::PodState& state, bool add) {
+  std::string owner = group_topic(state.pod);
+  if (owner.empty()) return;
+  auto group = pod_groups_.try_emplace(std::move(owner)).first;
+  add ? group->second.add(state) : group->second.remove(state);
+  if (group->second.size == 0) pod_groups_.erase(group);
+}
+
+void CachedView::on_pod(const Name& name, const Object& pod, Revision revision) {
+  PodEntry after;
+  if (pod) {
+    diagnosis::Moment moment{.now = shared_.ports.clock.wall_seconds()};
+    after.state = diagnosis::state_of(pod, moment);
+    after.next = moment.next;
+  }
+  auto entry = pods_.try_emplace(name).first;
+  PodEntry before = std::exchange(entry->second, after);
+  if (!pod) pods_.erase(entry);
+  if (before.next != after.next) {
+    if (before.next) due_.erase({*before.next, name});
+    if (after.next) due_.emplace(*after.next, name);
+  }
+  count(before.state, false);
+  count(after.state, true);
+  bool same = before.state.pod && pod && before.state.counts_like(after.state) &&
+              same_lifecycle(before.state.pod, pod);
+  for (const diagnosis::PodState* state : {&before.state, &after.state}) {
+    if (!state->pod) continue;
+    std::string owner = group_topic(state->pod);
+    if (!owner.empty() && !same) notify(owner, revision);
+    // A Pod that outlasts its owner is a subject itself.
+    if (state->reason && (owner.empty() || state->pod.terminating()))
+      on_dirty_(state->pod.key(), revision);
+  }
+}
+
+void CachedView::arm_pod_timer() {
+  if (due_.empty() || (armed_for_ && *armed_for_ <= due_.begin()->first)) return;
+  armed_for_ = due_.begin()->first;
+  pod_timer_ = shared_.ports.clock.after(time_until(shared_.ports.clock, *armed_for_),
+                                         [this] { on_pod_timeout(); });
+}
+
+void CachedView::on_pod_timeout() {
+  armed_for_.reset();
+  int64_t now = shared_.ports.clock.wall_seconds();
+  std::vector<Name> names;
+  for (auto at = due_.begin(); at != due_.end() && at->first <= now; ++at)
+    names.push_back(at->second);
+  for (const Name& name : names) on_pod(name, Object(pods_.at(name).state.pod), Revision());
+  arm_pod_timer();
+}
+
+void CachedView::notify(const std::string& topic, Revision revision) {
+  auto at = readers_.find(topic);
+  if (at == readers_.end()) return;
+  for (const ObjectKey& reader : at->second) on_dirty_(reader, revision);
+}
+
+// ---- reads ----
+
+Object CachedView::begin(const ObjectKey& subject) {
+  if (auto read = topics_.extract(subject)) {
+    for (const std::string& topic : read.mapped()) {
+      readers_[topic].erase(subject);
+      if (readers_[topic].empty()) readers_.erase(topic);
+    }
+  }
+  subject_ = subject;
+  moment_ = {.now = shared_.ports.clock.wall_seconds()};
+  complete_ = true;
+  return lookup(subject);
+}
+
+void CachedView::subscribe(std::string topic) {
+  if (readers_[topic].insert(subject_).second) topics_[subject_].push_back(std::move(topic));
+}
+
+Object CachedView::lookup(const ObjectKey& key) {
+  if (auto part = parts_.find(key.kind->number); part != parts_.end()) {
+    complete_ = complete_ && part->second->synced();
+    if (Object whole = part->second->find(key.ns, key.name)) return whole;
+  }
+  auto informer = informers_.find(key.kind->number);
+  return informer == informers_.end() ? Object() : informer->second->find(key.ns, key.name);
+}
+
+std::optional<Object> CachedView::find(const ObjectKey& key) {
+  if (!informers_.contains(key.kind->number)) return std::nullopt;
+  subscribe(object_topic(*key.kind, key.ns, key.name));
+  return lookup(key);
+}
+
+std::optional<diagnosis::View::Objects> CachedView::list(const schema::KindInfo& kind,
+                                                         std::string_view ns,
+                                                         const selectors::LabelSelector& labels) {
+  auto informer = informers_.find(kind.number);
+  // The diagnosis of one subject needs no other lists.
+  if (informer == informers_.end() || parts_.contains(kind.number) || ns.empty())
+    return std::nullopt;
+  subscribe(list_topic(kind, ns));
+  Objects out;
+  const auto& all = informer->second->all();
+  for (auto at = all.lower_bound(Name(ns, "")); at != all.end() && at->first.first == ns; ++at) {
+    if (labels.matches([&](std::string_view key) { return at->second.label(key); }))
+      out.push_back(at->second);
+  }
+  return out;
+}
+
+diagnosis::View::Objects CachedView::members(const std::string& topic) {
+  subscribe(topic);
+  Objects out;
+  if (auto at = groups_.find(topic); at != groups_.end()) {
+    for (const auto& [name, object] : at->second) out.push_back(object);
+  }
+  return out;
+}
+
+diagnosis::View::Objects CachedView::dependents(const Object& owner, const schema::KindInfo& kind) {
+  Objects out = members(owner_topic(owner.ns(), owner.uid()));
+  std::erase_if(out, [&](const Object& o) { return &o.kind() != &kind; });
+  return out;
+}
+
+const diagnosis::PodGroup* CachedView::pods(const Object&, const Object& owner) {
+  static const diagnosis::PodGroup kNone;
+  std::string topic = owner_topic(owner.ns(), owner.uid());
+  auto at = pod_groups_.find(topic);
+  subscribe(std::move(topic));
+  return at == pod_groups_.end() ? &kNone : &at->second;
+}
+
+std::optional<diagnosis::View::Objects> CachedView::slices(const Object& service) {
+  return members(slices_topic(service.ns(), service.name()));
+}
+
+diagnosis::View::Objects CachedView::warnings(const Object& about) {
+  if (!warnings_) {
+    warnings_ = std::make_unique<kit::Informer>(
+        shared_.ports, shared_.client,
+        kit::InformerOptions{.kind = &schema::builtin_kind("", "events"),
+                             .field_selector = "type=Warning"});
+    warnings_->on_change([this](const kit::Informer::Change& c) { on_object(c, false); });
+    warnings_->start();
+  }
+  complete_ = complete_ && warnings_->synced();
+  return members(warnings_topic(about.ns(), about.uid()));
+}
+
+}  // namespace kubus::controllers::problems

@@ -1,0 +1,87 @@
+// The present state in the informers, for the diagnosis. Records what the diagnosis of each subject
+// reads, and reports the subjects that a change concerns. The work for a change of a Pod is
+// logarithmic in the number of Pods. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "services/common/diagnosis/view.h"
+#include "services/controllers/controller.h"
+
+namespace kubus::controllers::problems {
+
+class CachedView : public diagnosis::View {
+ public:
+  using OnDirty = std::function<void(const ObjectKey& subject, Revision revision)>;
+  CachedView(Shared& shared, OnDirty on_dirty);
+  CachedView(const CachedView&) = delete;
+
+  // Those that must be synced before any diagnosis.
+  std::vector<kit::Informer*> informers() const;
+  // Starts the diagnosis of a subject, and returns the subject; an empty Object if it is gone.
+  Object begin(const ObjectKey& subject);
+  // Whether everything that was read since begin() was known. If not, try again later.
+  bool complete() const { return complete_; }
+
+  diagnosis::Moment& moment() override { return moment_; }
+  std::optional<Object> find(const ObjectKey& key) override;
+  std::optional<Objects> list(const schema::KindInfo& kind, std::string_view ns,
+                              const selectors::LabelSelector& labels) override;
+  Objects dependents(const Object& owner, const schema::KindInfo& kind) override;
+  const diagnosis::PodGroup* pods(const Object& workload, const Object& owner) override;
+  std::optional<Objects> slices(const Object& service) override;
+  Objects warnings(const Object& about) override;
+
+ private:
+  using Name = std::pair<std::string, std::string>;  // namespace and name
+  struct PodEntry {
+    diagnosis::PodState state;
+    std::optional<int64_t> next;  // when its state may change by itself
+  };
+
+  void follow(kit::Informer& informer, bool subjects);
+  void follow_part(const schema::KindInfo& kind, std::string ns, std::string fields);
+  void on_object(const kit::Informer::Change& change, bool subjects);
+  void on_pod(const Name& name, const Object& pod, Revision revision);
+  void on_pod_timeout();
+  void arm_pod_timer();
+  void count(const diagnosis::PodState& state, bool add);
+  Object lookup(const ObjectKey& key);
+  Objects members(const std::string& topic);
+  void subscribe(std::string topic);
+  void notify(const std::string& topic, Revision revision);
+
+  Shared& shared_;
+  OnDirty on_dirty_;
+  std::map<uint16_t, kit::Informer*> informers_;  // by the kind's number
+  // Of kinds that `informers_` has as metadata: the whole objects that hold certificates.
+  std::map<uint16_t, std::unique_ptr<kit::Informer>> parts_;
+  // Starts with its first use: most Events are of no interest, and there are many.
+  std::unique_ptr<kit::Informer> warnings_;
+
+  // A topic names something that can be read: an object, a list, or a group.
+  std::unordered_map<std::string, std::map<std::string, Object>> groups_;  // by topic and name
+  std::unordered_map<std::string, std::set<ObjectKey>> readers_;           // by topic
+  std::map<ObjectKey, std::vector<std::string>> topics_;                   // by reader
+
+  std::map<Name, PodEntry> pods_;
+  std::unordered_map<std::string, diagnosis::PodGroup> pod_groups_;  // by topic
+  std::set<std::pair<int64_t, Name>> due_;
+  std::optional<int64_t> armed_for_;
+  std::unique_ptr<bus::Timer> pod_timer_;
+
+  ObjectKey subject_;
+  diagnosis::Moment moment_;
+  bool complete_ = true;
+};
+
+// Returns the time until a Unix second, but no more than a minute: the wall clock may be set.
+bus::Duration time_until(bus::Clock& clock, int64_t second);
+
+}  // namespace kubus::controllers::problems

@@ -1,0 +1,178 @@
+// Keeps a Problem for each finding of the diagnosis. Loop thread only.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "bus/kit/reconciler.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/problems/v1/problems_generated.h"
+#include "services/common/diagnosis/diagnose.h"
+#include "services/controllers/problems/cached_view.h"
+#include "services/controllers/values.h"
+
+namespace kubus::controllers::problems {
+namespace {
+
+namespace json = boost::json;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Changes within this time are seen in one pass.
+constexpr bus::Duration kGatherTime = milliseconds(200);
+// How long a Problem outlasts its finding. A Pod that replaces a crashing one looks sound at first.
+constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15);
+// The pause between two writes of a Problem doubles while its meaning keeps changing.
+constexpr bus::Duration kFirstPause = seconds(1), kMaxPause = seconds(60);
+
+std::string queue_key(const ObjectKey& key) {
+  return fmt::format("{}/{}/{}", key.kind->number, key.ns, key.name);
+}
+
+ObjectKey from_queue_key(const std::string& key) {
+  size_t first = key.find('/'), second = key.find('/', first + 1);
+  uint16_t number = 0;
+  std::from_chars(key.data(), key.data() + first, number);
+  return {schema::builtin_registry().by_number(number), key.substr(first + 1, second - first - 1),
+          key.substr(second + 1)};
+}
+
+// Returns the subject of a Problem, or the Problem's own key if it is none that the controller
+// keeps.
+ObjectKey subject_of(const Object& problem) {
+  const auto* spec = diagnosis::spec_of(problem);
+  const auto* subject = spec ? spec->subject() : nullptr;
+  for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
+    if (!subject || kind->kind != text_of(subject->kind())) continue;
+    ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};
+    if (diagnosis::problem_key(key) == problem.key()) return key;
+  }
+  return problem.key();
+}
+
+json::object problem_spec(const Object& subject, const diagnosis::Finding& finding) {
+  return {{"subject", json::object{{"apiVersion", subject.kind().api_version()},
+                                   {"kind", subject.kind().kind},
+                                   {"name", subject.name()},
+                                   {"uid", subject.uid()}}},
+          {"reason", diagnosis::name_of(finding.reason)},
+          {"impact", finding.summary},
+          {"start", time_text(finding.start)}};
+}
+
+bool means_the_same(const Object& problem, const Object& subject,
+                    const diagnosis::Finding& finding) {
+  const auto* spec = diagnosis::spec_of(problem);
+  return spec && spec->subject() && spec->start() && subject_of(problem) == finding.subject &&
+         text_of(spec->subject()->uid()) == subject.uid() &&
+         text_of(spec->reason()) == diagnosis::name_of(finding.reason) &&
+         text_of(spec->impact()) == finding.summary;
+}
+
+}  // namespace
+
+class Problems : public Controller {
+ public:
+  explicit Problems(Shared& shared);
+  void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
+
+ private:
+  // Of a subject with a Problem.
+  struct Pace {
+    std::optional<bus::Instant> written, resolved;
+    bus::Duration pause = kFirstPause;
+  };
+
+  void mark(const ObjectKey& key, Revision revision) {
+    reconciler_.add(queue_key(key), revision, kGatherTime);
+  }
+  Object stored(const ObjectKey& key) const {
+    return (key.kind->namespaced ? problems_ : cluster_problems_).find(key.ns, key.name);
+  }
+  void reconcile(kit::Pass& pass);
+  void update(kit::Pass& pass, const Object& problem, json::object spec);
+  void resolve(kit::Pass& pass, const Object& problem);
+
+  bus::Clock& clock_;
+  kit::Informer& problems_;
+  kit::Informer& cluster_problems_;
+  kit::Informer& namespaces_;
+  CachedView view_;
+  kit::Reconciler reconciler_;
+  std::map<std::string, Pace> paces_;  // by the reconciler's key
+};
+
+Problems::Problems(Shared& shared)
+    : clock_(shared.ports.clock),
+      problems_(shared.informers.of("kubus.io", "problems")),
+      cluster_problems_(shared.informers.of("kubus.io", "clusterproblems")),
+      namespaces_(shared.informers.of("", "namespaces")),
+      view_(shared, [this](const ObjectKey& key, Revision revision) { mark(key, revision); }),
+      reconciler_(shared.ports, shared.client, {.name = "problems"}, view_.informers(),
+                  [this](kit::Pass& pass) { reconcile(pass); }) {
+  for (kit::Informer* informer : {&problems_, &cluster_problems_}) {
+    informer->on_change([this](const kit::Informer::Change& c) {
+      if (c.before) mark(subject_of(c.before), revision_of(c));
+      if (c.now) mark(subject_of(c.now), revision_of(c));
+    });
+  }
+}
+
+void Problems::reconcile(kit::Pass& pass) {
+  ObjectKey key = from_queue_key(pass.key());
+  if (key.kind == problems_.options().kind || key.kind == cluster_problems_.options().kind) {
+    Object stray = stored(key);
+    if (stray && !stray.terminating() && subject_of(stray) == key) pass.remove(key, stray.uid());
+    return;
+  }
+  Object subject = view_.begin(key);
+  // A terminating namespace accepts no new objects. If it is stuck, that is the problem.
+  Object ns = namespaces_.find("", key.ns);
+  bool exists = subject && !(ns && ns.terminating());
+  auto finding = exists ? diagnosis::diagnose_for_list(view_, subject) : std::nullopt;
+  if (!view_.complete()) return pass.again_after(kGatherTime);
+  if (auto next = view_.moment().next) pass.again_after(time_until(clock_, *next));
+
+  ObjectKey place = diagnosis::problem_key(key);
+  Object problem = stored(place);
+  if (!problem || problem.terminating()) {
+    paces_.erase(pass.key());
+    if (problem || !finding) return;
+    return pass.create(*place.kind, place.ns,
+                       json::object{{"metadata", json::object{{"name", place.name}}},
+                                    {"spec", problem_spec(subject, *finding)}});
+  }
+  if (!exists) return pass.remove(place, problem.uid());
+  if (!finding) return resolve(pass, problem);
+  paces_[pass.key()].resolved.reset();
+  if (!means_the_same(problem, subject, *finding))
+    update(pass, problem, problem_spec(subject, *finding));
+}
+
+void Problems::update(kit::Pass& pass, const Object& problem, json::object spec) {
+  Pace& pace = paces_[pass.key()];
+  if (pace.written) {
+    bus::Duration passed = clock_.now() - *pace.written;
+    if (passed < pace.pause) return pass.again_after(pace.pause - passed);
+    pace.pause = passed > 2 * kMaxPause ? kFirstPause : std::min(2 * pace.pause, kMaxPause);
+  }
+  pace.written = clock_.now();
+  pass.merge_patch(problem.key(), json::serialize(json::object{{"spec", std::move(spec)}}), "",
+                   problem.uid());
+}
+
+void Problems::resolve(kit::Pass& pass, const Object& problem) {
+  Pace& pace = paces_[pass.key()];
+  if (!pace.resolved) pace.resolved = clock_.now();
+  const auto* spec = diagnosis::spec_of(problem);
+  bool restarts = spec && diagnosis::is_restart_reason(text_of(spec->reason()));
+  bus::Duration left = (restarts ? kLingerOfRestarts : kLinger) - (clock_.now() - *pace.resolved);
+  if (left > bus::Duration(0)) return pass.again_after(left);
+  pass.remove(problem.key(), problem.uid());
+}
+
+std::unique_ptr<Controller> create(Shared& shared) {
+  return std::make_unique<Problems>(shared);
+}
+
+}  // namespace kubus::controllers::problems

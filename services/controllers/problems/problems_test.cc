@@ -1,0 +1,107 @@
+// The controller of Problems on a simulated bus. What is a problem is tested with the diagnosis.
+#include <gtest/gtest.h>
+
+#include "schemas/lib/base/strings.h"
+#include "schemas/problems/v1/problems_generated.h"
+#include "services/common/diagnosis/diagnose.h"
+#include "services/common/diagnosis/testing/states.h"
+#include "services/controllers/testing/process.h"
+
+namespace kubus::controllers {
+namespace {
+
+class ProblemsTest : public ::testing::Test, public diagnosis::testing::States {
+ protected:
+  ProblemsTest() { start(); }
+
+  void start() {
+    process_.reset();
+    process_.emplace(c.host("controllers").ports(), c.client_options("controllers"),
+                     std::vector<std::string_view>{"problems"});
+    pass(1);
+  }
+
+  // Returns all Problems after that many seconds.
+  std::string after(int seconds) {
+    pass(seconds);
+    std::string out;
+    for (const auto& [key, object] : c.store.state().objects()) {
+      if (!key.kind->kind.ends_with("Problem")) continue;
+      const auto* spec = diagnosis::spec_of(object);
+      out += fmt::format("{} {}: {};", key.name, text_of(spec->reason()), text_of(spec->impact()));
+    }
+    return out;
+  }
+  size_t writes() const { return c.store.writes().size(); }
+
+  std::optional<testing::Process> process_;
+};
+
+TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
+  Object set = workload("replicasets", "v1", 20, "", part_of(workload("deployments", "web", 20)));
+  auto all_pods = [&](bool ready, const std::string& state) {
+    for (int i = 0; i < 20; ++i) pod(fmt::format("p{}", i), part_of(set), ready, state);
+  };
+  all_pods(true, running());
+  EXPECT_EQ(after(5), "");
+  for (int restarts = 1; restarts < 6; ++restarts) {
+    all_pods(false, crashing(restarts));
+    EXPECT_EQ(after(1), "deployment.web Crashing: Pods crash. None serves;");
+    pass(10 * restarts);
+    all_pods(true, running() + ended(restarts + 1));
+    if (restarts == 3) start();
+    pass(1);
+  }
+  EXPECT_EQ(writes(), 1U);
+  EXPECT_EQ(after(30), "") << "the last run lasts";
+  pass(600);
+  EXPECT_EQ(writes(), 2U);
+}
+
+TEST_F(ProblemsTest, SlowsDownWhileTheMeaningAlternates) {
+  for (int i = 0; i < 300; ++i) {
+    pod("p", "", false, waiting("CrashLoopBackOff") + ended(3, 137, i % 2 ? "OOMKilled" : "Error"));
+    pass(1);
+  }
+  EXPECT_EQ(after(60), "pod.p OutOfMemory: The Pod runs out of memory;");
+  EXPECT_LE(writes(), 12U);
+  c.store.erase(key("pods", "p"));
+  EXPECT_EQ(after(1), "");
+}
+
+TEST_F(ProblemsTest, NoticesThePassingOfTimeAndOtherObjects) {
+  put("services", "web", R"("spec":{"selector":{"app":"web"}})");
+  EXPECT_EQ(after(1), "");
+  EXPECT_EQ(after(4), "service.web NoBackends: Its selector matches no Pod, so connections fail;");
+  Object db = workload("statefulsets", "db", 1);
+  EXPECT_EQ(after(5), "");
+  warn(db, "FailedCreate", "exceeded quota: team, requested: pods=1");
+  EXPECT_EQ(after(4), "statefulset.db QuotaExceeded: Pods are refused by a quota. None serves;");
+  pod("db-0", part_of(db), false, running(), R"("readinessProbe":{"periodSeconds":1},)");
+  EXPECT_EQ(after(20), "");
+  EXPECT_EQ(after(12), "statefulset.db ProbeFailing: Pods fail their probe. None serves;");
+}
+
+TEST_F(ProblemsTest, RevertsWhatOthersWrite) {
+  put("nodes", "n", R"("status":{)" + condition("Ready", "Unknown") + "}");
+  std::string lost = "node.n NodeLost: The node doesn't report, so its Pods don't serve;";
+  EXPECT_EQ(after(1), lost);
+  put("problems", "mine", R"("spec":{"reason":"Mine"})");
+  put("clusterproblems", "node.n", R"("spec":{"reason":"Mine"})");
+  EXPECT_EQ(after(3), lost);
+  c.store.erase(key("clusterproblems", "node.n"));
+  EXPECT_EQ(after(1), lost);
+}
+
+TEST_F(ProblemsTest, LeavesATerminatingNamespace) {
+  put("namespaces", "d", "");
+  pod("p", "", false, crashing(2));
+  EXPECT_NE(after(1), "");
+  put("namespaces", "d", "", fmt::format(R"("deletionTimestamp":{},)", ago(0)));
+  c.store.erase(key("problems", "pod.p"));
+  EXPECT_EQ(after(30), "");
+  EXPECT_EQ(after(35), "namespace.d DeletionStuck: Its deletion is stuck;");
+}
+
+}  // namespace
+}  // namespace kubus::controllers
