@@ -3,12 +3,14 @@
 //   scale-load STATE pods COUNT         small Pods on the existing nodes, until all are Running
 //   scale-load STATE deployments NAME COUNT REPLICAS
 //     Deployments NAME-0, NAME-1, …, whose Pods have the label app=NAME-0, …, until all are Running
+//   scale-load STATE crashes NAME COUNT REPLICAS SECONDS    such Deployments that crash (crashes.h)
 // STATE: the directory of a cluster started by `kubus up`. Prints one line of JSON.
 #include <cstdlib>
 #include <cstring>
 
 #include "tests/bench/scale/cases.h"
 #include "tests/bench/scale/cluster.h"
+#include "tests/bench/scale/crashes.h"
 #include "tests/bench/scale/usage.h"
 
 namespace {
@@ -136,8 +138,14 @@ int main(int argc, char** argv) {
     int count = std::atoi(argv[4]), replicas = std::atoi(argv[5]);
     if (count > 0 && replicas > 0) return run_deployments(argv[1], argv[3], count, replicas);
   }
+  if (argc == 7 && !std::strcmp(argv[2], "crashes")) {
+    auto figures = measure_crashes(argv[1], argv[3], std::atoi(argv[4]), std::atoi(argv[5]),
+                                   std::atoi(argv[6]));
+    std::printf("%s\n", json::serialize(figures).c_str());
+    return 0;
+  }
   std::fprintf(stderr,
                "usage: scale-load STATE case NAME NODES | pods COUNT | deployments NAME COUNT "
-               "REPLICAS\n");
+               "REPLICAS | crashes NAME COUNT REPLICAS SECONDS\n");
   return 2;
 }
