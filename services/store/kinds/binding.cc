@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/references/references.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
 
@@ -28,47 +29,6 @@ void merge_texts(const json::object& from, json::object& meta, std::string_view 
   json::object& into = make_object(meta, key);
   for (const auto& [name, v] : texts) into[name] = v;
 }
-
-class References {
- public:
-  explicit References(std::string_view ns) : ns_(ns) {}
-
-  void add(std::string_view kind, std::string_view name) {
-    // Null if this release lacks the kind.
-    const KindInfo* info = schema::builtin_registry().by_kind("", "v1", kind);
-    if (info != nullptr && !name.empty())
-      keys_.push_back({info, std::string(ns_), std::string(name)});
-  }
-
-  void source(const json::object& v) {
-    add("ConfigMap", text_in(object_in(v, "configMap"), "name"));
-    add("ConfigMap", text_in(object_in(v, "configMapKeyRef"), "name"));
-    add("ConfigMap", text_in(object_in(v, "configMapRef"), "name"));
-    add("Secret", text_in(object_in(v, "secret"), "secretName"));
-    // Projected sources name Secrets like ConfigMaps.
-    add("Secret", text_in(object_in(v, "secret"), "name"));
-    add("Secret", text_in(object_in(v, "secretKeyRef"), "name"));
-    add("Secret", text_in(object_in(v, "secretRef"), "name"));
-    add("PersistentVolumeClaim", text_in(object_in(v, "persistentVolumeClaim"), "claimName"));
-    for (const json::value& part : array_in(object_in(v, "projected"), "sources"))
-      source(object_of(part));
-  }
-
-  void container(const json::object& c) {
-    for (const json::value& v : array_in(c, "env")) source(object_in(object_of(v), "valueFrom"));
-    for (const json::value& v : array_in(c, "envFrom")) source(object_of(v));
-  }
-
-  std::vector<ObjectKey> take() {
-    std::sort(keys_.begin(), keys_.end());
-    keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
-    return std::move(keys_);
-  }
-
- private:
-  std::string_view ns_;
-  std::vector<ObjectKey> keys_;
-};
 
 }  // namespace
 
@@ -107,21 +67,13 @@ Status bind(Context& ctx, const json::object& binding, json::object& pod) {
 
 std::vector<ObjectKey> references(const KindInfo& kind, const json::object& object) {
   if (!kind.group.empty() || kind.kind != "Pod") return {};
-  References out(text_in(object_in(object, "metadata"), "namespace"));
-  const json::object& spec = object_in(object, "spec");
-  out.add("ServiceAccount", text_in(spec, "serviceAccountName"));
-  for (const json::value& v : array_in(spec, "imagePullSecrets"))
-    out.add("Secret", text_in(object_of(v), "name"));
-  for (const json::value& v : array_in(spec, "volumes")) {
-    out.source(object_of(v));
-    if (has(object_of(v), "ephemeral"))
-      out.add("PersistentVolumeClaim", std::string(text_in(object_in(object, "metadata"), "name")) +
-                                           "-" + std::string(text_in(object_of(v), "name")));
+  std::vector<ObjectKey> keys;
+  for (kubus::references::Reference& one : kubus::references::references_of(kind, object)) {
+    if (one.target.kind->namespaced) keys.push_back(std::move(one.target));  // no classes
   }
-  for (const char* list : {"initContainers", "containers", "ephemeralContainers"}) {
-    for (const json::value& v : array_in(spec, list)) out.container(object_of(v));
-  }
-  return out.take();
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
 }
 
 }  // namespace kubus::store::kinds

@@ -1,0 +1,1 @@
+component(references DEPS kubus_base kubus_object kubus_schema Boost::json)

@@ -1,0 +1,37 @@
+// The one table of references: the objects that an object names, and what it needs them for. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "schemas/lib/object.h"
+
+namespace kubus::references {
+
+enum class Use : uint8_t {
+  kEnvironment,  // read when a container starts
+  kFiles,        // mounted
+  kImages,       // credentials for a registry
+  kStorage,
+  kAdmission,  // needed to create a Pod
+  kRouting,
+};
+
+struct Reference {
+  ObjectKey target;
+  Use use = Use::kEnvironment;
+  std::vector<std::string> keys;  // of a ConfigMap or Secret; empty: all
+};
+
+// Returns the references of a Pod, a workload's Pod template, a claim or an Ingress. A
+// target may occur several times. Owners are no references.
+std::vector<Reference> references_of(const schema::KindInfo& kind,
+                                     const boost::json::object& object);
+
+// Returns the spec of a Pod, or of a workload's Pod template; empty for other kinds.
+const boost::json::object& pod_spec_of(const schema::KindInfo& kind,
+                                       const boost::json::object& object);
+
+}  // namespace kubus::references
