@@ -20,7 +20,7 @@ struct Check {
 // Needs no running cluster.
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config,
                                    int64_t now_unix_seconds);
-// Checks the control plane, nodes, Pods and claims by their objects.
+// Checks the control plane by its objects, and reports the problems that `kubus why` lists.
 std::vector<Check> check_objects(Session& session);
 // Sends a request to each component of this machine that takes some, and to the agents of other
 // nodes. `session`: null if the store is known to be out of reach.

@@ -27,7 +27,8 @@ extern const Verb kVerb{
     .details =
         "Checks this machine's processes and their answers, disk, volumes and certificates, and "
         "connects from its Pods to other Pods, Services, DNS and the API. On the control plane it "
-        "also checks backups, control plane, nodes, Pods, claims and writes without end. Changes "
+        "also checks backups, the control plane and writes without end, and reports the problems "
+        "that `kubus why` explains. Changes "
         "nothing. The exit code is 1 if there is a problem.",
     .examples = {{"kubus doctor"}},
     .run = run,

@@ -14,6 +14,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/explanation/explanation.h"
 
 namespace kubus::cli::verb_rollout {
 namespace {
@@ -98,7 +99,17 @@ Status follow(Session& session, const ObjectKey& key, Watch* f) {
   return Error(Code::kTimeout, "interrupted; the rollout continues");
 }
 
-// Prints a line for each change of the progress.
+// Returns whether the workload has a problem. A failure to find out must not end the wait.
+bool report_problem(Session& session, const ObjectKey& key, bool patient) {
+  explanation::Options options;
+  options.patient = patient;
+  auto answer = explanation::explain(session, key, options);
+  if (!answer || answer->state != explanation::Explanation::State::kProblem) return false;
+  std::fputs(to_text(*answer, key.ns).c_str(), stderr);
+  return true;
+}
+
+// Prints a line for each change of the progress, and once what holds it up.
 Status status(Session& session, const ObjectKey& key, const Invocation& call) {
   Watch f;
   f.once = !call.options.flag("watch");
@@ -106,8 +117,15 @@ Status status(Session& session, const ObjectKey& key, const Invocation& call) {
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
   if (*timeout) timer = session.host().ports().clock.after(**timeout, [&] { f.late = true; });
+  constexpr std::chrono::seconds kDiagnosisInterval{3};
+  bool reported = false;
   do {
+    std::unique_ptr<bus::Timer> check;
+    if (!reported)
+      check = session.host().ports().clock.after(kDiagnosisInterval, [&] { f.reread = true; });
     if (Status s = follow(session, key, &f); !s) return s;
+    if (!reported && !f.progress.complete && !f.deleted)
+      reported = report_problem(session, key, !f.ended());
   } while (!f.ended());
   if (f.deleted) return Error(Code::kNotFound, "the " + key.kind->singular + " was deleted");
   if (f.progress.failed) return Error(Code::kTimeout, f.progress.message);

@@ -1,9 +1,11 @@
 #include <boost/json.hpp>
+#include <charconv>
 #include <cstdio>
 
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
+#include "services/common/explanation/explanation.h"
 #include "services/common/inquiry/causes.h"
 
 namespace kubus::cli::verb_why {
@@ -12,37 +14,134 @@ namespace {
 void declare(Options* options) {
   add_namespace_options(options);
   add_at_option(options);
-  options->text("field", "PATH", "Only changes of this field or fields in it, as in spec.replicas");
-  options->text("since", "POINT", "Only changes after this revision or time, or in the last 10m");
+  options->flag("trace", "Show the tree of recorded causes and effects instead of the answer");
+  options->text("field", "PATH", "Trace only changes of this field or fields in it");
+  options->text("since", "POINT", "Trace only changes after this revision, time or age");
   options->text("output,o", "FORMAT", "text, json or dot", "text");
 }
 
-Result<CauseTree> tree_of(Session& session, const Invocation& call, const ObjectKey& key) {
-  auto at = read_point(session, call);
-  if (!at) return at.error();
+bool wants_trace(const Invocation& call) {
+  return call.options.flag("trace") || !call.options.text("field").empty() ||
+         !call.options.text("since").empty() || call.options.text("output") == "dot";
+}
+
+explanation::Options options_at(const ReadPoint& at) {
+  explanation::Options out;
+  out.at = at.revision;
+  out.time_ns = at.time_ns;
+  return out;
+}
+
+void print_tree(const CauseTree& tree, const std::string& output) {
+  std::string text = output == "json"  ? pretty_json(tree.json()) + "\n"
+                     : output == "dot" ? tree.dot()
+                                       : tree.text();
+  std::fputs(text.c_str(), stdout);
+}
+
+void print_overview(const explanation::Overview& all, const std::string& ns) {
+  if (all.problems.empty())
+    std::printf("No problems%s%s.\n", ns.empty() ? "" : " in the namespace ", ns.c_str());
+  bool first = !all.problems.empty();
+  for (const auto* list : {&all.problems, &all.deletions}) {
+    for (const explanation::Explanation& one : *list)
+      std::printf("%s%s", std::exchange(first, false) ? "" : "\n", to_text(one, ns).c_str());
+  }
+  if (size_t most = explanation::Options().max_explained; all.problems.size() > most)
+    std::printf("\nThe newest %zu have their causes; `kubus why KIND/NAME` explains another.\n",
+                most);
+  for (const std::string& right : all.missing_rights)
+    std::fprintf(stderr, "note: not checked, because you may not %s\n", right.c_str());
+}
+
+Status answer_all(Session& session, const Invocation& call, const ReadPoint& at) {
+  if (wants_trace(call))
+    return Error(Code::kBadRequest, "a trace needs an object, as in `kubus why pod/web --trace`");
+  bool everywhere = call.options.flag("all-namespaces");
+  std::string own = call.options.text("namespace");
+  std::string ns = call.options.given("namespace") && !everywhere ? own : "";
+  auto all = explanation::explain_all(session, ns, options_at(at));
+  if (!all && all.error().code == Code::kForbidden && ns.empty() && !everywhere)
+    all = explanation::explain_all(session, ns = own, options_at(at));
+  if (!all) return all.error();
+  if (call.options.text("output") == "json") {
+    std::printf("%s\n", pretty_json(to_json(*all)).c_str());
+  } else {
+    print_overview(*all, ns);
+  }
+  return {};
+}
+
+Status trace_revision(Session& session, const Invocation& call, uint64_t revision) {
+  auto events = trace(session, {revision}, {.causes = true, .effects = true});
+  if (!events) return events.error();
+  if (std::ranges::count(*events, Revision(revision), &kit::EventView::revision) == 0) {
+    return Error(Code::kNotFound, "revision " + std::to_string(revision) +
+                                      " isn't in the history, or you may not read it");
+  }
+  auto tree = cause_tree_of(session, *events, {revision});
+  if (!tree) return tree.error();
+  print_tree(*tree, call.options.text("output"));
+  return {};
+}
+
+Result<CauseTree> tree_of(Session& session, const Invocation& call, const ObjectKey& key,
+                          const ReadPoint& at) {
   auto after = start_after(session, "--since", call.options.text("since"));
   if (!after) return after.error();
   PrintedNotes notes;
-  return cause_tree_of(session, key, {*after, at->revision, call.options.text("field")},
+  return cause_tree_of(session, key, {*after, at.revision, call.options.text("field")},
                        &notes.lines);
+}
+
+Status answer_one(Session& session, const Invocation& call, const ObjectKey& key,
+                  const ReadPoint& at) {
+  std::string output = call.options.text("output");
+  if (wants_trace(call)) {
+    auto tree = tree_of(session, call, key, at);
+    if (!tree) return tree.error();
+    print_tree(*tree, output);
+    return {};
+  }
+  auto answer = explanation::explain(session, key, options_at(at));
+  if (!answer) return answer.error();
+  if (output == "text") {
+    std::fputs(to_text(*answer, key.ns).c_str(), stdout);
+    return {};
+  }
+  // The released form is the list of changes. The object's newest one carries the answer.
+  auto tree = tree_of(session, call, key, at);
+  if (!tree) return tree.error();
+  boost::json::array changes = tree->json().as_array();
+  auto newest = std::find_if(changes.rbegin(), changes.rend(),
+                             [](const auto& change) { return change.at("asked").as_bool(); });
+  if (newest != changes.rend()) newest->as_object()["answer"] = to_json(*answer);
+  std::printf("%s\n", pretty_json(changes).c_str());
+  return {};
+}
+
+// Returns 0 unless the only argument is a number.
+uint64_t revision_in(const std::vector<std::string>& words) {
+  uint64_t out = 0;
+  if (words.size() != 1) return 0;
+  const char* end = words[0].data() + words[0].size();
+  return std::from_chars(words[0].data(), end, out).ptr == end ? out : 0;
 }
 
 Status run(const Invocation& call) {
   std::string output = call.options.text("output");
   if (output != "text" && output != "json" && output != "dot")
     return Error(Code::kBadRequest, "-o must be text, json or dot");
-  auto key = one_object(call, "why");
+  uint64_t revision = revision_in(call.words);
+  auto key = call.words.empty() || revision != 0 ? ObjectKey() : one_object(call, "why");
   if (!key) return key.error();
   auto session = open_session(call);
   if (!session) return session.error();
-  auto tree = tree_of(**session, call, *key);
-  if (!tree) return tree.error();
-  if (output == "json") {
-    std::printf("%s\n", pretty_json(tree->json()).c_str());
-  } else {
-    std::printf("%s", (output == "dot" ? tree->dot() : tree->text()).c_str());
-  }
-  return {};
+  if (revision != 0) return trace_revision(**session, call, revision);
+  auto at = read_point(**session, call);
+  if (!at) return at.error();
+  return call.words.empty() ? answer_all(**session, call, *at)
+                            : answer_one(**session, call, *key, *at);
 }
 
 }  // namespace
@@ -50,9 +149,18 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "why",
     .group = VerbGroup::kHistory,
-    .summary = "Show the causes and effects of an object's changes",
-    .usage = {"why KIND/NAME [options]"},
-    .examples = {{"kubus why pod/shop-5d8c6d7b9f-x2x7l"},
+    .summary = "Show what is wrong, who caused it, and the way back",
+    .usage = {"why [KIND/NAME] [options]", "why REVISION [options]"},
+    .details =
+        "Without an argument, lists the problems of all namespaces, or of the one that you name or "
+        "may read. \"cause\" is on record; \"likely cause\" is a difference from the last Pod that "
+        "worked. An undo is offered only if its dry run has passed with your rights. For a "
+        "revision, shows its causes and effects. With an object, `-o json` is the list of its "
+        "changes and their causes; the last one with `asked` has the member `answer`.",
+    .examples = {{"kubus why"},
+                 {"kubus why deployment/shop"},
+                 {"kubus why service/shop --at -10m"},
+                 {"kubus why pod/shop-5d8c6d7b9f-x2x7l --trace"},
                  {"kubus why deployment/shop --field spec.template"},
                  {"kubus why pod/web -o dot | dot -Tsvg > why.svg"}},
     .declare = declare,

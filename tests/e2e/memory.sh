@@ -62,7 +62,7 @@ expect '"change":"modified"' kubus diff --from "$good" -o json deployment/shop
 expect "no difference" kubus diff --from "$good" --to "$good"
 
 say "why is the Pod as it is?"
-show 30 kubus why "pod/$bad_pod"
+show 30 kubus why "pod/$bad_pod" --trace
 says "* "
 says "ErrImageNeverPull"
 says "deployments.apps/default/shop"
@@ -88,8 +88,8 @@ kubus apply -f - < <(shop 's#exec httpd .*"\]#exit 3"]#; s/replicas: 3/replicas:
 crashed() { kubus get pods -l app=crash -o name; }
 eventually 20 pod/ crashed
 pod=$(crashed)
-eventually 20 "exit code 3" kubus why "$pod"
-show 30 kubus why "$pod"
+eventually 20 "exit code 3" kubus why "$pod" --trace
+show 30 kubus why "$pod" --trace
 says "deployments.apps/default/crash"
 
 say "undo names conflicting changes"
@@ -131,9 +131,9 @@ eventually 20 1,2, rollouts
 
 say "the same from an exported file, without a cluster"
 kubus export "$work/x.kubus" >/dev/null
-why=$(kubus why "pod/$bad_pod")
+why=$(kubus why "pod/$bad_pod" --trace)
 kubus down --force >/dev/null
-diff <(printf '%s\n' "$why") <(kubus why "pod/$bad_pod" --file "$work/x.kubus")
+diff <(printf '%s\n' "$why") <(kubus why "pod/$bad_pod" --trace --file "$work/x.kubus")
 expect "$bad" kubus blame deployment/shop --at "$bad" --file "$work/x.kubus"
 expect "kubus.local/web:2" kubus diff --from "$good" --to "$bad" --file "$work/x.kubus"
 expect "Events" kubus watch --file "$work/x.kubus"

@@ -21,9 +21,10 @@ kind: Pod
 metadata: {name: imageless}
 spec: {containers: [{name: c, image: absent, imagePullPolicy: Never}]}
 YAML
-refuse "kubus node remove gone --lost" kubus doctor
-eventually 20 "default/huge fits on no node" doctor
-eventually 20 "default/imageless can't run c: ErrImageNeverPull" doctor
+eventually 60 "kubus node remove gone --lost" doctor
+refuse PROBLEM kubus doctor
+eventually 20 "pod/huge -n default: The Pod fits on no node" doctor
+eventually 20 "pod/imageless -n default: The Pod can't get its image" doctor
 mv "$KUBUS_STATE/pki/admin.crt" "$work"
 openssl req -x509 -key "$KUBUS_STATE/pki/ca.key" -subj /CN=soon -days 3 -out "$KUBUS_STATE/pki/admin.crt"
 refuse "admin.crt expires at" kubus doctor

@@ -22,6 +22,7 @@ struct Change {
   int64_t time_ns = 0;
   std::string author;  // a person, or the program that wrote
   bool by_person = false;
+  bool by_cluster = false;  // by one of its components
   // The fields that matter, the most telling first. Without values for Secrets and pruned versions.
   std::vector<inquiry::FieldChange> fields;
 };
@@ -34,28 +35,30 @@ enum class Certainty : uint8_t {
 };
 
 struct WayBack {
-  std::vector<uint64_t> undo;  // revisions to undo, in this order; each passed a dry run
-  std::string then;            // a command that must follow; "" if the undo is enough
-  std::string advice;          // what to do if there is no undo, or what an undo won't restore
+  uint64_t undo = 0;   // the revision to undo; its dry run has passed. 0: none
+  std::string then;    // a command that must follow; "" if the undo is enough
+  std::string advice;  // what to do if there is no undo, or what an undo won't restore
 };
 
 struct Explanation {
   enum class State : uint8_t { kHealthy, kProblem, kGone };
   ObjectKey subject;
   State state = State::kHealthy;
-  std::string reason;    // of a problem, as in a Problem object
-  std::string summary;   // what is wrong, as sentences
-  int64_t since_ns = 0;  // 0: unknown
+  std::string reason;     // of a problem, as in a Problem object
+  std::string summary;    // "2 of 3 Pods have crashed 4 times"
+  std::string remaining;  // "One old Pod still serves"
+  int64_t since_ns = 0;   // 0: unknown
   // The object whose problem explains the subject's, with its summary; unset if there is none.
   std::optional<ObjectKey> root;
   std::string root_summary;
   std::string message;              // of the component that reported the problem
   std::vector<std::string> output;  // the last lines of the failed container
   Certainty certainty = Certainty::kUnknown;
-  std::optional<Change> cause;     // of a healthy object: its last change by a person
-  std::optional<Change> trigger;   // the later change with which `cause` took effect
-  std::vector<Change> others;      // other differences from what worked, the likeliest first
-  std::vector<std::string> notes;  // sentences about the cause
+  std::optional<Change> cause;
+  std::optional<Change> last_change;  // of a healthy object, by a person
+  std::optional<Change> trigger;      // the later change with which `cause` took effect
+  std::vector<Change> others;         // other differences from what worked, the likeliest first
+  std::vector<std::string> notes;     // sentences about the cause
   WayBack way_back;
   std::vector<std::string> missing_rights;  // "get secrets in shop"
   int64_t now_ns = 0;                       // the time that ages refer to
@@ -66,6 +69,7 @@ struct Options {
   int64_t time_ns = 0;        // of `at`; 0: Source::now_ns()
   bool output = true;         // read the last output of failed containers
   bool way_back = true;       // try the undo in a dry run
+  bool patient = false;       // omit what may still be a normal transient, as Problems do
   size_t max_explained = 20;  // explain_all() seeks the causes of this many problems
 };
 
@@ -73,7 +77,8 @@ struct Options {
 Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const Options& options);
 
 struct Overview {
-  std::vector<Explanation> problems;  // the newest first
+  std::vector<Explanation> problems;   // the newest first
+  std::vector<Explanation> deletions;  // of namespaces, in the last hour
   std::vector<std::string> missing_rights;
 };
 // Explains the problems of a namespace; "": of the whole cluster. kForbidden: the reader may not
@@ -85,5 +90,12 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
 // namespace `ns` are followed by "-n NAMESPACE".
 std::string to_text(const Explanation& explanation, const std::string& ns);
 boost::json::object to_json(const Explanation& explanation);
+// Returns {"problems": […], "deletions": […], "missingRights": […]}.
+boost::json::object to_json(const Overview& overview);
+
+// Returns "deployment/api", followed by " -n shop" unless the object is in the namespace `ns`.
+std::string name_in(const ObjectKey& key, const std::string& ns);
+// Returns "ann changed configmap/api-config at 05:38:37", without values.
+std::string short_text(const Change& change, const std::string& ns, int64_t now_ns);
 
 }  // namespace kubus::explanation

@@ -1,0 +1,310 @@
+// Explanations as text and as JSON. Pure.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/explanation/cause.h"
+#include "services/common/inquiry/people.h"
+
+namespace kubus::explanation {
+namespace {
+
+namespace json = boost::json;
+
+constexpr size_t kMaxLines = 8, kMaxColumns = 100, kLabelColumns = 16, kMaxValueColumns = 40;
+
+bool continues_character(char c) {
+  return (static_cast<unsigned char>(c) & 0xC0) == 0x80;
+}
+
+// Returns how many bytes fit. Characters from U+3000 on count as wide, which most of them are.
+size_t bytes_within(std::string_view text, size_t columns) {
+  size_t used = 0;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (continues_character(text[i])) continue;
+    used += static_cast<unsigned char>(text[i]) >= 0xE3 ? 2 : 1;
+    if (used > columns) return i;
+  }
+  return text.size();
+}
+
+std::string clipped(std::string_view text, size_t columns) {
+  if (bytes_within(text, columns) == text.size()) return std::string(text);
+  return fmt::format("{}…", text.substr(0, bytes_within(text, columns - 1)));
+}
+
+// Breaks after a sentence or a colon if the rest fits into one line, else after a word.
+std::vector<std::string> wrapped(std::string_view text, size_t columns, size_t max_lines) {
+  std::vector<std::string> out;
+  while (!text.empty()) {
+    size_t end = bytes_within(text, columns);
+    if (end == text.size() || out.size() + 1 >= max_lines) {
+      out.push_back(clipped(text, columns));
+      break;
+    }
+    for (std::string_view mark : {". ", ": ", "; ", " "}) {
+      size_t at = text.substr(0, end + 1).rfind(mark);
+      if (at == std::string_view::npos) continue;
+      std::string_view rest = text.substr(at + mark.size());
+      if (mark == " " ? at < end / 2 : bytes_within(rest, columns) < rest.size()) continue;
+      end = at + mark.size() - 1;
+      break;
+    }
+    out.emplace_back(text.substr(0, end));
+    text.remove_prefix(end + (text[end] == ' ' ? 1 : 0));
+  }
+  return out;
+}
+
+// Returns the value from shortly before the first byte in which it differs from the other.
+std::string value_text(const json::value& value, const std::optional<json::value>& other) {
+  std::string text = json::serialize(value);
+  if (text.size() <= kMaxValueColumns || !other) return clipped(text, kMaxValueColumns);
+  std::string theirs = json::serialize(*other);
+  constexpr size_t kContext = 16;
+  auto from = static_cast<size_t>(std::ranges::mismatch(text, theirs).in1 - text.begin());
+  if (from <= kContext) return clipped(text, kMaxValueColumns);
+  for (from -= kContext; from > 0 && continues_character(text[from]);) --from;
+  return clipped(fmt::format("…{}", text.substr(from)), kMaxValueColumns);
+}
+
+std::string change_text(const Change& change, const std::string& ns, int64_t now_ns) {
+  constexpr size_t kMaxFields = 2;
+  std::vector<std::string> fields;
+  for (const inquiry::FieldChange& field : change.fields) {
+    // The name of a list item is part of the paths of its other fields.
+    if (field.path.ends_with("].name") && change.fields.size() > 1) continue;
+    bool initial = change.type == Change::Type::kCreated && !field.before && field.after;
+    fields.push_back(
+        initial ? fmt::format("{} {}", field_name(field.path), value_text(*field.after, {}))
+                : field_text(field));
+  }
+  std::string out = short_text(change, ns, now_ns);
+  if (fields.empty()) return out;
+  size_t more = fields.size() - std::min(fields.size(), kMaxFields);
+  fields.resize(fields.size() - more);
+  if (more > 0) fields.push_back(fmt::format("and {} more", more));
+  return fmt::format("{}: {}", out, fmt::join(fields, ", "));
+}
+
+std::string trigger_text(const Change& trigger, const std::string& ns) {
+  std::string what =
+      fmt::format("{} of {}", trigger.type == Change::Type::kDeleted ? "deletion" : "change",
+                  name_in(trigger.object, ns));
+  for (const inquiry::FieldChange& field : trigger.fields) {
+    if (field.path.ends_with("/restartedAt]")) what = "restart";
+    if (field.path == "spec.replicas" && field.after)
+      what = fmt::format("scaling to {}", json::serialize(*field.after));
+  }
+  return fmt::format("It took effect with {}'s {}.", trigger.author, what);
+}
+
+// A part of the answer. Each gets one line in the order of `rank`; then they share the rest.
+struct Row {
+  int rank = 0;
+  std::string label, text;
+  size_t max_lines = 2, lines = 0;
+};
+
+std::string headline(const Explanation& e, const std::string& ns) {
+  std::string out = fmt::format("{}: {}", name_in(e.subject, ns), e.summary);
+  if (e.since_ns != 0) {
+    out += fmt::format(" since {} ({})", inquiry::short_time(e.since_ns, e.now_ns),
+                       inquiry::time_ago(e.since_ns, e.now_ns));
+  }
+  return e.remaining.empty() ? out + "." : fmt::format("{}. {}.", out, e.remaining);
+}
+
+Row cause_row(const Explanation& e) {
+  if (e.cause) {
+    return {1, e.certainty == Certainty::kRecorded ? "cause" : "likely cause",
+            change_text(*e.cause, e.subject.ns, e.now_ns)};
+  }
+  if (e.last_change) return {1, "last change", change_text(*e.last_change, e.subject.ns, e.now_ns)};
+  if (e.certainty == Certainty::kNoChange) return {1, "cause", "nobody changed anything"};
+  if (e.state == Explanation::State::kHealthy) return {};
+  if (!e.missing_rights.empty())
+    return {1, "cause", "unknown: nothing that you may read has changed"};
+  return {1, "cause", e.notes.empty() ? "" : "unknown"};
+}
+
+std::string way_back_text(const WayBack& way) {
+  if (way.undo == 0) return way.advice;
+  std::string out = fmt::format("kubus undo {}", way.undo);
+  if (!way.then.empty()) out += fmt::format(", then {}", way.then);
+  return way.advice.empty() ? out : fmt::format("{}  ({})", out, way.advice);
+}
+
+std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
+  const std::string& home = e.subject.ns;
+  std::vector<std::string> notes = e.notes;
+  if (e.trigger) notes.insert(notes.begin(), trigger_text(*e.trigger, home));
+  std::vector<Row> rows{{0, "", headline(e, ns)}};
+  if (e.root)
+    rows.push_back(
+        {3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary), 1});
+  // An exit code says little beside the program's own words.
+  if (e.output.empty() || !e.message.starts_with("exit code"))
+    rows.push_back({5, "reported", e.message});
+  if (!e.output.empty()) rows.push_back({4, "last output", e.output.back(), 1});
+  rows.push_back(cause_row(e));
+  rows.push_back({7, " ", fmt::format("{}", fmt::join(notes, " "))});
+  if (!e.others.empty()) {
+    std::string more =
+        e.others.size() > 1 ? fmt::format(" (and {} more)", e.others.size() - 1) : "";
+    rows.push_back({8, "also changed", change_text(e.others.front(), home, e.now_ns) + more, 1});
+  }
+  rows.push_back({2, "way back", way_back_text(e.way_back)});
+  rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
+  std::erase_if(rows, [](const Row& row) { return row.text.empty(); });
+  for (Row& row : rows) row.text = printable(row.text);
+  return rows;
+}
+
+size_t columns_of(const Row& row) {
+  return row.label.empty() ? kMaxColumns : kMaxColumns - kLabelColumns;
+}
+
+void share_lines(std::vector<Row>* rows) {
+  constexpr int kEssential = 2;  // these ranks get all their lines first
+  std::vector<Row*> ranked;
+  for (Row& row : *rows) ranked.push_back(&row);
+  std::ranges::sort(ranked, {}, &Row::rank);
+  size_t left = kMaxLines;
+  for (bool first : {true, false}) {
+    for (Row* row : ranked) {
+      size_t wanted = wrapped(row->text, columns_of(*row), row->max_lines).size();
+      if (first && row->rank > kEssential) wanted = 1;
+      size_t more = std::min(wanted - row->lines, left);
+      row->lines += more;
+      left -= more;
+    }
+  }
+}
+
+json::object key_json(const ObjectKey& key) {
+  return {{"apiVersion", key.kind->api_version()},
+          {"kind", key.kind->kind},
+          {"namespace", key.ns},
+          {"name", key.name}};
+}
+
+json::array texts_json(const std::vector<std::string>& texts) {
+  return json::array(texts.begin(), texts.end());
+}
+
+json::object change_json(const Change& change) {
+  static constexpr const char* kTypes[] = {"created", "changed", "deleted"};
+  return {{"type", kTypes[static_cast<size_t>(change.type)]},
+          {"object", key_json(change.object)},
+          {"revision", change.revision},
+          {"time", codec::format_time(change.time_ns / kSecond)},
+          {"author", change.author},
+          {"byPerson", change.by_person},
+          {"changes", inquiry::json_of(change.fields)}};
+}
+
+}  // namespace
+
+std::string name_in(const ObjectKey& key, const std::string& ns) {
+  std::string name = inquiry::typed_name(*key.kind, key.name);
+  return key.ns.empty() || key.ns == ns ? name : fmt::format("{} -n {}", name, printable(key.ns));
+}
+
+std::string short_text(const Change& change, const std::string& ns, int64_t now_ns) {
+  static constexpr const char* kVerbs[] = {"created", "changed", "deleted"};
+  return fmt::format("{} {} {} at {}", change.author, kVerbs[static_cast<size_t>(change.type)],
+                     name_in(change.object, ns), inquiry::short_time(change.time_ns, now_ns));
+}
+
+std::string field_name(std::string_view path) {
+  if (path.starts_with("data") || path.starts_with("binaryData"))
+    return std::string(last_name_of(path));
+  if (!path_in_pod(path).empty()) path = path_in_pod(path);
+  for (std::string_view prefix : {"spec.", "metadata."}) {
+    if (path.starts_with(prefix)) path.remove_prefix(prefix.size());
+  }
+  size_t inside = path.find("].");
+  if (path.starts_with("containers[") && inside != std::string_view::npos)
+    path.remove_prefix(inside + 2);
+  if (path.starts_with("env[") && path.ends_with("].value"))
+    return fmt::format("env {}", last_name_of(path));
+  return std::string(path);
+}
+
+std::string field_text(const inquiry::FieldChange& field) {
+  std::string name = field_name(field.path);
+  if (!field.before && !field.after) return name;
+  auto side = [](const auto& value, const auto& other) {
+    return value ? value_text(*value, other) : "(none)";
+  };
+  return fmt::format("{} {} → {}", name, side(field.before, field.after),
+                     side(field.after, field.before));
+}
+
+std::string to_text(const Explanation& explanation, const std::string& ns) {
+  std::vector<Row> rows = rows_of(explanation, ns);
+  share_lines(&rows);
+  std::string out;
+  for (Row& row : rows) {
+    if (row.lines == 0) continue;
+    bool is_headline = row.label.empty();
+    for (const std::string& line : wrapped(row.text, columns_of(row), row.lines)) {
+      out += is_headline ? fmt::format("{}\n", line) : fmt::format("  {:<14}{}\n", row.label, line);
+      row.label.clear();
+    }
+  }
+  return out;
+}
+
+json::object to_json(const Explanation& e) {
+  static constexpr const char* kStates[] = {"healthy", "problem", "gone"};
+  static constexpr const char* kCertainties[] = {"recorded", "inferred", "noChange", "unknown"};
+  json::object out{{"subject", key_json(e.subject)},
+                   {"state", kStates[static_cast<size_t>(e.state)]},
+                   {"summary", e.summary},
+                   {"certainty", kCertainties[static_cast<size_t>(e.certainty)]}};
+  auto put = [](json::object& into, const char* name, const std::string& text) {
+    if (!text.empty()) into[name] = text;
+  };
+  put(out, "reason", e.reason);
+  put(out, "remaining", e.remaining);
+  put(out, "message", e.message);
+  if (e.since_ns != 0) out["since"] = codec::format_time(e.since_ns / kSecond);
+  if (e.root)
+    out["root"] = json::object{{"subject", key_json(*e.root)}, {"summary", e.root_summary}};
+  json::array output, others;
+  // Containers write any bytes, and JSON must be UTF-8.
+  for (const std::string& line : e.output) output.emplace_back(printable(line));
+  out["lastOutput"] = std::move(output);
+  if (e.cause) out["cause"] = change_json(*e.cause);
+  if (e.trigger) out["trigger"] = change_json(*e.trigger);
+  if (e.last_change) out["lastChange"] = change_json(*e.last_change);
+  for (const Change& other : e.others) others.emplace_back(change_json(other));
+  out["otherChanges"] = std::move(others);
+  out["notes"] = texts_json(e.notes);
+  json::object way;
+  if (e.way_back.undo != 0) way["undo"] = e.way_back.undo;
+  put(way, "then", e.way_back.then);
+  put(way, "advice", e.way_back.advice);
+  out["wayBack"] = std::move(way);
+  out["missingRights"] = texts_json(e.missing_rights);
+  out["text"] = to_text(e, e.subject.ns);
+  return out;
+}
+
+json::object to_json(const Overview& overview) {
+  json::array problems, deletions;
+  for (const Explanation& one : overview.problems) problems.emplace_back(to_json(one));
+  for (const Explanation& one : overview.deletions) deletions.emplace_back(to_json(one));
+  return {{"problems", std::move(problems)},
+          {"deletions", std::move(deletions)},
+          {"missingRights", texts_json(overview.missing_rights)}};
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,163 @@
+// The undo that would heal a problem, or else advice.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "services/common/explanation/cause.h"
+#include "services/common/undo/undo.h"
+
+namespace kubus::explanation {
+namespace {
+
+using diagnosis::Reason;
+using inquiry::UndoStep;
+
+std::string advice_for(const Case& problem) {
+  const diagnosis::Finding& finding = problem.finding;
+  std::string subject = name_in(finding.subject, "");
+  if (finding.missing && !finding.missing_key.empty()) {
+    return fmt::format("add the key {} to {}", finding.missing_key,
+                       name_in(*finding.missing, finding.subject.ns));
+  }
+  if (finding.missing)
+    return fmt::format("create {}, or name one that exists",
+                       name_in(*finding.missing, finding.subject.ns));
+  switch (finding.reason) {
+    case Reason::kOutOfMemory:
+      return "raise the container's memory limit";
+    case Reason::kImageUnavailable:
+      return "check the image's name and pull secrets, or load it with `kubus image import`";
+    case Reason::kUnschedulable:
+      return "change what the Pods request, or add a node with `kubus token create`";
+    case Reason::kQuotaExceeded:
+      return "raise the quota, or request less";
+    case Reason::kNodeLost:
+    case Reason::kNodeNotReady:
+      if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
+      return fmt::format(
+          "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
+          finding.subject.name);
+    case Reason::kNodeFull:
+      return "free some on its machine, or add a node";
+    case Reason::kDeletionStuck:
+      return "finish what the deletion waits for, or remove the finalizer";
+    case Reason::kCertificateExpiring:
+    case Reason::kCertificateExpired:
+      return "renew the certificate";
+    case Reason::kNoBackends:
+      return "correct the selector and the ports, or start the Pods";
+    default:
+      if (problem.aspect == kCrash && finding.pod)
+        return fmt::format("none is known; read `kubus logs {}`", name_in(finding.pod.key(), ""));
+      return fmt::format("none is known; see `kubus describe {}`", subject);
+  }
+}
+
+// Returns the command without which the failing Pods would stay as they are after the undo.
+std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
+  const Object& pod = problem.finding.pod;
+  const std::string& resource = problem.workload.kind().resource;
+  if (!pod) return "";
+  // An ordered StatefulSet waits for its failing Pod before it replaces any.
+  if (resource == "statefulsets" && cause.object == problem.workload.key() &&
+      !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
+    return fmt::format("kubus delete {}", name_in(pod.key(), ""));
+  // A container that crashes reads its inputs again at each start. Limits are part of the Pod.
+  bool in_pod = cause.object.kind->resource == "limitranges";
+  if (!in_pod && !(repair.read_once && problem.aspect == kProbe)) return "";
+  if (resource == "deployments" || resource == "daemonsets")
+    return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
+  return resource == "pods" ? "" : fmt::format("kubus delete {}", name_in(pod.key(), ""));
+}
+
+// Returns what remains to be said about the Pods after the undo.
+std::string after_undo(const Case& problem, const Repair& repair) {
+  const std::string& resource = problem.workload.kind().resource;
+  if (problem.finding.reason == Reason::kJobFailed && resource == "jobs")
+    return "Then create the Job again.";
+  bool stays = problem.finding.reason == Reason::kPodFailed ||
+               (repair.read_once && problem.aspect == kProbe);
+  return resource == "pods" && stays ? "Then create the Pod again." : "";
+}
+
+struct Trial {
+  bool passed = false;
+  std::string remark;  // why not, or what else the undo does
+};
+
+std::string side_effects(const inquiry::UndoPlan& plan, const Change& change) {
+  size_t lost = 0, others = 0;
+  for (const UndoStep& step : plan.steps) {
+    lost += step.lost ? 1 : 0;
+    bool acts = step.action == UndoStep::Action::kPatch || step.action == UndoStep::Action::kDelete;
+    others += acts && step.key != change.object ? 1 : 0;
+  }
+  auto objects = [](size_t n) { return n == 1 ? "one object" : fmt::format("{} objects", n); };
+  if (lost > 0) return fmt::format("It names {} that won't return entirely.", objects(lost));
+  if (others == 0 || change.type == Change::Type::kDeleted) return "";
+  return fmt::format("It also reverts {} of the same command.", objects(others));
+}
+
+// `target`: the object that the undo must change or delete.
+Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
+  if (change.by_cluster || !reader.status()) return {};
+  auto plan = inquiry::plan_undo(reader.source(), change.revision);
+  Status checked = plan ? inquiry::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
+  if (!checked) {
+    Code code = checked.error().code;
+    if (code == Code::kTimeout || code == Code::kUnavailable) reader.fail(checked.error());
+    if (code == Code::kMethodNotAllowed) return {false, "an undo can't be tried on a file"};
+    if (code == Code::kConflict) return {false, "later changes prevent an undo"};
+    return {false, fmt::format("no undo: {}", checked.error().message)};
+  }
+  auto step = std::ranges::find(plan->steps, target, &UndoStep::key);
+  if (step == plan->steps.end()) return {};
+  if (step->action != UndoStep::Action::kNothing) return {true, side_effects(*plan, change)};
+  if (!step->lost) return {};
+  if (step->note.find(" cannot ") == std::string::npos)
+    return {false, fmt::format("no undo: {}", step->note)};
+  static constexpr const char* kVerbs[] = {"delete", "patch", "create"};  // by Change::Type
+  reader.deny(kVerbs[static_cast<size_t>(change.type)], *target.kind, target.ns);
+  return {false, fmt::format("or ask an administrator to undo revision {}", change.revision)};
+}
+
+std::string joined(const std::string& first, std::string_view between, const std::string& second) {
+  return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : between, second);
+}
+
+}  // namespace
+
+void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
+  WayBack& way = out->way_back;
+  way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  if (!out->cause || repair.undo == Repair::Undo::kNoHelp || !reader.options().way_back) return;
+  bool removes = repair.undo == Repair::Undo::kRemoves;
+  const Change* undone = &*out->cause;
+  // Deleting only a claim would leave its Pod waiting.
+  ObjectKey whole = out->root || problem == nullptr ? out->subject : problem->workload.key();
+  Trial trial = try_undo(reader, *undone, removes ? whole : undone->object);
+  if (!trial.passed && repair.trigger_heals) {
+    Trial second = try_undo(reader, *out->trigger, out->trigger->object);
+    if (second.passed) {
+      undone = &*out->trigger;
+      trial = {true,
+               joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark)};
+    }
+  }
+  if (!trial.passed) {
+    if (way.advice.empty() && trial.remark.starts_with("or ")) trial.remark.erase(0, 3);
+    if (!removes) way.advice = joined(way.advice, "; ", trial.remark);
+    return;
+  }
+  way.undo = undone->revision;
+  if (removes) {
+    way.advice =
+        joined(fmt::format("It deletes {}. To keep it, {}.", name_in(whole, whole.ns), way.advice),
+               " ", trial.remark);
+    return;
+  }
+  way.advice = joined(trial.remark, " ", problem ? after_undo(*problem, repair) : "");
+  if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,176 @@
+#include "services/common/explanation/witness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/selectors/selectors.h"
+#include "services/common/explanation/changes.h"
+
+namespace kubus::explanation {
+namespace {
+
+constexpr uint32_t kMaxPodVersions = 300, kMaxSampledPods = 50, kMaxJobs = 500;
+constexpr size_t kMaxWitnesses = 3;
+
+// What one version of a Pod shows.
+struct Sign {
+  bool ready = false, succeeded = false, running = false;
+  int ends = 0;  // of containers
+};
+
+Sign sign_of(const Object& pod) {
+  Sign out;
+  const auto* status = pod.as<core::v1::Pod>()->status();
+  if (status == nullptr) return out;
+  out.succeeded = text_of(status->phase()) == "Succeeded";
+  for (flatbuffers::uoffset_t i = 0; status->conditions() && i < status->conditions()->size();
+       ++i) {
+    const auto* condition = status->conditions()->Get(i);
+    out.ready |= text_of(condition->type()) == "Ready" && text_of(condition->status()) == "True";
+  }
+  if (status->container_statuses() == nullptr) return out;
+  for (const auto* container : *status->container_statuses()) {
+    bool running = container->state() && container->state()->running();
+    bool has_ended = (container->state() && container->state()->terminated()) ||
+                     (container->last_state() && container->last_state()->terminated());
+    out.running |= running;
+    out.ends += container->restart_count().value_or(0) + (!running && has_ended ? 1 : 0);
+  }
+  return out;
+}
+
+// Returns the versions of this very Pod, oldest first.
+inquiry::Events life_of(Reader& reader, const Object& pod) {
+  inquiry::Events out = reader.versions(pod.key(), kMaxPodVersions, true);
+  std::erase_if(out, [&](const kit::EventView& e) { return text_of(e->uid()) != pod.uid(); });
+  std::ranges::reverse(out);
+  return out;
+}
+
+bool proves_health(int64_t ready_ns, bool crashed, std::optional<int64_t> failure_seconds) {
+  constexpr int64_t kSurvived = 60, kLongRun = 600;  // the kubelet's back-off ends after kLongRun
+  if (!failure_seconds) return true;
+  int64_t failure = *failure_seconds + 1;  // its times are whole seconds
+  return ready_ns >=
+         kSecond * (crashed ? std::min(kLongRun, 3 * failure) : std::min(kSurvived, failure));
+}
+
+std::optional<Witness> witness_of(Reader& reader, const Object& pod,
+                                  std::optional<int64_t> failure_seconds) {
+  std::optional<Witness> out;
+  Witness run{pod, creation_of(reader, pod), 0};
+  int64_t ready_since = 0;
+  uint64_t previous = 0;
+  Sign before;
+  for (const kit::EventView& event : life_of(reader, pod)) {
+    auto version = event.object();
+    if (!version || inquiry::is_pruned(event)) continue;
+    Sign now = sign_of(*version);
+    bool leaves = version->terminating() || event->type() == wire::EventType::Deleted;
+    bool crashed = now.ends != before.ends && !leaves;
+    if (ready_since != 0 && (!now.ready || crashed || leaves)) {
+      if (proves_health(event->time() - ready_since, crashed, failure_seconds)) out = run;
+      ready_since = 0;
+    }
+    if (leaves) return out;
+    if (previous == 0 || (now.running && (!before.running || crashed)))
+      run.started = previous != 0 ? previous : event.revision().value();
+    if (now.succeeded) return run;
+    if (now.ready && ready_since == 0) ready_since = event->time();
+    before = now;
+    previous = event.revision().value();
+  }
+  bool works =
+      ready_since != 0 && proves_health(reader.now_ns() - ready_since, false, failure_seconds);
+  return works ? run : out;
+}
+
+}  // namespace
+
+uint64_t creation_of(Reader& reader, const Object& pod) {
+  inquiry::Events life = life_of(reader, pod);
+  bool known = !life.empty() && life[0]->type() == wire::EventType::Added;
+  return known ? life[0].revision().value() : 0;
+}
+
+std::optional<Witness> witness_among(Reader& reader, std::vector<Object> pods,
+                                     std::optional<int64_t> failure_seconds) {
+  auto promise = [](const Object& pod) {
+    Sign sign = sign_of(pod);
+    return std::pair(sign.ready || sign.succeeded, pod.meta().creation_timestamp().value_or(0));
+  };
+  std::erase_if(pods, [](const Object& pod) { return !pod; });
+  std::ranges::stable_sort(pods, std::greater<>(), promise);
+  pods.resize(std::min(pods.size(), kMaxWitnesses));
+  std::optional<Witness> out;
+  for (const Object& pod : pods) {
+    auto one = witness_of(reader, pod, failure_seconds);
+    if (one && (!out || one->started > out->started)) out = std::move(one);
+  }
+  return out;
+}
+
+std::optional<int64_t> failure_seconds_of(const diagnosis::Finding& finding) {
+  const auto* status = finding.pod ? finding.pod.as<core::v1::Pod>()->status() : nullptr;
+  if (status == nullptr || status->container_statuses() == nullptr) return std::nullopt;
+  for (const auto* container : *status->container_statuses()) {
+    if (!finding.container.empty() && text_of(container->name()) != finding.container) continue;
+    for (const auto* state : {container->state(), container->last_state()}) {
+      const auto* end = state ? state->terminated() : nullptr;
+      if (end == nullptr) continue;
+      int64_t finished = end->finished_at().value_or(0), began = end->started_at().value_or(0);
+      return began > 0 ? std::max<int64_t>(0, finished - began) : 0;
+    }
+  }
+  return std::nullopt;
+}
+
+std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revision at) {
+  const std::string& resource = workload.kind().resource;
+  std::string ns(workload.ns()), labels;
+  if (resource == "pods") return {workload};
+  if (resource == "cronjobs") {
+    // The names of its Jobs end with their time, so the newest come last.
+    std::vector<Object> jobs =
+        reader.list(schema::builtin_kind("batch", "jobs"), ns, "", kMaxJobs, at);
+    size_t count = 0;
+    for (auto job = jobs.rbegin(); job != jobs.rend() && count < kMaxSampledPods; ++job) {
+      if (controller_of(*job, reader.kinds()) == workload.key())
+        labels += fmt::format("{}{}", count++ == 0 ? "job-name in (" : ",", job->name());
+    }
+    if (count > 0) labels += ")";
+  } else {
+    boost::json::object whole = json_of(workload);
+    auto selector =
+        selectors::LabelSelector::from_value(value_in(object_in(whole, "spec"), "selector"));
+    if (selector && !selector->requirements().empty()) labels = selector->str();
+  }
+  if (labels.empty()) return {};
+  return reader.list(schema::builtin_kind("", "pods"), ns, labels, kMaxSampledPods, at);
+}
+
+std::optional<Witness> last_backend_of(Reader& reader, const ObjectKey& service) {
+  constexpr uint32_t kMaxVersions = 20;
+  ObjectKey endpoints{&schema::builtin_kind("", "endpoints"), service.ns, service.name};
+  for (const kit::EventView& event : reader.versions(endpoints, kMaxVersions, true)) {
+    boost::json::object whole = json_of(event.object().value_or(Object()));
+    for (const auto& subset : array_in(whole, "subsets")) {
+      for (const auto& address : array_in(subset, "addresses")) {
+        std::string name = string_in(object_in(address, "targetRef"), "name");
+        if (name.empty()) continue;
+        Object pod = last_version_of(reader, {&schema::builtin_kind("", "pods"), service.ns, name});
+        if (!pod) return std::nullopt;
+        uint64_t created = creation_of(reader, pod);
+        return Witness{pod, created, created};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,3 @@
+component(explanation_answers
+  TESTS answers_test.cc
+  TEST_DEPS kubus_explanation kubus_store_testing)
