@@ -5,6 +5,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/command_group.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -94,7 +95,7 @@ Status evict(Session& session, const Object& pod, int64_t grace, const Deadline&
   while (true) {
     auto request = eviction_of(pod, grace);
     if (!request) return request.error();
-    auto answer = session.call(*std::move(request));
+    auto answer = call_in_command(session, *std::move(request));
     if (answer) return {};
     Code code = answer.error().code;
     if (code == Code::kNotFound || code == Code::kConflict) return {};  // the Pod was replaced

@@ -4,6 +4,7 @@
 #include "agents/machine/state/control_plane.h"
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/draining.h"
 
 namespace kubus::cli::verb_node {
@@ -12,7 +13,7 @@ namespace {
 // Returns whether there was such an object.
 Result<bool> remove_object(Session& session, const schema::KindInfo& kind,
                            const std::string& name) {
-  auto answer = session.call(kit::delete_request({&kind, "", name}, std::nullopt, {}));
+  auto answer = call_in_command(session, kit::delete_request({&kind, "", name}, std::nullopt, {}));
   if (answer) return true;
   if (answer.error().code == Code::kNotFound) return false;
   return answer.error();

@@ -35,6 +35,7 @@ refuse "" grep -e word-1 -e d29yZC0 "$work/plan"
 has_version 2
 expect "undone at revision" kubus undo deployment/web -n shop --yes
 has_version 1
+expect "admin undid revision" kubus undo last
 
 say "so is one kubectl apply"
 shop 3 | k apply -f - >/dev/null 2>&1

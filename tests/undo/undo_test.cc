@@ -152,8 +152,10 @@ class UndoWithStore : public ::testing::Test {
 const std::map<std::string, const char*> kExcluded = {
     {"problems", "a controller derives them"},
     {"clusterproblems", "a controller derives them"},
+    {"addresssets", "a controller derives them"},
+    {"loadbalanceraddresses", "a controller assigns them"},
     {"lastoutputs", "kubelets write them"},
-    {"nodecredentials", "only a machine's join can create one, with its own key"},
+    {"nodecredentials", "an undo doesn't admit a removed machine again"},
 };
 
 std::string file_text(const std::string& path) {
@@ -437,6 +439,23 @@ TEST_F(UndoWithStore, AServiceWhoseAddressIsTakenReturnsWithAnother) {
   EXPECT_THAT(undo(admin, revision), HasSubstr("not with clusterIP"));
 }
 
+TEST_F(UndoWithStore, NamesTheMessagesOfAQueueAndTheFilesOfAnImage) {
+  ASSERT_TRUE(w.create("queues", kNs, json::serialize(sample_of(kind("queues")))));
+  ASSERT_TRUE(w.patch("queues", kNs, "one", R"({"status":{"secretName":"one"}})", "status"));
+  uint64_t revision = revision_of(w.remove("queues", kNs, "one"));
+  finish_deletion("queues", kNs, "one");
+  EXPECT_THAT(undo(admin, revision), HasSubstr("its messages don't return"));
+  EXPECT_TRUE(w.get("queues", kNs, "one"));
+
+  json::value image = sample_of(kind("images"));
+  image.at("spec").as_object()["nodes"] = {{"n1", "192.0.2.1:10251"}};
+  ASSERT_TRUE(w.create("images", "", json::serialize(image)));
+  revision = revision_of(w.remove("images", "", "one"));
+  finish_deletion("images", "", "one");
+  EXPECT_THAT(undo(admin, revision), HasSubstr("import it again"));
+  EXPECT_FALSE(w.get("images", "", "one"));
+}
+
 // ---- dependents and namespaces ----
 
 TEST_F(UndoWithStore, RestoresDependentsThatNoChainOfCausesLeadsTo) {
@@ -520,6 +539,30 @@ TEST_F(UndoWithStore, WorksWithEditInOneNamespaceAndNamesALackingRight) {
 
   revision = revision_of(w.create("resourcequotas", kNs, R"({"metadata":{"name":"q"}})"));
   EXPECT_THAT(undo(ann, revision), HasSubstr("cannot delete resource \"resourcequotas\""));
+}
+
+TEST_F(UndoWithStore, AnEditorRestoresAStatefulSetButNotItsEarlierRevisions) {
+  make_editor("ann");
+  Reader ann(w, "ann");
+  ASSERT_TRUE(w.create("statefulsets", kNs, json::serialize(sample_of(kind("statefulsets")))));
+  auto delete_with_revisions = [&](int count) {
+    Got set = w.get("statefulsets", kNs, "one");
+    for (int i = 1; i <= count; ++i) {
+      json::value revision = sample_of(kind("controllerrevisions"));
+      revision.at("metadata").at("name") = fmt::format("one-{}", i);
+      EXPECT_TRUE(w.create("controllerrevisions", kNs,
+                           json::serialize(owned(revision, "StatefulSet", set))));
+    }
+    uint64_t deletion = revision_of(w.remove("statefulsets", kNs, "one"));
+    EXPECT_TRUE(
+        w.call(ApiWorld::request(wire::Verb::DeleteCollection, "controllerrevisions", kNs, ""),
+               "controllers"));
+    return deletion;
+  };
+  EXPECT_EQ(undo(ann, delete_with_revisions(1)), "");
+  EXPECT_THAT(undo(ann, delete_with_revisions(2)),
+              HasSubstr("cannot create resource \"controllerrevisions\""));
+  EXPECT_TRUE(w.get("statefulsets", kNs, "one"));
 }
 
 // ---- exported manifests ----

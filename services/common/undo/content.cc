@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <map>
 #include <set>
 
 #include "schemas/lib/base/strings.h"
@@ -47,6 +48,13 @@ std::pair<std::string, std::string> controlling_workload(const Object& object) {
       return {string_of(owner->kind()), string_of(owner->name())};
   }
   return {};
+}
+
+// The controller creates a workload's only ControllerRevision again, and the role edit may not.
+void drop_only_revisions(std::vector<Object>* revisions) {
+  std::map<std::pair<std::string, std::string>, size_t> counts;
+  for (const Object& o : *revisions) ++counts[controlling_workload(o)];
+  std::erase_if(*revisions, [&](const Object& o) { return counts[controlling_workload(o)] == 1; });
 }
 
 }  // namespace
@@ -98,6 +106,7 @@ Result<std::vector<UndoStep>> plan_rollouts(Source& source, const std::string& n
     std::erase_if(*objects, [&](const Object& o) {
       return o.terminating() || !workloads.contains(controlling_workload(o));
     });
+    if (resource == "controllerrevisions") drop_only_revisions(&*objects);
     auto returning = plan_return(source, *objects);
     if (!returning) return returning.error();
     std::ranges::copy_if(*returning, std::back_inserter(out), [](const UndoStep& step) {

@@ -88,6 +88,7 @@ class Sender {
       bool outdated =
           code == Code::kConflict || code == Code::kNotFound || code == Code::kAlreadyExists;
       if (!outdated || attempt == kMaxPlans) return sent;
+      replanned_ = true;
       auto again = plan_undo(source_, plan_.revision, plan_.scope);
       if (!again) return again.error();
       again->undone_at = plan_.undone_at;
@@ -194,11 +195,12 @@ class Sender {
   }
 
   // Marks the step as lost if sending it again can't help. Returns false for other errors.
-  static bool refuse(const Error& error, UndoStep* step, std::vector<UndoStep>* steps) {
+  bool refuse(const Error& error, UndoStep* step, std::vector<UndoStep>* steps) const {
     bool creates = step->action == StepAction::kCreate;
-    if (error.code != Code::kForbidden && error.code != Code::kInvalid &&
-        (error.code != Code::kNotFound || !creates))
-      return false;
+    // A creation has no precondition, so a new plan is the only remedy for its conflict.
+    bool impossible =
+        creates && (error.code == Code::kNotFound || (error.code == Code::kConflict && replanned_));
+    if (error.code != Code::kForbidden && error.code != Code::kInvalid && !impossible) return false;
     step->lost = true;
     if (error.message.find("spec.clusterIP") != std::string::npos && drop_addresses(step)) {
       step->note = "its address is taken, so it gets another one";
@@ -244,7 +246,7 @@ class Sender {
 
   Source& source_;
   UndoPlan& plan_;
-  bool dry_run_;
+  bool dry_run_, replanned_ = false;
   std::string group_;
 };
 

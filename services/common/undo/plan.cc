@@ -21,13 +21,6 @@ ObjectKey changed_key(const kit::EventView& e) {
   return {e.kind(), string_of(e->namespace_()), string_of(e->name())};
 }
 
-// Whether the change began or finished a deletion.
-bool deletes(const kit::EventView& e) {
-  std::vector<std::string> changed = strings_of(e->changed());
-  return e->type() == wire::EventType::Deleted ||
-         std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end();
-}
-
 class Planner {
  public:
   Planner(Source& source, UndoPlan* plan)

@@ -10,6 +10,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/patch/rollback.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/undo/undo.h"
@@ -33,12 +34,19 @@ const kit::EventView& asked_change(const UndoPlan& plan) {
 }
 
 std::string headline(const UndoPlan& plan, int64_t now_ns) {
-  const kit::EventView& e = asked_change(plan);
-  std::vector<std::string> changed = strings_of(e->changed());
+  const kit::EventView& asked = asked_change(plan);
+  std::vector<uint64_t> causes = causes_of(asked);
+  if (text_of(asked->manager()) == patch::kUndoManager && !causes.empty()) {
+    return fmt::format("{} undid revision {} at {} (revision {}).", author_name(asked), causes[0],
+                       short_time(asked->time(), now_ns), plan.revision);
+  }
+  // The deletion of a Namespace outweighs the rest of a command.
+  auto widest = std::ranges::find_if(plan.request, [](const kit::EventView& other) {
+    return text_of(other->resource()) == "namespaces" && deletes(other);
+  });
+  const kit::EventView& e = widest == plan.request.end() ? asked : *widest;
   const char* did = e->type() == wire::EventType::Added ? "created" : "changed";
-  if (e->type() == wire::EventType::Deleted ||
-      std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end())
-    did = "deleted";
+  if (deletes(e)) did = "deleted";
   std::set<std::string> objects;
   for (const kit::EventView& other : plan.request) objects.insert(target_of(other));
   std::string more;

@@ -124,6 +124,12 @@ bool is_change_by_person(const kit::EventView& e) {
 
 }  // namespace
 
+bool deletes(const kit::EventView& e) {
+  std::vector<std::string> changed = strings_of(e->changed());
+  return e->type() == wire::EventType::Deleted ||
+         std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end();
+}
+
 Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) {
   auto range = history_range(source);
   if (!range) return range.error();

@@ -13,6 +13,9 @@ enum class UndoScope : uint8_t {
   kRequest,
 };
 
+// Returns whether the change began or finished a deletion.
+bool deletes(const kit::EventView& e);
+
 // Returns the changes that belong to the one at `revision`, as far as the reader may see them:
 // oldest first, without objects. A pause of ten seconds ends a command. kBadRequest: the revision
 // is in the future; kExpired: it was compacted; kForbidden: the reader may not see it.

@@ -127,21 +127,38 @@ UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
   return step;
 }
 
+// Returns what was deleted together with the object and isn't part of it, or "".
+std::string lost_with(const schema::KindInfo& kind, const json::value& object) {
+  if (kind.resource == "queues" && !text_in(member(&object, "status"), "secretName").empty())
+    return "its messages don't return";
+  if (kind.resource == "images" && member(member(&object, "spec"), "nodes") != nullptr)
+    return "the nodes have removed its files; import it again";
+  return "";
+}
+
 UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
   const schema::KindInfo& kind = *t.key.kind;
   step.body = recreated(t.before, kind);
   if (!returns_with_owner(kind, t.before))
     step.owners = array_in(value_in(t.before, "metadata"), "ownerReferences");
+  std::string loss = lost_with(kind, t.before);
+  if (!loss.empty() && (kind.resource == "images" || !t.now.is_null()))
+    return as_lost(std::move(step), std::move(loss));
   if (t.now.is_null()) {
     std::vector<patch::Manager> managers = managers_in(t.before);
     std::erase_if(managers, [](const patch::Manager& m) { return m.subresource == "status"; });
     step.managers = managers_value(std::move(managers));
     step.action = UndoStep::Action::kCreate;
+    step.lost = !loss.empty();
+    step.note = std::move(loss);
     if (has_finished(kind, t.before)) step.note = "it had finished, and runs again";
+    if (kind.resource == "services" && text_in(member(&t.before, "spec"), "type") == "LoadBalancer")
+      step.note = "its external address may change";
     return step;
   }
   if (comes_with_namespace(t.key)) return after_namespace(std::move(step), t.now);
-  if (!t.restored && step.uid != metadata_text(t.before, "uid") &&
+  bool replaced_by_owner = has_controller(t.before) && has_controller(t.now);
+  if (!t.restored && !replaced_by_owner && step.uid != metadata_text(t.before, "uid") &&
       step.body != recreated(t.now, kind))
     return as_lost(std::move(step), "another object has its name now");
   // A resumed undo must still report what the first part couldn't restore.
@@ -162,6 +179,12 @@ UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
   step.conflicts = std::move(reverted.conflicts);
   if (reverted.value == t.now && step.conflicts.empty())
     return nothing(std::move(step), "it is in its earlier state already");
+  std::string loss = lost_with(*t.key.kind, t.before);
+  if (t.key.kind->resource == "images" && !loss.empty() &&
+      text_in(member(&t.before, "spec"), "digest") != text_in(member(&t.now, "spec"), "digest")) {
+    step.conflicts.clear();
+    return as_lost(std::move(step), std::move(loss));
+  }
   set_patch(t.now, reverted.value, &step);
   step.managers = restored_managers(t, reverted.value);
   return step;
@@ -302,7 +325,8 @@ UndoStep plan_step(const ChangedObject& t) {
 
 bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
-         resource == "clusterproblems" || resource == "lastoutputs";
+         resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
+         resource == "loadbalanceraddresses";
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {
@@ -331,13 +355,19 @@ bool returns_with_owner(const schema::KindInfo& kind, const json::value& object)
 
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   using Action = UndoStep::Action;
-  std::set<std::string> deleted, created;
+  std::set<std::string> deleted, created, machines;
   for (const UndoStep& s : steps) {
+    if (s.key.kind->resource == "nodecredentials" && s.action == Action::kCreate)
+      machines.insert(s.key.name);
     if (s.key.kind->resource != "namespaces") continue;
     if (s.action == Action::kDelete) deleted.insert(s.key.name);
     if (s.action == Action::kCreate) created.insert(s.key.name);
   }
   for (UndoStep& s : steps) {
+    // Its Node would keep it from joining.
+    bool of_machine = s.key.kind->resource == "nodes" || s.key.kind->resource == "nodecredentials";
+    if (s.action == Action::kCreate && of_machine && machines.contains(s.key.name))
+      s = as_lost(std::move(s), "a removed machine must join again");
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))
       s = nothing(std::move(s), "it is deleted with its namespace");
     if (s.action == Action::kCreate && created.contains(s.key.ns) && comes_with_namespace(s.key))

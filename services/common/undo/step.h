@@ -64,7 +64,7 @@ bool has_finished(const schema::KindInfo& kind, const boost::json::value& object
 bool returns_with_owner(const schema::KindInfo& kind, const boost::json::value& object);
 
 // Orders the steps by dependency: creations first, deletions last. Objects that come and go with
-// their namespace need no step.
+// their namespace need no step. A removed machine doesn't return.
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps);
 
 }  // namespace kubus::inquiry

@@ -118,6 +118,17 @@ TEST(Undo, OrdersStepsByDependency) {
   EXPECT_EQ(gone[2].action, Action::kNothing);
 }
 
+TEST(Undo, DoesNotAdmitARemovedMachineAgain) {
+  auto deleted = [](const char* group, const char* resource, const char* name) {
+    return plan_step({{&kind(group, resource), "", name}, json::object(), nullptr, nullptr});
+  };
+  auto steps = ordered({deleted("", "nodes", "a"), deleted("kubus.io", "nodecredentials", "a"),
+                        deleted("", "nodes", "b")});
+  EXPECT_EQ(steps[0].key.name, "b");
+  EXPECT_EQ(steps[0].action, UndoStep::Action::kCreate);
+  EXPECT_TRUE(steps[1].lost && steps[2].lost);
+}
+
 // Fields of a Pod template's containers, told apart by name.
 json::value containers(std::initializer_list<std::pair<const char*, const char*>> list) {
   json::array items;
