@@ -130,5 +130,38 @@ TEST_F(ReclaimTest, AFullDiskIsFreedBeforePodsAreEvicted) {
             "Pod was rejected: The node had condition: [DiskPressure]. ");
 }
 
+TEST_F(ReclaimTest, KeptFilesGoFirstAndTheOldestOfThemFirst) {
+  for (auto [name, day] : {std::pair("a", "2"), std::pair("b", "1")}) {
+    json::value volume = json::parse(R"({"metadata":{"labels":{"kubernetes.io/hostname":"n1"},
+      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local",
+      "kubus.io/directory-created":"yes"}},"spec":{"persistentVolumeReclaimPolicy":"Delete",
+      "claimRef":{"namespace":"d","name":"c","uid":"u"}},"status":{"phase":"Released"}})");
+    volume.at("metadata").as_object()["name"] = name;
+    volume.at("status").as_object()["lastPhaseTransitionTime"] =
+        std::string("2026-01-0").append(day).append("T00:00:00Z");
+    store_.put(kind("persistentvolumes"), "", volume);
+  }
+  auto exists = [&](const char* name) {
+    return static_cast<bool>(store_.find({&kind("persistentvolumes"), "", name}));
+  };
+  runtime_.add_pulled_image("r/a:1", 40 * kMi);
+  create("web", kWeb);
+  ASSERT_TRUE(becomes("web", "Running"));
+  world_.run_for(seconds(180));
+  ASSERT_TRUE(exists("b"));
+
+  fake_->set(Signal::kImageDisk, 140);
+  ASSERT_TRUE(world_.run_until([&] { return !exists("b"); }, seconds(30)));
+  fake_->set(Signal::kImageDisk, 500);
+  world_.run_for(seconds(30));
+  EXPECT_TRUE(exists("a"));
+
+  fake_->set(Signal::kNodeDisk, 10);
+  ASSERT_TRUE(world_.run_until([&] { return !exists("a"); }, seconds(30)));
+  EXPECT_TRUE(has_image("r/a:1"));
+  EXPECT_TRUE(phase_is("web", "Running"));
+  EXPECT_TRUE(becomes("web", "Failed")) << "they weren't enough";
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

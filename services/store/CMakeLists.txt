@@ -8,7 +8,7 @@ component(store EXCEPT audit/audit_log_test.cc auth/rules_test.cc
     kubus_schema_bus kubus_schema_api kubus_token kubus_pki kubus_bus kubus_bus_kit kubus_bus_grants kubus_bus_metrics kubus_bytestream_keys)
 component(store_testing
   SRCS testing/store_fixture.cc
-  TESTS audit/audit_log_test.cc auth/rules_test.cc testing/admission_test.cc testing/audit_test.cc testing/brake_test.cc testing/bulk_reads_test.cc testing/computed_test.cc testing/connect_test.cc testing/deletes_test.cc testing/images_test.cc testing/lists_test.cc testing/manifests_test.cc testing/purge_test.cc testing/quotas_test.cc testing/reads_test.cc testing/requests_test.cc testing/restricted_test.cc testing/reviews_test.cc testing/roles_test.cc testing/tokens_test.cc testing/trace_test.cc testing/users_test.cc testing/writes_test.cc
+  TESTS audit/audit_log_test.cc auth/rules_test.cc testing/admission_test.cc testing/audit_test.cc testing/brake_test.cc testing/bulk_reads_test.cc testing/computed_test.cc testing/connect_test.cc testing/deletes_test.cc testing/images_test.cc testing/lists_test.cc testing/manifests_test.cc testing/purge_test.cc testing/quotas_test.cc testing/reads_test.cc testing/requests_test.cc testing/restricted_test.cc testing/reviews_test.cc testing/roles_test.cc testing/tokens_test.cc testing/trace_test.cc testing/users_test.cc testing/writes_test.cc testing/kept_test.cc
   DEPS kubus_store kubus_bus_sim kubus_bus_kit
   TEST_DEPS kubus_inquiry)
 set_source_files_properties(testing/reviews_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/oracle/data")

@@ -29,9 +29,10 @@ UndoStep attach_kept(const ObjectKey& volume, UndoStep* claim, std::string note)
   unbind_claim(claim);
   make_object(make_object(claim->body.as_object(), "metadata"),
               "annotations")[storage::kRestoresClaim] = "yes";
+  claim->note = std::move(note);
   UndoStep step;
   step.key = volume;
-  return nothing(std::move(step), std::move(note));
+  return nothing(std::move(step), "its claim attaches it");
 }
 
 // Creates the claim in a dry run. Returns kConflict if its files aren't kept.
@@ -48,7 +49,7 @@ Status probe_kept_files(Source& source, const UndoStep& claim) {
   return answer ? Status() : Status(answer.error());
 }
 
-constexpr const char* kFilesReturn = "its files were kept, and return with the claim";
+constexpr const char* kFilesReturn = "its files were kept, and return with it";
 
 Result<UndoStep> plan_unreadable_volume(Source& source, const ObjectKey& key, UndoStep* claim) {
   Status kept = probe_kept_files(source, *claim);
@@ -56,14 +57,13 @@ Result<UndoStep> plan_unreadable_volume(Source& source, const ObjectKey& key, Un
   switch (kept.error().code) {
     case Code::kConflict: {
       UndoStep step = plan_binding(key, nullptr, claim);
-      step.note = "it isn't kept; if its policy is Retain, an administrator's undo can bind it";
+      claim->note += " (if its policy is Retain, an administrator's undo can bind it)";
       return step;
     }
     case Code::kNotFound:  // the namespace returns first
     case Code::kForbidden:
     case Code::kInvalid:
-      return attach_kept(key, claim,
-                         "you can't read it: the claim returns only if its files are kept");
+      return attach_kept(key, claim, "it returns only if its files are still kept");
     default:
       return kept.error();
   }

@@ -188,5 +188,56 @@ TEST_F(VolumesTest, APodThatNamesItsNodeGetsAVolumeThere) {
   EXPECT_EQ(volume_phase("existing"), "Bound");
 }
 
+struct KeptVolumes : VolumesTest {
+  // Creates the claim "data" with files, deletes it, and returns its volume.
+  std::string delete_claim_with_files() {
+    claim("data", "n");
+    c.world.run_for(seconds(2));
+    std::string name = field("persistentvolumeclaims", "data", "spec.volumeName");
+    json::value v = c.get("persistentvolumes", "", name);
+    v.at("metadata").at("annotations").as_object()["kubus.io/directory-created"] = "yes";
+    put("persistentvolumes", "", v.as_object());
+    c.store.erase(key("persistentvolumeclaims", "d", "data"));
+    c.world.run_for(seconds(2));
+    return name;
+  }
+  void claim_of(const std::string& ns, const std::string& volume, bool restores) {
+    json::value v = kit::testing::parse(R"({"metadata":{"name":"data","annotations":{}},"spec":{
+      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}},
+      "storageClassName":"local"}})");
+    v.at("spec").as_object()["volumeName"] = volume;
+    if (restores) v.at("metadata").at("annotations").as_object()["kubus.io/restores-claim"] = "yes";
+    put("persistentvolumeclaims", ns, v.as_object());
+    c.world.run_for(seconds(2));
+  }
+  bool stays(const std::string& volume) {
+    Object o = c.store.find(key("persistentvolumes", "", volume));
+    return o && !o.terminating();
+  }
+};
+
+TEST_F(KeptVolumes, StayForADayAndForNoOtherClaim) {
+  std::string volume = delete_claim_with_files();
+  claim_of("d", volume, false);
+  claim_of("other", volume, true);
+  EXPECT_EQ(volume_phase(volume), "Released");
+  size_t writes = c.store.writes().size();
+  c.world.run_for(std::chrono::hours(23));
+  EXPECT_TRUE(stays(volume));
+  EXPECT_EQ(c.store.writes().size(), writes);
+  c.world.run_for(std::chrono::minutes(61));
+  EXPECT_FALSE(stays(volume));
+}
+
+TEST_F(KeptVolumes, ReturnWithAnUndo) {
+  std::string volume = delete_claim_with_files();
+  claim_of("d", volume, true);
+  EXPECT_EQ(claim_phase("data"), "Bound");
+  EXPECT_EQ(volume_phase(volume), "Bound");
+  EXPECT_EQ(field("persistentvolumes", volume, "status.message"), "");
+  EXPECT_FALSE(c.store.find(key("persistentvolumeclaims", "d", "data"))
+                   .annotation("kubus.io/restores-claim"));
+}
+
 }  // namespace
 }  // namespace kubus::controllers::volumes
