@@ -71,6 +71,7 @@ e2e_test(e2e_subscriber ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscriber.sh SKIP)
 e2e_test(e2e_provider ${CMAKE_CURRENT_SOURCE_DIR}/e2e/provider.sh SKIP)
 e2e_test(e2e_vote ${CMAKE_CURRENT_SOURCE_DIR}/e2e/vote.sh SKIP)
 e2e_test(e2e_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose.sh SKIP)
+e2e_test(e2e_remote ${CMAKE_CURRENT_SOURCE_DIR}/e2e/remote.sh SKIP)
 e2e_test(e2e_queues ${CMAKE_CURRENT_SOURCE_DIR}/e2e/queues.sh SKIP)
 e2e_test(e2e_nfs ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nfs.sh SKIP)
 e2e_test(e2e_windows ${CMAKE_CURRENT_SOURCE_DIR}/e2e/windows.sh)
@@ -102,7 +103,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_undo e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_collectors e2e_compose e2e_nfs e2e_queues machines_access machines_certificates machines_dead_machine machines_dual_stack machines_firewall machines_images machines_join machines_late_address machines_monitoring
+  e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote machines_access machines_certificates machines_dead_machine machines_dual_stack machines_firewall machines_images machines_join machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

@@ -93,9 +93,9 @@ void explain_missing_cluster(const Verb& verb, const OptionValues& options, Erro
   auto context = remote::read_context(environment_kubeconfigs(), "");
   if (context && context->is_kubus) {
     error->message = fmt::format(
-        "there is no cluster in {}. This form of `kubus {}` ignores kubeconfigs: run it on a "
-        "machine of the cluster",
-        layout.dir, verb.name);
+        "there is no cluster in {}. This command ignores kubeconfigs: run it on a machine of "
+        "the cluster",
+        layout.dir);
   } else if (context && works_anywhere(verb)) {
     error->message += fmt::format(
         ". The current context \"{}\" isn't marked as a Kubus cluster; "

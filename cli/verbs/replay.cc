@@ -31,7 +31,11 @@ void declare(Options* options) {
 
 // Returns the lane of the cluster, of a kind in its namespace, or of an object.
 Result<bus::LaneId> lane_of(const Invocation& call) {
-  if (call.words.empty()) return bus::LaneId{};
+  if (call.words.empty() && call.remote == nullptr) return bus::LaneId{};
+  if (call.words.empty()) {  // the store leaves out what the user may not watch
+    bool one = call.options.given("namespace") && !call.options.flag("all-namespaces");
+    return bus::LaneId{.ns = one ? call.options.text("namespace") : "*"};
+  }
   auto selections = selections_of(call);
   if (!selections) return selections.error();
   const Selection& s = selections->front();

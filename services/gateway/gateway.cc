@@ -271,7 +271,16 @@ void Gateway::serve_remote_cli(Exchange& exchange) {
     return answer_error(exchange, Error(Code::kBadRequest, "this path is a WebSocket for `kubus`"));
   wire::RequestT identity;
   set_identity(r, &identity);
-  remote_clients_.serve(exchange.upgrade(remote::kProtocol), identity);
+  // The connections of Users end with their tokens. Other tokens expire or lose their accounts.
+  RemoteClients::Recheck recheck;
+  if (auto bearer = bearer_of(r); bearer && !bearer->empty() && token::person_of(*bearer).empty()) {
+    recheck = [this, token = *bearer](const std::function<void(bool)>& done) {
+      tokens_.authenticate(token, [done](const Result<Peer>& peer) {
+        done(peer || peer.error().code != Code::kUnauthorized);
+      });
+    };
+  }
+  remote_clients_.serve(exchange.upgrade(remote::kProtocol), identity, std::move(recheck));
 }
 
 // The store decides who can get URLs that are no resources.

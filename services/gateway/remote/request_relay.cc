@@ -15,8 +15,8 @@ constexpr size_t kMaxUnanswered = 64, kMaxQueuedReplyBytes = 8 << 20, kEnvelopeB
 constexpr bus::Duration kMinRepeatTime = std::chrono::seconds(1),
                         kAnswerTime = std::chrono::seconds(5);
 
-// A verified FlatBuffer inside a new one, whose tables can refer to its parts. Unpacking instead
-// could take any amount of memory: one large vector may be shared by many tables.
+// A verified FlatBuffer inside a new one, whose tables can refer to its parts. The parts keep
+// their alignment, and fields that only newer programs know.
 class Embedded {
  public:
   Embedded(flatbuffers::FlatBufferBuilder* builder, ByteView bytes) : start_(bytes.data()) {
@@ -38,11 +38,54 @@ class Embedded {
   flatbuffers::uoffset_t size_ = 0;
 };
 
-template <class Root>
-const Root* verified_root(ByteView bytes) {
-  flatbuffers::Verifier verifier(bytes.data(), bytes.size());
-  if (bytes.empty() || !verifier.VerifyBuffer<Root>(nullptr)) return nullptr;
-  return flatbuffers::GetRoot<Root>(bytes.data());
+// Returns about how many bytes a reader of the operation walks.
+size_t walked_bytes(const wire::Operation& op) {
+  size_t sum = 0;
+  auto add = [&](const auto*... parts) { ((sum += parts ? parts->size() : 0), ...); };
+  add(op.group(), op.resource(), op.namespace_(), op.name(), op.subresource(), op.object(),
+      op.patch(), op.field_manager(), op.precondition_uid(), op.label_selector(),
+      op.field_selector(), op.continue_token(), op.revisions(), op.api_version());
+  if (op.cause()) add(op.cause()->revisions());
+  for (const auto* list :
+       {op.problems(), op.paths(), op.connect() ? op.connect()->command() : nullptr}) {
+    add(list);
+    for (flatbuffers::uoffset_t i = 0; list && i < list->size(); ++i) add(list->Get(i));
+  }
+  return sum;
+}
+
+// Verifies the fields that in_name_of() takes. Unlike the generated verifier, it rejects a request
+// that shows the same bytes again and again, and takes linear time.
+const wire::Request* verified_request(ByteView bytes) {
+  using R = wire::Request;
+  flatbuffers::Verifier v(bytes.data(), bytes.size());
+  if (bytes.empty() || v.VerifyOffset(0) == 0) return nullptr;
+  const auto* table = flatbuffers::GetRoot<flatbuffers::Table>(bytes.data());
+  const auto* request = flatbuffers::GetRoot<R>(bytes.data());
+  auto scalar = [&](flatbuffers::voffset_t field, auto type) {
+    return table->VerifyField<decltype(type)>(v, field, sizeof type);
+  };
+  bool valid = table->VerifyTableStart(v) && scalar(R::VT_VERSION, uint16_t()) &&
+               scalar(R::VT_DEADLINE_MS, int64_t()) && scalar(R::VT_MIN_REVISION, uint64_t()) &&
+               scalar(R::VT_DRY_RUN, uint8_t()) && scalar(R::VT_ATOMIC, uint8_t()) &&
+               table->VerifyOffset(v, R::VT_ID) && v.VerifyString(request->id()) &&
+               table->VerifyOffset(v, R::VT_CAUSE) && v.VerifyTable(request->cause()) &&
+               table->VerifyOffsetRequired(v, R::VT_OPERATIONS) &&
+               v.VerifyVector(request->operations()) && request->operations()->size() > 0;
+  if (!valid) return nullptr;
+  size_t walked = 0;
+  for (const wire::Operation* op : *request->operations()) {
+    if (!op->Verify(v) || (walked += walked_bytes(*op)) > bytes.size()) return nullptr;
+  }
+  return request;
+}
+
+// The store authorizes such a stream for one HTTP method, and relies on the gateway to write the
+// HTTP request.
+bool opens_proxy(const wire::Request& request) {
+  return std::any_of(
+      request.operations()->begin(), request.operations()->end(),
+      [](const wire::Operation* op) { return text_of(op->subresource()) == "proxy"; });
 }
 
 // The store answers a known id of an actor with the earlier reply, and events show ids. All users
@@ -56,7 +99,6 @@ std::string id_prefix_of(const wire::RequestT& identity) {
 }
 
 std::optional<bus::Subject> subject_for(const wire::Request& request, const kit::Client& client) {
-  if (request.operations() == nullptr || request.operations()->size() == 0) return std::nullopt;
   const wire::Operation& first = *request.operations()->Get(0);
   std::string_view group = text_of(first.group()), resource = text_of(first.resource());
   if (group.empty() && first.lane() != nullptr) group = text_of(first.lane()->group());
@@ -110,8 +152,8 @@ bool RequestRelay::full() const {
 }
 
 bool RequestRelay::relay(ByteView bytes) {
-  const auto* request = verified_root<wire::Request>(bytes);
-  if (request == nullptr) return false;
+  const auto* request = verified_request(bytes);
+  if (request == nullptr || opens_proxy(*request)) return false;
   std::string_view given_id = text_of(request->id());
   auto subject = subject_for(*request, peer_.client);
   if (!subject || given_id.empty() || given_id.size() > remote::kMaxNameBytes) return false;
@@ -128,8 +170,10 @@ bool RequestRelay::relay(ByteView bytes) {
 
 void RequestRelay::on_replies(ByteView bytes) {
   Buffer message(bytes.begin(), bytes.end());
-  const auto* root = verified_root<wire::Replies>(message);
-  if (root == nullptr || root->replies() == nullptr) return;
+  flatbuffers::Verifier verifier(message.data(), message.size());
+  if (message.empty() || !verifier.VerifyBuffer<wire::Replies>(nullptr)) return;
+  const auto* root = flatbuffers::GetRoot<wire::Replies>(message.data());
+  if (root->replies() == nullptr) return;
   for (const wire::Reply* reply : *root->replies()) {
     withhold_tickets(*reply, &message);
     release(string_of(reply->id()));
