@@ -138,6 +138,8 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   if (answer_discovery(*exchange, ports_.kinds) || openapi_.answer(*exchange) ||
       answer_issuer(*exchange, tokens_.key()))
     return;
+  if (history_ && !r.segments.empty() && r.segments.front() == "history")
+    return history_(std::move(exchange));
   auto path = parse_resource_path(r.segments, ports_.kinds);
   if (!path) return answer_text(*exchange, 404, "404 page not found\n");
   handle_resource(std::move(exchange), *path);

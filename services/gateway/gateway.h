@@ -31,6 +31,9 @@ class Gateway {
 
   // Answers one request, now or later. Never blocks. Loop thread only.
   void handle(std::shared_ptr<Exchange> exchange);
+  kit::Client& client() { return client_; }
+  // Passes authenticated requests below /history to `handler`.
+  void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
   // Ends all watches regularly, before the server closes.
   void end_watches() { hub_.end_watches(); }
 
@@ -49,6 +52,7 @@ class Gateway {
   bus::Ports ports_;
   kit::Client client_;
   Hub hub_;
+  HttpServer::Handler history_;
   Lists lists_;
   Metrics metrics_;
   Monitoring monitoring_;

@@ -1,5 +1,6 @@
 #include "services/common/bytestream/client.h"
 #include "services/gateway/gateway.h"
+#include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
 
 int main(int argc, char** argv) {
@@ -20,12 +21,17 @@ int main(int argc, char** argv) {
   bus::Host host(program.host_options());
   stream::StreamClient streams(host.loop(), host.ports());
   gateway::Gateway gateway(host.ports(), std::move(client), std::move(tokens), streams);
+  gateway::history::HistoryApi history(host.ports(), gateway.client(),
+                                       [&](std::function<void()> f) { host.post(std::move(f)); });
+  gateway.serve_history(
+      [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
   gateway::HttpServer server(
       host.loop(), host.ports().log, options->http,
       [&](std::shared_ptr<gateway::Exchange> e) { gateway.handle(std::move(e)); });
   if (Status s = server.start(); !s) return program.fail(s.error());
   host.on_terminate([&] {
     gateway.end_watches();
+    history.end_streams();
     server.close([&] { host.stop(); });
   });
   return host.run();

@@ -10,6 +10,7 @@ from typing import Any
 
 import busy
 import scale
+import why
 
 NODES, DEPLOYMENTS = 1000, 200  # of busy.REPLICAS Pods each
 OPENED = 100  # Deployments of one crashing Pod
@@ -60,3 +61,6 @@ def measure(bench: ModuleType, directory: str, share: int, out: busy.Figures) ->
         out["problem.open_ms.p50"], out["problem.open_ms.p99"] = opened["p50_ms"], opened["p99_ms"]
         incident = crashes(bench, cluster, "incident", 1, INCIDENT_PODS // share, INCIDENT_S // share)
         out["problem.writes_per_incident"] = incident["writes"]
+        crashes(bench, cluster, "default", 1, 3, 0)  # in the namespace of all the Running Pods
+        why.measure(bench, cluster, "why.answer_ms", "default", "default-0", out)
+        why.measure(bench, cluster, "why.answer_ms.large_incident", "incident", "incident-0", out)

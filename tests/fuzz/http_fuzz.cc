@@ -5,6 +5,8 @@
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/requests.h"
+#include "services/gateway/history/event_pages.h"
+#include "services/gateway/history/routes.h"
 #include "services/gateway/streams/proxy_text.h"
 #include "tests/fuzz/input.h"
 
@@ -38,6 +40,16 @@ void check_proxy(const gateway::HttpRequest& r) {
   KUBUS_CHECK(gateway::rewrite_links(r.body, {}) == r.body);
 }
 
+void check_history(const gateway::HttpRequest& r, const schema::Registry& kinds) {
+  for (const gateway::history::Route& route : gateway::history::routes()) {
+    if (route.path != r.path) continue;
+    auto arguments = gateway::history::Arguments::parse(r, route.parameters, kinds);
+    if (!arguments) return;
+    if (auto key = arguments->object()) KUBUS_CHECK(key->kind->namespaced != key->ns.empty());
+    if (route.answer == nullptr) (void)gateway::history::EventPages::of(r, *arguments);
+  }
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -47,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const schema::Registry& kinds = schema::builtin_registry();
   (void)gateway::negotiate(r, &schema::builtin_kind("", "pods"));
   (void)gateway::read_value(r, kinds);
+  check_history(r, kinds);
   auto path = gateway::parse_resource_path(r.segments, kinds);
   if (!path) return 0;
   KUBUS_CHECK(path->kind != nullptr);

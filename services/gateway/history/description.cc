@@ -1,0 +1,184 @@
+#include "services/gateway/history/description.h"
+
+#include <boost/json.hpp>
+
+#include "services/gateway/history/routes.h"
+
+namespace kubus::gateway::history {
+namespace {
+
+namespace json = boost::json;
+
+// The answers' members. "Name": a reference or a basic type; "[Name]": a list; a "?" at the end of
+// the member's name: it may be absent.
+constexpr const char* kAnswerShapes = R"({
+"Status": {"kind": "string", "apiVersion": "string", "metadata": "object", "status": "string",
+  "message": "string", "reason": "string", "details?": "object", "code": "integer"},
+"FieldChange": {"path": "string", "before?": "any", "after?": "any"},
+"Cause": {"trigger": "string", "revisions": "[integer]"},
+"Event": {"type": "string", "revision": "integer", "time": "time", "author": "string",
+  "byPerson": "boolean", "routine": "boolean", "actor": "string", "user?": "string",
+  "source?": "string", "requestId?": "string", "manager?": "string", "group": "string",
+  "resource": "string", "kind?": "string", "subresource?": "string", "namespace": "string",
+  "name": "string", "uid": "string", "node?": "string", "cause?": "Cause", "changed": "[string]",
+  "changes?": "[FieldChange]", "purged?": "[string]", "object?": "object",
+  "causes?": "[integer]", "notes?": "[string]", "asked?": "boolean"},
+"Mark": {"type": "string", "revision": "integer", "current?": "boolean", "notes?": "[string]",
+  "status?": "Status"},
+"Range": {"oldest": "integer", "oldestTime?": "time", "newest": "integer", "now": "time",
+  "revision": "integer", "time": "time", "notes?": "[string]"},
+"Versions": {"items": "[Event]", "next?": "integer", "notes?": "[string]"},
+"FieldOrigin": {"path": "string", "value": "any", "revision": "integer", "time": "time",
+  "author": "string", "byPerson": "boolean", "actor": "string", "user?": "string",
+  "source?": "string", "cause?": "Cause"},
+"Blame": {"items": "[FieldOrigin]", "notes?": "[string]"},
+"State": {"revision": "integer", "items": "[object]", "continue?": "string", "notes?": "[string]"},
+"ObjectChange": {"change": "string", "group": "string", "resource": "string", "kind": "string",
+  "namespace": "string", "name": "string", "fields?": "[FieldChange]"},
+"Difference": {"from": "integer", "to": "integer", "total": "integer", "items": "[ObjectChange]",
+  "notes?": "[string]"},
+"Causes": {"items": "[Event]", "notes?": "[string]"},
+"ObjectName": {"apiVersion": "string", "kind": "string", "namespace": "string", "name": "string"},
+"Change": {"type": "string", "object": "ObjectName", "revision": "integer", "time": "time",
+  "author": "string", "byPerson": "boolean", "changes": "[FieldChange]"},
+"Root": {"subject": "ObjectName", "summary": "string"},
+"WayBack": {"undo?": "integer", "then?": "string", "advice?": "string"},
+"Explanation": {"subject": "ObjectName", "state": "string", "summary": "string", "text": "string",
+  "reason?": "string", "remaining?": "string", "message?": "string", "since?": "time",
+  "root?": "Root", "lastOutput": "[string]", "certainty": "string", "cause?": "Change",
+  "trigger?": "Change", "lastChange?": "Change", "otherChanges": "[Change]", "notes": "[string]",
+  "wayBack": "WayBack", "missingRights": "[string]"},
+"Overview": {"problems": "[Explanation]", "deletions": "[Explanation]",
+  "missingRights": "[string]", "notes?": "[string]"},
+"UndoStep": {"action": "string", "apiVersion": "string", "kind": "string", "namespace?": "string",
+  "name": "string", "changes?": "[FieldChange]", "note?": "string", "lost": "boolean",
+  "conflicts?": "[string]"},
+"Undo": {"revision": "integer", "author": "string", "time": "time", "revisions": "[integer]",
+  "steps": "[UndoStep]", "unchecked?": "[string]", "conflicts": "boolean", "complete": "boolean",
+  "dryRun": "boolean", "undoneAt?": "integer"}
+})";
+
+constexpr const char* kDocumentHead = R"({
+"openapi": "3.0.3",
+"info": {"title": "Kubus history", "version": "v1", "description":
+  "The history of a cluster, as far as the caller may read it. A point is a revision (1200), a time (2026-11-23T05:00:00Z) or an age (-10m). Answers may gain members."},
+"security": [{"token": []}, {}],
+"paths": {},
+"components": {"securitySchemes": {"token": {"type": "http", "scheme": "bearer",
+  "description": "A user's or a service account's token. Without one, a client certificate is needed."}}}
+})";
+
+json::object type_schema(std::string_view type) {
+  if (type.starts_with('['))
+    return {{"type", "array"}, {"items", type_schema(type.substr(1, type.size() - 2))}};
+  if (type == "any") return {};
+  if (type == "time") return {{"type", "string"}, {"format", "date-time"}};
+  if (type == "integer") return {{"type", "integer"}, {"format", "int64"}};
+  json::object out;
+  if (type.front() >= 'a') {
+    out["type"] = type;
+  } else {
+    out["$ref"] = std::string("#/components/schemas/").append(type);
+  }
+  return out;
+}
+
+json::object answer_schemas() {
+  json::object out;
+  json::value shapes = json::parse(kAnswerShapes);
+  for (const auto& shape : shapes.as_object()) {
+    json::object properties;
+    json::array always;
+    for (const auto& member : shape.value().as_object()) {
+      std::string_view key = member.key(), name = key.substr(0, key.find('?'));
+      properties[name] = type_schema(member.value().as_string());
+      if (name == key) always.emplace_back(name);
+    }
+    out[shape.key()] = {{"type", "object"}, {"properties", properties}};
+    if (!always.empty()) out[shape.key()].as_object()["required"] = always;
+  }
+  out["Frame"].emplace_object()["anyOf"] = json::array{type_schema("Event"), type_schema("Mark")};
+  out["Diagnosis"].emplace_object()["anyOf"] =
+      json::array{type_schema("Explanation"), type_schema("Overview")};
+  return out;
+}
+
+json::object parameter_schema(const Parameter& p) {
+  json::object out = type_schema(p.is_list()                          ? "[string]"
+                                 : p.type == Parameter::Type::kFlag   ? "boolean"
+                                 : p.type == Parameter::Type::kNumber ? "integer"
+                                                                      : "string");
+  if (p.type == Parameter::Type::kNumber) out.insert({{"minimum", 1}, {"maximum", p.max}});
+  return out;
+}
+
+json::object content_of(std::initializer_list<const char*> media_types,
+                        const json::object& schema) {
+  json::object out;
+  for (const char* type : media_types) out[type].emplace_object()["schema"] = schema;
+  return out;
+}
+
+json::object responses_of(const Route& route) {
+  json::object out, schema = type_schema(route.schema);
+  bool stream = route.answer == nullptr;
+  out["200"] = {
+      {"description", stream ? "One frame per line or per server-sent event" : "OK"},
+      {"content", stream ? content_of({"application/x-ndjson", "text/event-stream"}, schema)
+                         : content_of({"application/json"}, schema)}};
+  out["default"] = {{"description",
+                     "400 names a parameter; 403 a missing right; 409 a conflict; 410: the point "
+                     "was compacted or restored away; 429: retry later"},
+                    {"content", content_of({"application/json"}, type_schema("Status"))}};
+  return out;
+}
+
+json::object operation_of(const Route& route) {
+  json::object out{{"operationId", route.answer == nullptr ? "Events" : route.schema},
+                   {"summary", route.summary}};
+  json::array query;
+  json::object members;
+  for (const Parameter& p : route.parameters) {
+    json::object schema = parameter_schema(p);
+    query.push_back({{"name", p.name},
+                     {"in", "query"},
+                     {"description", p.description},
+                     {"required", p.required},
+                     {"schema", schema}});
+    schema["description"] = p.description;
+    members[p.name] = std::move(schema);
+  }
+  if (route.answer == nullptr) {
+    query.push_back({{"name", "Last-Event-ID"},
+                     {"in", "header"},
+                     {"description", "Resume after this revision, instead of since"},
+                     {"schema", type_schema("integer")}});
+  }
+  if (route.method == "POST") {
+    json::object body{{"type", "object"}, {"additionalProperties", false}, {"properties", members}};
+    out["requestBody"] = {{"required", true}, {"content", content_of({"application/json"}, body)}};
+  } else {
+    out["parameters"] = std::move(query);
+  }
+  out["responses"] = responses_of(route);
+  return out;
+}
+
+std::string write_description() {
+  json::value document = json::parse(kDocumentHead);
+  document.at("components").as_object()["schemas"] = answer_schemas();
+  for (const Route& route : routes()) {
+    json::object& path = document.at("paths").as_object()[route.path].emplace_object();
+    path[route.method == "POST" ? "post" : "get"] = operation_of(route);
+  }
+  return json::serialize(document);
+}
+
+}  // namespace
+
+const std::string& description() {
+  static const std::string kText = write_description();
+  return kText;
+}
+
+}  // namespace kubus::gateway::history

@@ -1,0 +1,184 @@
+#include "services/gateway/history/pool.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "bus/host/thread_workers.h"
+#include "schemas/bus/envelope_generated.h"
+#include "services/gateway/api/requests.h"
+
+namespace kubus::gateway::history {
+
+class Pool::Job {
+ public:
+  bool cancelled() {
+    std::lock_guard lock(mutex_);
+    return cancelled_;
+  }
+  void cancel() {
+    std::lock_guard lock(mutex_);
+    cancelled_ = true;
+    changed_.notify_all();
+  }
+  void deliver(Result<kit::Answer> answer) {
+    std::lock_guard lock(mutex_);
+    answer_.emplace(std::move(answer));
+    changed_.notify_all();
+  }
+  Result<kit::Answer> await() {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return cancelled_ || answer_; });
+    if (cancelled_ || !answer_) return cancellation();
+    Result<kit::Answer> out = *std::move(answer_);
+    answer_.reset();
+    return out;
+  }
+  static Error cancellation() { return {Code::kTimeout, "the request was cancelled"}; }
+
+  std::shared_ptr<const HttpRequest> client;
+  Work work;
+  Status result;
+  std::function<void(Status)> done;  // called and destroyed on the loop: it may own an Exchange
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool cancelled_ = false;
+  std::optional<Result<kit::Answer>> answer_;
+};
+
+class Pool::ClientSource : public inquiry::Source {
+ public:
+  ClientSource(Pool& pool, std::shared_ptr<Job> job, int64_t now_ns)
+      : pool_(pool), job_(std::move(job)), now_ns_(now_ns) {}
+
+  Result<kit::Answer> call(wire::RequestT request) override {
+    if (read_bytes_ > kMaxReadBytes) {
+      return Error(Code::kTooLarge,
+                   "the answer needs too much of the history; choose a namespace, a kind or a "
+                   "shorter range");
+    }
+    set_identity(*job_->client, &request);
+    // A job that isn't cancelled proves that the pool and its client still exist.
+    pool_.post_([&client = pool_.client_, job = job_,
+                 request = std::make_shared<wire::RequestT>(std::move(request))] {
+      if (job->cancelled()) return;
+      client.call(std::move(*request),
+                  [job](Result<kit::Answer> answer) { job->deliver(std::move(answer)); });
+    });
+    auto answer = job_->await();
+    if (!answer) return answer;
+    read_bytes_ += answer->payload().size();
+    const auto* outcomes = answer->reply().outcomes();
+    for (size_t i = 0; outcomes != nullptr && i < outcomes->size(); ++i) {
+      if (Status s = kit::status_of(answer->outcome(i)); !s) return s.error();
+    }
+    return answer;
+  }
+  const schema::Registry& kinds() const override { return pool_.ports_.kinds; }
+  int64_t now_ns() override { return now_ns_; }
+
+ private:
+  Pool& pool_;
+  std::shared_ptr<Job> job_;
+  int64_t now_ns_;
+  size_t read_bytes_ = 0;
+};
+
+Pool::Pool(bus::Ports ports, kit::Client& client, Post post, int threads)
+    : ports_(ports),
+      client_(client),
+      post_(std::move(post)),
+      running_(static_cast<size_t>(threads)) {}
+
+Pool::~Pool() {
+  for (const auto& job : running_) {
+    if (job) job->cancel();
+  }
+  threads_.reset();
+  for (const auto& job : running_) {
+    if (job) job->done = nullptr;
+  }
+  for (const auto& job : waiting_) job->done = nullptr;
+}
+
+std::shared_ptr<Pool::Job> Pool::run(std::shared_ptr<const HttpRequest> client, Work work,
+                                     std::function<void(Status)> done) {
+  auto job = std::make_shared<Job>();
+  job->client = std::move(client);
+  job->work = std::move(work);
+  job->done = std::move(done);
+  waiting_.push_back(job);
+  dispatch();
+  return job;
+}
+
+void Pool::cancel(Job& job) {
+  job.cancel();
+}
+
+void Pool::dispatch() {
+  auto has_share = [&](const std::shared_ptr<Job>& job) {
+    auto own = std::count_if(running_.begin(), running_.end(), [&](const auto& other) {
+      return other && other->client->peer.user == job->client->peer.user;
+    });
+    return 2 * static_cast<size_t>(own) < running_.size();
+  };
+  for (size_t slot = 0; slot < running_.size(); ++slot) {
+    if (running_[slot]) continue;
+    auto next = std::find_if(waiting_.begin(), waiting_.end(), has_share);
+    if (next == waiting_.end()) return;
+    start(slot, *next);
+    waiting_.erase(next);
+  }
+}
+
+void Pool::start(size_t slot, const std::shared_ptr<Job>& job) {
+  if (!threads_)
+    threads_ = std::make_unique<bus::ThreadWorkers>(static_cast<int>(running_.size()), post_);
+  running_[slot] = job;
+  auto work = [this, job, now_ns = ports_.clock.wall_ns()] {
+    ClientSource source(*this, job, now_ns);
+    try {
+      job->result = job->cancelled() ? Job::cancellation() : job->work(source);
+    } catch (const std::exception& e) {  // Boost.JSON throws; other clients must not suffer
+      job->result = Error(Code::kInternal, e.what());
+    }
+  };
+  threads_->run(std::to_string(slot), work, [this, slot, alive = std::weak_ptr(alive_)] {
+    if (alive.expired()) return;
+    std::shared_ptr<Job> ended = std::move(running_[slot]);
+    ended->work = nullptr;
+    std::exchange(ended->done, nullptr)(ended->result);
+    dispatch();
+  });
+}
+
+Admission::Admission(std::string what, size_t max, size_t max_per_user)
+    : what_(std::move(what)), max_(max), max_per_user_(max_per_user) {}
+
+Result<std::shared_ptr<void>> Admission::admit(const std::string& user) {
+  auto own = counts_->by_user.find(user);
+  bool too_many = own != counts_->by_user.end() && own->second >= max_per_user_;
+  if (too_many || counts_->all >= max_) {
+    Error busy(Code::kTooManyRequests,
+               fmt::format("{} {} {} in progress, which is the limit; retry later",
+                           too_many ? "you have" : "the gateway has",
+                           too_many ? max_per_user_ : max_, what_));
+    busy.retry_after_seconds = 1;
+    return busy;
+  }
+  ++counts_->all;
+  ++counts_->by_user[user];
+  return std::shared_ptr<void>(nullptr, [counts = counts_, user](void*) {
+    --counts->all;
+    if (--counts->by_user[user] == 0) counts->by_user.erase(user);
+  });
+}
+
+}  // namespace kubus::gateway::history

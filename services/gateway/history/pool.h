@@ -1,0 +1,72 @@
+// Runs the blocking functions of the history on threads, on behalf of clients. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "services/common/inquiry/source.h"
+#include "services/gateway/http/http.h"
+
+namespace kubus::gateway::history {
+
+// Runs a function on the loop; callable from any thread.
+using Post = std::function<void(std::function<void()>)>;
+
+// Threads start with the first job. One user's jobs occupy up to half of them; others wait in
+// order.
+class Pool {
+ public:
+  class Job;
+  // Runs on a thread. Its source sends requests with the client's identity, and returns kTooLarge
+  // once the job has read kMaxReadBytes.
+  using Work = std::function<Status(inquiry::Source&)>;
+  static constexpr size_t kMaxReadBytes = 256 << 20;
+
+  Pool(bus::Ports ports, kit::Client& client, Post post, int threads);
+  // Cancels all jobs and waits for the threads. No `done` is called.
+  ~Pool();
+  Pool(const Pool&) = delete;
+
+  // Calls `done` once on the loop, when `work` has returned or was skipped.
+  std::shared_ptr<Job> run(std::shared_ptr<const HttpRequest> client, Work work,
+                           std::function<void(Status)> done);
+  // Fails the job's current and later requests with kTimeout, and skips it if it hasn't started.
+  static void cancel(Job& job);
+
+ private:
+  class ClientSource;
+  void dispatch();
+  void start(size_t slot, const std::shared_ptr<Job>& job);
+
+  bus::Ports ports_;
+  kit::Client& client_;
+  Post post_;
+  std::list<std::shared_ptr<Job>> waiting_;
+  std::vector<std::shared_ptr<Job>> running_;  // by thread; null: idle
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::unique_ptr<bus::Workers> threads_;
+};
+
+// Counts requests in progress, in all and by user.
+class Admission {
+ public:
+  // `what`: the requests' name in errors, as in "event streams".
+  Admission(std::string what, size_t max, size_t max_per_user);
+  // The request counts until the result is destroyed. kTooManyRequests: a limit is reached.
+  Result<std::shared_ptr<void>> admit(const std::string& user);
+
+ private:
+  struct Counts {
+    size_t all = 0;
+    std::map<std::string, size_t> by_user;
+  };
+  std::string what_;
+  size_t max_, max_per_user_;
+  std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
+};
+
+}  // namespace kubus::gateway::history

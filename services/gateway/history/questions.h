@@ -1,0 +1,31 @@
+// The answers of the history's routes. They block, and run on a thread of the Pool.
+#pragma once
+
+#include <boost/json/object.hpp>
+
+#include "bus/kit/feed.h"
+#include "services/gateway/history/parameters.h"
+
+namespace kubus::gateway::history {
+
+struct Question {
+  inquiry::Source& source;
+  const Arguments& arguments;
+  inquiry::Notes* notes;
+};
+using Answer = Result<boost::json::object>;
+
+Answer answer_range(const Question& question);
+Answer answer_versions(const Question& question);
+Answer answer_blame(const Question& question);
+Answer answer_state(const Question& question);
+Answer answer_diff(const Question& question);
+Answer answer_causes(const Question& question);
+Answer answer_diagnosis(const Question& question);
+Answer answer_undo(const Question& question);
+
+// Returns an event as every route shows it. `before`: the version that it modified, if it is known.
+boost::json::object shown_event(const kit::EventView& event, const Object& before,
+                                bool with_object);
+
+}  // namespace kubus::gateway::history

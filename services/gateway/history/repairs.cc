@@ -1,0 +1,68 @@
+// The answers about what is wrong and how to get back: diagnosis and undo.
+#include <boost/json.hpp>
+
+#include "services/common/explanation/explanation.h"
+#include "services/common/undo/undo.h"
+#include "services/gateway/history/questions.h"
+
+namespace kubus::gateway::history {
+namespace {
+
+// Exactly one way to choose must be given: a forgotten parameter must not undo something else.
+Result<uint64_t> revision_to_undo(const Question& q) {
+  const Arguments& a = q.arguments;
+  if (Status s = a.refuse_with("revision", {"last", "kind", "namespace", "name"}); !s)
+    return s.error();
+  if (a.has("revision")) return a.number("revision");
+  if (!a.flag("last")) return bad_parameter("revision", "required, unless \"last\" is true");
+  if (!a.has("kind") && !a.has("name"))
+    return inquiry::last_change_by_person_in(q.source, a.text("namespace"));
+  auto key = a.object();
+  if (!key) return key.error();
+  return inquiry::last_change_by_person(q.source, *key);
+}
+
+}  // namespace
+
+Answer answer_diagnosis(const Question& q) {
+  const Arguments& a = q.arguments;
+  auto at = inquiry::resolve_point(q.source, a.point("at"), {}, q.notes);
+  if (!at) return at.error();
+  explanation::Options options;
+  options.at = at->revision;
+  options.time_ns = at->time_ns;
+  options.output = a.flag("output", true);
+  options.way_back = a.flag("wayBack", true);
+  if (!a.has("kind") && !a.has("name")) {
+    auto all = explanation::explain_all(q.source, a.text("namespace"), options);
+    if (!all) return all.error();
+    return explanation::to_json(*all);
+  }
+  auto key = a.object();
+  if (!key) return key.error();
+  auto one = explanation::explain(q.source, *key, options);
+  if (!one) return one.error();
+  return explanation::to_json(*one);
+}
+
+// A plan with conflicts is an answer to a dry run, and an error otherwise.
+Answer answer_undo(const Question& q) {
+  auto revision = revision_to_undo(q);
+  if (!revision) return revision.error();
+  auto plan = inquiry::plan_undo(q.source, *revision);
+  if (!plan) return plan.error();
+  bool dry_run = q.arguments.flag("dryRun");
+  Status done =
+      dry_run ? inquiry::dry_run_undo(q.source, &*plan) : inquiry::execute_undo(q.source, &*plan);
+  if (!done && !(dry_run && plan->conflicts)) return done.error();
+  if (!dry_run) {
+    done = inquiry::check_complete(
+        *plan, inquiry::has_steps(*plan) ? "only a part was undone" : "nothing was undone");
+    if (!done) return done.error();
+  }
+  boost::json::object out = inquiry::undo_json(*plan);
+  out["dryRun"] = dry_run;
+  return out;
+}
+
+}  // namespace kubus::gateway::history

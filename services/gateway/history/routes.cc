@@ -1,0 +1,103 @@
+#include "services/gateway/history/routes.h"
+
+namespace kubus::gateway::history {
+namespace {
+
+using enum Parameter::Type;
+
+constexpr uint64_t kMaxNameBytes = 253;
+constexpr Parameter kKindParameter{"kind", kKind, "The object's kind, as in deployments or deploy"},
+    kNameParameter{"name", kText, "The object's name", false, kMaxNameBytes},
+    kNamespaceParameter{"namespace", kNamespace, "Required with the name of a namespaced object"},
+    kAtParameter{"at", kPoint, "The point at which to read (default: now)"},
+    kSinceParameter{"since", kPoint, "Only changes after this point"},
+    kUntilParameter{"until", kPoint, "Only changes up to this point"},
+    kFieldParameter{"field", kText, "Only this field and the fields in it, as in spec.template"},
+    kLabelsParameter{"labelSelector", kLabels, "Only objects with these labels, as in app=shop"},
+    kFieldsParameter{"fieldSelector", kFields, "As in lists of the Kubernetes API"},
+    kObjectsParameter{"objects", kFlag, "Include the entire object in each event"},
+    kSecretsParameter{"withSecrets", kFlag, "Include the values of Secrets"};
+
+Parameter required(Parameter parameter) {
+  parameter.required = true;
+  return parameter;
+}
+
+Parameter limit_of(uint64_t max, std::string_view description) {
+  return {"limit", kNumber, description, false, max};
+}
+
+std::vector<Parameter> event_parameters() {
+  return {{"since", kPoint, "Only events after this point (default: all; with follow, new ones)"},
+          kUntilParameter,
+          {"follow", kFlag, "Also send new events (default for server-sent events without an end)"},
+          {"kind", kKinds, "Only these kinds"},
+          {"namespace", kNamespace, "Only this namespace"},
+          {"name", kList, "Only objects with these names", false, kMaxNameBytes},
+          {"labelSelector", kLabels, "Labels of the object before or after the change"},
+          {"path", kList, "Only changes of these fields or fields in them, as in spec.template"},
+          {"only", kList, "created, deleted, spec or status"},
+          {"actor", kList, "Only changes by these components or users"},
+          {"node", kList, "Only these nodes and their Pods"},
+          {"people", kFlag, "Only changes by people"},
+          {"routine", kFlag, "false omits Lease renewals, status changes and Event objects"},
+          {"changes", kFlag, "false omits old and new values, which is faster"},
+          kObjectsParameter,
+          {"limit", kNumber, "End after this many events"},
+          {"timeoutSeconds", kNumber, "Close the stream after this time", false, 3600}};
+}
+
+// clang-format off
+std::vector<Route> all_routes() {
+  return {
+      {"GET", "/history/v1", "Range", "The range of the history, and a point's revision and time",
+       answer_range, {kAtParameter}},
+      {"GET", "/history/v1/events", "Frame", "Changes in order and without a gap, past and live",
+       nullptr, event_parameters()},
+      {"GET", "/history/v1/versions", "Versions", "The changes of one object, newest first",
+       answer_versions,
+       {required(kKindParameter), kNamespaceParameter, required(kNameParameter), kSinceParameter,
+        kUntilParameter, kObjectsParameter, limit_of(1000, "The newest N (default: 100)")}},
+      {"GET", "/history/v1/blame", "Blame", "The change that last set each field of an object",
+       answer_blame,
+       {required(kKindParameter), kNamespaceParameter, required(kNameParameter), kAtParameter,
+        kFieldParameter}},
+      {"GET", "/history/v1/state", "State", "The objects of a kind at a point", answer_state,
+       {required(kKindParameter), kNamespaceParameter, kNameParameter, kAtParameter,
+        kLabelsParameter, kFieldsParameter, kSecretsParameter, limit_of(5000, "Objects per page"),
+        {"continue", kText, "The previous page's token, which has its revision"}}},
+      {"GET", "/history/v1/diff", "Difference", "The difference between the states at two points",
+       answer_diff,
+       {{"from", kPoint, "The first point", true},
+        {"to", kPoint, "The second point (default: now)"},
+        {"kind", kKinds, "Only these kinds (default: all except Events and Leases)"},
+        kNamespaceParameter, kNameParameter, kLabelsParameter, kFieldsParameter, kSecretsParameter,
+        limit_of(50000, "Objects in the answer (default: 1000)")}},
+      {"GET", "/history/v1/causes", "Causes",
+       "The recorded causes and effects of a revision, or of an object's changes", answer_causes,
+       {{"revision", kNumber, "The change to start from, instead of an object"},
+        kKindParameter, kNamespaceParameter, kNameParameter, kFieldParameter, kSinceParameter,
+        kAtParameter, {"direction", kText, "causes, effects or both (default)"}}},
+      {"GET", "/history/v1/diagnosis", "Diagnosis",
+       "What is wrong with an object, a namespace or the cluster, why, and the way back",
+       answer_diagnosis,
+       {kKindParameter, kNamespaceParameter, kNameParameter, kAtParameter,
+        {"output", kFlag, "false omits the last output of failed containers"},
+        {"wayBack", kFlag, "false omits the dry run that finds the undo"}}},
+      {"POST", "/history/v1/undo", "Undo", "Undo a change, or show how it would be undone",
+       answer_undo,
+       {{"revision", kNumber, "The change to undo"},
+        {"last", kFlag, "Undo the latest change by a person to the object, namespace or cluster"},
+        kKindParameter, kNamespaceParameter, kNameParameter,
+        {"dryRun", kFlag, "Only check the plan and return it"}}}};
+}
+// clang-format on
+
+}  // namespace
+
+const std::vector<Route>& routes() {
+  static const std::vector<Route> kAll = all_routes();
+  return kAll;
+}
+
+}  // namespace kubus::gateway::history

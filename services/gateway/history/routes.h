@@ -1,0 +1,21 @@
+// The routes of the history: one table for dispatch, validation and OpenAPI.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "services/gateway/history/questions.h"
+
+namespace kubus::gateway::history {
+
+struct Route {
+  std::string_view method, path;
+  std::string_view schema;  // of the answer, in description.cc
+  std::string_view summary;
+  Answer (*answer)(const Question&) = nullptr;  // null: the event stream
+  std::vector<Parameter> parameters;
+};
+
+const std::vector<Route>& routes();
+
+}  // namespace kubus::gateway::history
