@@ -25,10 +25,11 @@ spec:
     spec: {${5:-}terminationGracePeriodSeconds: 0, containers: [{${4:-}name: c, image: "kubus.local/web:1", imagePullPolicy: Never, command: [sh, -c, '$3']}]}
 YAML
 }
+ask() { kubus why "$1" -n "$2" | tee "$work/$2"; }
 # answer KIND/NAME NAMESPACE TEXT…: waits for an answer with the first text, which must have the others too.
 answer() {
-  eventually 60 "$3" kubus why "$1" -n "$2"
-  kubus why "$1" -n "$2" | tee "$work/$2"
+  eventually 60 "$3" ask "$1" "$2"
+  cat "$work/$2"
   local text
   for text in "${@:4}"; do expect "$text" cat "$work/$2"; done
   python3 -c 'import sys; lines = open(sys.argv[1], encoding="utf-8").read().splitlines(); assert len(lines) <= 8 and max(map(len, lines)) <= 100' "$work/$2"
@@ -88,6 +89,13 @@ answer pod/writer archive "StorageClass" "ann created persistentvolumeclaim/tape
 answer ingress/till till "matches no Pod" "  cause         ann changed service/till" '"till" → "checkout"'
 answer deployment/books books "has been gone" "ann deleted namespace/books"
 eventually_gone 60 kubus get namespace books
+
+say "who may not change the quota is offered the undo of the scaling"
+kubus user create eve --role edit -n mail --kubeconfig "$work/eve.yaml" >/dev/null
+eve() { env -u KUBUS_STATE "$bin/kubus" "$@" --kubeconfig "$work/eve.yaml"; }
+eventually 10 "It reverts bob's change" eve why
+expect "patch resourcequotas in mail" eve why deployment/mail
+refuse "cannot get" eve why deployment/login -n login
 
 say "the list, doctor and rollout status have the same diagnosis"
 doctor() { kubus doctor || true; }

@@ -197,6 +197,28 @@ TEST_F(Why, BlamesWhoChangedTheInputAndNotWhoRestartedOrCameLater) {
   expect_cause(why("ann", key("pods", "newer")), broke, Certainty::kInferred);
 }
 
+TEST_F(Why, PrefersAChangedValueToAnAddedOneAndNamesBoth) {
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  set_container("carl", "args", json::array{"--verbose"});
+  crash_new_pod("new");
+  expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("also changed  carl changed replicaset/api"));
+}
+
+TEST_F(Why, AsksForARestartIfRunningPodsKeepTheOldValue) {
+  set_container("ann", "readinessProbe", parse(R"({"tcpSocket":{"port":8080}})"));
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"9090"}})");
+  add_pod("new", "n1");
+  report("new", false,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+  wait(60);
+  Explanation answer = why();
+  expect_cause(answer, broke, Certainty::kInferred);
+  EXPECT_EQ(answer.way_back.then, "kubus delete pod/new -n default");
+}
+
 TEST_F(Why, SaysThatNobodyChangedAnything) {
   set_container("carl", "image", "api:2");
   run_pod("only");
@@ -215,7 +237,7 @@ TEST_F(Why, NamesTheKeyOfASecretAndOnlyToItsReaders) {
   crash_new_pod("new");
   Explanation answer = why();
   expect_cause(answer, broke, Certainty::kInferred);
-  EXPECT_THAT(text_, HasSubstr(": word"));
+  EXPECT_THAT(text_, HasSubstr(": key word"));
   for (const char* value : {"hunter2", "swordfish", "aHVudGVyMg", "c3dvcmRmaXNo"})
     EXPECT_THAT(json::serialize(to_json(answer)), Not(HasSubstr(value)));
 
@@ -344,6 +366,9 @@ TEST_F(Why, KeepsLongAndHostileTextWithinItsLines) {
   why();
   EXPECT_THAT(text_, HasSubstr("port=2"));
   EXPECT_THAT(text_, Not(HasSubstr("\x1b")));
+  block_new_pod("a", "ErrImagePull", fmt::format("pull: {0}: {0}: no such host", same));
+  why();
+  EXPECT_THAT(text_, HasSubstr("pull: …: no such host"));
 }
 
 }  // namespace

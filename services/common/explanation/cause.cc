@@ -50,7 +50,12 @@ class Investigation {
     suspects_ = suspects_among(reader_, problem_, inputs_of(reader_, problem_, witness), baseline(),
                                problem_.aspect == kRouting ? nullptr : witness);
     drop_later_changes();
-    std::ranges::stable_sort(suspects_, std::greater<>(), &Suspect::score);
+    // Altering or removing what worked does harm more often than adding to it.
+    std::ranges::stable_sort(suspects_, std::greater<>(), [](const Suspect& s) {
+      bool adds =
+          !s.change.fields.empty() && !s.change.fields[0].before && s.change.fields[0].after;
+      return std::pair(s.score, !adds);
+    });
     if (!suspects_.empty()) {
       blame_first_suspect();
     } else if (!blame_old_deletion() && !blame_creation()) {
@@ -177,7 +182,9 @@ class Investigation {
     if (cause.fields.empty()) return;
     const inquiry::FieldChange& field = cause.fields.front();
     if (cause.type == Change::Type::kCreated && repair_.undo == Repair::Undo::kHeals) return;
-    std::string what = fmt::format("{} of {}", field_name(field.path), name(cause.object));
+    std::string what = fmt::format(
+        "{} of {}", field.before || field.after ? field_name(field.path) : field_text(field),
+        name(cause.object));
     if (field.before) {
       repair_.by_hand =
           fmt::format("set {} back to {}", what, boost::json::serialize(*field.before));

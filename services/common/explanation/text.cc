@@ -61,6 +61,24 @@ std::vector<std::string> wrapped(std::string_view text, size_t columns, size_t m
   return out;
 }
 
+// Errors of runtimes are chains, "a: b: c", whose end has the reason. Drops links after the first.
+std::string without_middle(std::string message) {
+  constexpr size_t kMaxBytes = 150;
+  size_t first = message.find(": ");
+  if (message.size() <= kMaxBytes || first > kMaxBytes / 2) return message;
+  size_t rest = message.find(": ", message.size() - (kMaxBytes - first));
+  if (rest == std::string::npos || rest <= first) return message;
+  return message.replace(first, rest - first, ": …");
+}
+
+// Whether the field only repeats its item's key, as "env[name=A].name" does.
+bool is_item_key(const inquiry::FieldChange& field) {
+  size_t open = field.path.rfind('['), close = field.path.rfind("].");
+  if (open == std::string::npos || close == std::string::npos || close < open) return false;
+  return mentions(field.path.substr(open, close - open), field.path.substr(close + 2)) &&
+         (!field.before || !field.after);
+}
+
 // Returns the value from shortly before the first byte in which it differs from the other.
 std::string value_text(const json::value& value, const std::optional<json::value>& other) {
   std::string text = json::serialize(value);
@@ -77,8 +95,7 @@ std::string change_text(const Change& change, const std::string& ns, int64_t now
   constexpr size_t kMaxFields = 2;
   std::vector<std::string> fields;
   for (const inquiry::FieldChange& field : change.fields) {
-    // The name of a list item is part of the paths of its other fields.
-    if (field.path.ends_with("].name") && change.fields.size() > 1) continue;
+    if (is_item_key(field) && !std::ranges::all_of(change.fields, is_item_key)) continue;
     bool initial = change.type == Change::Type::kCreated && !field.before && field.after;
     fields.push_back(
         initial ? fmt::format("{} {}", field_name(field.path), value_text(*field.after, {}))
@@ -146,11 +163,10 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   if (e.trigger) notes.insert(notes.begin(), trigger_text(*e.trigger, home));
   std::vector<Row> rows{{0, "", headline(e, ns)}};
   if (e.root)
-    rows.push_back(
-        {3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary), 1});
+    rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   // An exit code says little beside the program's own words.
   if (e.output.empty() || !e.message.starts_with("exit code"))
-    rows.push_back({5, "reported", e.message});
+    rows.push_back({5, "reported", without_middle(e.message)});
   if (!e.output.empty()) rows.push_back({4, "last output", e.output.back(), 1});
   rows.push_back(cause_row(e));
   rows.push_back({7, " ", fmt::format("{}", fmt::join(notes, " "))});
@@ -234,12 +250,16 @@ std::string field_name(std::string_view path) {
     path.remove_prefix(inside + 2);
   if (path.starts_with("env[") && path.ends_with("].value"))
     return fmt::format("env {}", last_name_of(path));
-  return std::string(path);
+  constexpr std::string_view kUsualProtocol = ",protocol=TCP";
+  std::string out(path);
+  size_t protocol = out.find(kUsualProtocol);
+  return protocol == std::string::npos ? out : out.erase(protocol, kUsualProtocol.size());
 }
 
 std::string field_text(const inquiry::FieldChange& field) {
   std::string name = field_name(field.path);
-  if (!field.before && !field.after) return name;
+  if (!field.before && !field.after)
+    return field.path.starts_with("data") && name != "data" ? fmt::format("key {}", name) : name;
   auto side = [](const auto& value, const auto& other) {
     return value ? value_text(*value, other) : "(none)";
   };

@@ -106,7 +106,9 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (!checked) {
     Code code = checked.error().code;
     if (code == Code::kTimeout || code == Code::kUnavailable) reader.fail(checked.error());
-    if (code == Code::kMethodNotAllowed) return {false, "an undo can't be tried on a file"};
+    if (code == Code::kMethodNotAllowed)
+      return {false,
+              fmt::format("an undo of revision {} can't be tried on a file", change.revision)};
     if (code == Code::kConflict) return {false, "later changes prevent an undo"};
     return {false, fmt::format("no undo: {}", checked.error().message)};
   }
