@@ -8,6 +8,7 @@ component(token SRCS token/account.cc token/join.cc token/machine.cc token/perso
 add_subdirectory(patch)
 add_subdirectory(validation)
 add_subdirectory(selectors)
+add_subdirectory(jsonpath)
 add_subdirectory(table)
 add_subdirectory(versions)
 add_subdirectory(writer)

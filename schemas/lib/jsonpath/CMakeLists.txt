@@ -1,0 +1,2 @@
+optimize_less()
+component(jsonpath DEPS kubus_base Boost::json)
