@@ -1,13 +1,16 @@
 #include "schemas/lib/options/options.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <boost/program_options/option.hpp>
 #include <boost/program_options/options_description.hpp>
 #include <boost/program_options/parsers.hpp>
 #include <charconv>
 #include <sstream>
+#include <utility>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus {
@@ -69,6 +72,81 @@ Status check(const Option& o, const std::string& value) {
   return Error(Code::kBadRequest, shown + " takes a number" + range + ", not \"" + value + "\"");
 }
 
+// Returns the option with that name, or the only one that starts with it, as the parser does.
+const Option* find_named(const std::vector<Option>& all, std::string_view name) {
+  if (auto exact = std::ranges::find(all, name, &Option::name); exact != all.end()) return &*exact;
+  auto starts = [&](const Option& o) { return o.name.starts_with(name); };
+  return std::ranges::count_if(all, starts) == 1 ? &*std::ranges::find_if(all, starts) : nullptr;
+}
+
+// An argument that names an option. Of "-itc", the option is the first that takes a value.
+struct Named {
+  const Option* option = nullptr;
+  size_t end = 0;  // of the name in the argument
+};
+
+Named option_in(const std::vector<Option>& all, std::string_view argument) {
+  size_t end = std::min(argument.find('='), argument.size());
+  if (argument.starts_with("--")) return {find_named(all, argument.substr(2, end - 2)), end};
+  for (size_t i = 1; argument.starts_with('-') && i < end; ++i) {
+    auto found = std::ranges::find(all, argument[i], &Option::letter);
+    if (found == all.end()) break;
+    if (found->type != Option::Type::kFlag || i + 1 == end) return {&*found, i + 1};
+  }
+  return {};
+}
+
+// Rewrites the forms of Go programs that the parser lacks: -o=json, --follow=true, --follow=false.
+// A flag with an Option::value, such as "client|server", also takes those words and "none";
+// `modes` receives them by the flag's name.
+Result<std::vector<std::string>> plain_forms(const std::vector<Option>& all,
+                                             const std::vector<std::string>& arguments,
+                                             std::map<std::string, std::string>* modes) {
+  std::vector<std::string> out;
+  bool is_value = false, only_words = false;
+  for (const std::string& argument : arguments) {
+    out.push_back(argument);
+    if (std::exchange(is_value, false)) continue;
+    only_words |= argument == "--";
+    auto [o, end] = only_words ? Named() : option_in(all, argument);
+    if (o == nullptr) continue;
+    bool is_flag = o->type == Option::Type::kFlag;
+    is_value = end == argument.size() && !is_flag && o->type != Option::Type::kSwitch;
+    if (end == argument.size() || argument[end] != '=') continue;
+    std::string value = argument.substr(end + 1);
+    if (!is_flag) {
+      if (argument[1] != '-' && !value.empty()) out.back().erase(end, 1);
+      continue;
+    }
+    out.back().resize(end);
+    if (std::ranges::count(split(o->value, '|'), value) > 0) {
+      (*modes)[o->name] = value;
+    } else if (truth(value) == false || (value == "none" && !o->value.empty())) {
+      if (argument[1] == '-' || end == 2) {
+        out.pop_back();
+      } else {
+        out.back().pop_back();
+      }
+    } else if (!truth(value)) {
+      return Error(Code::kBadRequest,
+                   fmt::format("--{} takes {}, not \"{}\"", o->name,
+                               o->value.empty() ? "true or false" : o->value + "|none", value));
+    }
+  }
+  return out;
+}
+
+// The error's cause has the option as its field.
+Error unknown_option(const std::vector<Option>& all, std::string typed) {
+  typed.resize(typed.starts_with("--") ? std::min(typed.find('='), typed.size()) : 2);
+  std::vector<std::string> names;
+  for (const Option& o : all) names.push_back(o.name);
+  std::string near = typed.starts_with("--") ? nearest_word(typed.substr(2), names) : "";
+  std::string message = fmt::format("unrecognised option '{}'{}", typed,
+                                    near.empty() ? "" : did_you_mean(fmt::format("--{}", near)));
+  return {Code::kBadRequest, message, {{"UnknownOption", message, typed}}};
+}
+
 // Breaks the text into lines of at most `width` bytes, at spaces.
 std::vector<std::string> wrapped(const std::string& text, size_t width) {
   std::vector<std::string> out(1);
@@ -98,7 +176,7 @@ bool OptionValues::given(std::string_view name) const {
 }
 
 bool OptionValues::flag(std::string_view name) const {
-  return truth(text(name)).value_or(false);
+  return truth(text(name)).value_or(!text(name).empty());  // a flag's mode turns it on
 }
 
 const std::string& OptionValues::text(std::string_view name) const {
@@ -162,9 +240,14 @@ Result<OptionValues> Options::parse(const std::vector<std::string>& arguments) c
     out.entries_[o.name].given = false;
   }
   po::options_description known = described(all_);
+  std::map<std::string, std::string> modes;
+  auto plain = plain_forms(all_, arguments, &modes);
+  if (!plain) return plain.error();
   std::vector<po::option> parsed;
   try {
-    parsed = po::command_line_parser(arguments).options(known).run().options;
+    parsed = po::command_line_parser(*plain).options(known).run().options;
+  } catch (const po::unknown_option& e) {
+    return unknown_option(all_, e.get_option_name());
   } catch (const po::error& e) {
     return Error(Code::kBadRequest, e.what());
   }
@@ -192,6 +275,7 @@ Result<OptionValues> Options::parse(const std::vector<std::string>& arguments) c
     entry.values.insert(entry.values.end(), values.begin(), values.end());
     entry.given = true;
   }
+  for (const auto& [name, mode] : modes) out.entries_[name].values = {mode};
   bool help = out.has("help");
   for (const Option& o : all_) {
     if (o.required && !help && !out.has(o.name))
@@ -204,6 +288,7 @@ std::string usage_of(const Option& o) {
   std::string out = o.letter == '\0' ? "" : std::string("-") + o.letter + ", ";
   out += "--" + o.name;
   if (o.type == Option::Type::kSwitch) return out + "=" + o.value;
+  if (o.type == Option::Type::kFlag && !o.value.empty()) return out + "[=" + o.value + "]";
   return o.value.empty() ? out : out + " " + o.value + (o.several ? "…" : "");
 }
 

@@ -63,6 +63,28 @@ TEST(Options, ASwitchLeavesTheNextWordAlone) {
   EXPECT_FALSE(v->flag("wait"));
 }
 
+TEST(Options, TakeTheFormsOfKubectl) {
+  Options options = sample();
+  options.flag("check,c", "Check").value = "client|server";
+  auto v = options.parse({"-cn=shop", "--dry-run=false", "--check=client", "-f=a=b", "--", "-n=x"});
+  ASSERT_TRUE(v) << v.error().message;
+  EXPECT_EQ(v->text("namespace"), "shop");
+  EXPECT_FALSE(v->flag("dry-run"));
+  EXPECT_TRUE(v->flag("check"));
+  EXPECT_EQ(v->text("check"), "client");
+  EXPECT_EQ(v->list("filename"), Words{"a=b"});
+  EXPECT_EQ(v->words(), Words{"-n=x"});
+  EXPECT_TRUE(options.parse({"--dry-run=true"})->flag("dry-run"));
+  EXPECT_FALSE(options.parse({"--check=none"})->flag("check"));
+  EXPECT_EQ(refusal({"--dry-run=none"}), "--dry-run takes true or false, not \"none\"");
+}
+
+TEST(Options, AMistypedOneGetsASuggestion) {
+  EXPECT_EQ(refusal({"--namepsace=a"}),
+            "unrecognised option '--namepsace'; did you mean \"--namespace\"?");
+  EXPECT_EQ(refusal({"--zebra"}), "unrecognised option '--zebra'");
+}
+
 TEST(Options, TheLastValueCounts) {
   auto v = sample().parse({"-n", "a", "--port", "1", "-n", "b", "--port=2"});
   ASSERT_TRUE(v) << v.error().message;

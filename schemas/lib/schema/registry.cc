@@ -6,6 +6,7 @@
 #include <shared_mutex>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/registry_builder.h"
 
@@ -16,20 +17,6 @@ extern const uint8_t kubus_reflection_end[];
 
 namespace kubus::schema {
 namespace {
-
-// Levenshtein distance, for hints on misspelt names.
-size_t distance(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  for (size_t j = 0; j < row.size(); ++j) row[j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i);
-    for (size_t j = 1; j <= b.size(); ++j) {
-      size_t changed = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-      diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, changed}));
-    }
-  }
-  return row[b.size()];
-}
 
 bool is_called(const KindInfo& kind, const std::string& word) {
   return kind.resource == word || kind.singular == word || to_lower(kind.kind) == word ||
@@ -48,7 +35,7 @@ std::string_view TypeInfo::nearest(std::string_view json_name) const {
   std::string_view best;
   size_t best_distance = std::max<size_t>(2, json_name.size() / 3) + 1;
   for (const FieldInfo& f : fields) {
-    size_t d = distance(json_name, f.name);
+    size_t d = edit_distance(json_name, f.name);
     if (d < best_distance) {
       best_distance = d;
       best = f.name;
