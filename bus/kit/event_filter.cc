@@ -1,8 +1,10 @@
 #include "bus/kit/event_filter.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
@@ -31,6 +33,27 @@ bool any_changed(const wire::Event& e, F&& f) {
     if (is_more(text_of(path)) || f(text_of(path))) return true;
   }
   return false;
+}
+
+// The first name in a path that the schema lacks.
+struct UnknownField {
+  size_t at = 0;
+  std::string_view name, nearest;
+};
+
+std::optional<UnknownField> unknown_field(const schema::TypeInfo* type, std::string_view path) {
+  for (size_t at = 0;;) {
+    size_t end = std::min(path.find_first_of(".[", at), path.size());
+    std::string_view name = path.substr(at, end - at);
+    const schema::FieldInfo* field = type != nullptr ? type->find(name) : nullptr;
+    if (field == nullptr) return UnknownField{at, name, type != nullptr ? type->nearest(name) : ""};
+    if (field->is_map || field->kind == schema::ValueKind::kRawJson) return std::nullopt;
+    if (field->is_list && path.substr(end).starts_with('['))
+      end = std::min(path.find("].", end), path.size() - 1) + 1;
+    if (end == path.size()) return std::nullopt;
+    at = end + 1;
+    type = field->type;
+  }
 }
 
 bool is(EventFilter::Only only, const wire::Event& e) {
@@ -109,6 +132,23 @@ bus::LaneId EventFilter::lane() const {
   if (kind.namespaced) lane.ns = namespaces.front();
   if (names.size() == 1) lane.name = names.front();
   return lane;
+}
+
+Status EventFilter::check_paths(const schema::Registry& all) const {
+  for (const std::string& path : changed) {
+    std::optional<UnknownField> best = UnknownField();
+    for (const schema::KindInfo* kind : kinds.empty() ? all.kinds() : kinds) {
+      auto unknown = unknown_field(kind->type, path);
+      bool better =
+          !unknown || unknown->at > best->at || (unknown->at == best->at && best->nearest.empty());
+      if (better) best = unknown;
+      if (!best) break;
+    }
+    if (!best) continue;
+    return Error(Code::kBadRequest, fmt::format("there is no field \"{}\" in \"{}\"{}", best->name,
+                                                path, did_you_mean(best->nearest)));
+  }
+  return {};
 }
 
 Result<EventFilter::Only> parse_only(std::string_view word) {

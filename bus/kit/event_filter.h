@@ -29,6 +29,8 @@ struct EventFilter {
   bool matches(const EventView& event) const;
   // The narrowest lane that holds every event that matches.
   bus::LaneId lane() const;
+  // kBadRequest: a path of `changed` is no field of any of `kinds` or, without kinds, of `all`.
+  Status check_paths(const schema::Registry& all) const;
 };
 
 // "created", "deleted", "spec", "status". kBadRequest names the words there are.

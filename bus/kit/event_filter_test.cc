@@ -41,6 +41,24 @@ TEST_F(EventFilterTest, AnEmptyFilterMatchesEverything) {
   EXPECT_EQ(f.lane(), bus::LaneId());
 }
 
+TEST_F(EventFilterTest, PathsMustBeFields) {
+  auto problem = [&](const char* path) {
+    f.changed = {"metadata", path};
+    Status s = f.check_paths(schema::builtin_registry());
+    return s ? "" : s.error().message;
+  };
+  EXPECT_EQ(problem("spec.replicas"), "");
+  EXPECT_NE(problem("status.phse"), "");
+  f.kinds = {&kind("services"), &kind("pods")};
+  for (const char* good : {"status.phase", "metadata.labels[a.b/c]", "spec.containers",
+                           "spec.containers[name=a.b]", "spec.containers[name=a].image"})
+    EXPECT_EQ(problem(good), "");
+  EXPECT_EQ(problem("status.phse"),
+            R"(there is no field "phse" in "status.phse"; did you mean "phase"?)");
+  for (const char* bad : {"spec.replicas", "status.phase.x", "status.", "spec.containers[0].imag"})
+    EXPECT_NE(problem(bad), "") << bad;
+}
+
 TEST_F(EventFilterTest, AllListsMustMatch) {
   f = {.kinds = {&kind("pods")}, .namespaces = {"a", "shop"}, .names = {"web"}, .nodes = {"n1"}};
   EXPECT_TRUE(matches());

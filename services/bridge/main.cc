@@ -1,3 +1,7 @@
+#include <fmt/format.h>
+
+#include <cstdio>
+
 #include "bus/host/program.h"
 #include "services/bridge/bridge.h"
 #include "services/bridge/config.h"
@@ -67,6 +71,15 @@ int main(int argc, char** argv) {
   const OptionValues& given = program.values();
   auto config = bridge::read_config(given.text("config"), schema::builtin_registry());
   if (!config) return program.fail(config.error(), 2);
+  for (size_t i = 0; i < config->routes.size(); ++i) {
+    Status paths = config->routes[i].options.filter.check_paths(schema::builtin_registry());
+    if (paths) continue;
+    Error error(Code::kBadRequest,
+                fmt::format("routes[{}].filter.changed: {}", i, paths.error().message));
+    if (given.flag("check")) return program.fail(error, 2);
+    // Earlier releases ran with such a config, and its other routes must keep delivering.
+    std::fprintf(stderr, "kubus-bridge: warning: %s\n", error.message.c_str());
+  }
   if (given.flag("check")) return 0;
   if (config->state.empty()) config->state = given.text("state");
   for (auto [name, missing] :

@@ -78,6 +78,8 @@ routes:
 CONFIG
 refuse 'routes[0].filter.kinds: there is no kind "gizmos"' \
   kubus bridge --check --config <(printf 'routes: [{name: a, nats: {}, filter: {kinds: [gizmos]}}]\n')
+refuse 'routes[0].filter.changed: there is no field "phse"' \
+  kubus bridge --check --config <(printf 'routes: [{name: a, nats: {}, filter: {changed: [status.phse]}}]\n')
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 expect "" kubus bridge --check --config "$work/bridge.yaml"
 
