@@ -77,9 +77,10 @@ void add_member_keeper(const Subjects& s, Permissions* p) {
 // A replay can neither publish nor receive anything of the cluster.
 Permissions replay_permissions() {
   auto all = [](const char* rest) { return Subjects::all_replays(rest).str(); };
-  return {{all("event.>"), all("node.>"), all("head.>"), all("reply.>")},
-          {all("api.>"), all("control")},
-          true};
+  return {
+      {all("event.>"), all("node.>"), all("head.>"), all("reply.>"), all("heartbeat.replay.clock")},
+      {all("api.>"), all("control")},
+      true};
 }
 
 Permissions permissions_of(const Subjects& s, const BusUser& user) {

@@ -1,5 +1,6 @@
 #include "services/gateway/collections.h"
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/items.h"
@@ -51,7 +52,8 @@ class Collector : public std::enable_shared_from_this<Collector> {
     if (!token.empty() && !full) return request_page(token);
     ListMeta meta{Revision(outcome.revision()), token, {}};
     if (!token.empty() && outcome.remaining()) meta.remaining = *outcome.remaining();
-    answer_json(*exchange_, 200, write_list(items_, meta, format_, ports_.clock.wall_seconds()));
+    answer_json(*exchange_, 200,
+                write_list(items_, meta, format_, kit::age_reference(ports_.clock)));
   }
 
   void fail(const Error& error) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/strings.h"
@@ -64,7 +65,7 @@ Result<std::string> bearer_of(const HttpRequest& request) {
 // Some answers hold no object (Binding, Eviction): they are a Status.
 std::string body_json(const kit::Answer& answer, const bus::Ports& ports, const Format& format) {
   auto object = object_of(answer, ports.kinds.storage_version(*format.kind));
-  return object ? write_object(*object, format, ports.clock.wall_seconds())
+  return object ? write_object(*object, format, kit::age_reference(ports.clock))
                 : json::serialize(json::object{
                       {"kind", "Status"}, {"apiVersion", "v1"}, {"status", "Success"}});
 }

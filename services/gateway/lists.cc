@@ -4,6 +4,7 @@
 #include <charconv>
 #include <optional>
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/continue.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/gateway/api/answers.h"
@@ -135,7 +136,7 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
     const bus::Ports& ports = lists_.ports_;
     std::vector<Object> objects = items_in(answer, ports.kinds.storage_version(*path_.kind));
     if (objects.empty()) return {};
-    return text_chunk(write_items(objects, text_.format(), ports.clock.wall_seconds()));
+    return text_chunk(write_items(objects, text_.format(), kit::age_reference(ports.clock)));
   }
 
   // YAML takes much longer than everything else here, so a worker writes it.

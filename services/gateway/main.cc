@@ -1,3 +1,4 @@
+#include "bus/kit/past_clock.h"
 #include "services/common/bytestream/client.h"
 #include "services/gateway/gateway.h"
 #include "services/gateway/history/history_api.h"
@@ -20,7 +21,9 @@ int main(int argc, char** argv) {
   }
   bus::Host host(program.host_options());
   stream::StreamClient streams(host.loop(), host.ports());
-  gateway::Gateway gateway(host.ports(), std::move(client), std::move(tokens), streams);
+  kit::PastClock clock(host.ports());
+  if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
+  gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
   gateway::history::HistoryApi history(host.ports(), gateway.client(),
                                        [&](std::function<void()> f) { host.post(std::move(f)); });
   gateway.serve_history(

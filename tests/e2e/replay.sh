@@ -15,7 +15,7 @@ kubus delete cm b >/dev/null
 last=$(kubus events cm a -o line | tail -n 1 | awk '{print $1}')
 end=$(kubus events cm b -o line | tail -n 1 | awk '{print $1}')
 
-say "text output equals `kubus events` at any speed"
+say "text output equals that of kubus events at any speed"
 diff <(kubus events cm -A -o line --since $((first - 1)) | awk -v e="$end" '$1 <= e') \
      <(kubus replay cm -A --from "$first" --to "$end" --speed max)
 diff <(kubus events cm a -o line) <(kubus replay cm a --to "$end" --speed 100000 2>/dev/null)
@@ -82,6 +82,11 @@ expect '"value":"1"' api /api/v1/namespaces/default/configmaps/a
 refuse '' kubus get cm b --state "$dir"
 steer seek "$last" >/dev/null
 expect '"value":"4"' api /api/v1/namespaces/default/configmaps/a
+# Ages are counted to the replayed time: an object is new at its first revision.
+steer seek "$first" >/dev/null
+for path in configmaps configmaps/a; do
+  eventually 5 '"cells":["a",1,"0s"]' api "/api/v1/namespaces/default/$path" -H 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
+done
 expect '"code":405' api /api/v1/namespaces/default/configmaps/a -X DELETE
 expect '"code":405' api /api/v1/namespaces/default/configmaps -X POST -H 'Content-Type: application/yaml' --data-binary "$(config c 1)"
 refuse "a replay is read-only" kubus apply -f - --state "$dir" < <(config c 1)

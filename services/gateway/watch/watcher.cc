@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 #include <charconv>
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/selectors/selectors.h"
@@ -166,7 +167,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
           Object::from(stored_kind(), answer.payload().part({bytes->data(), bytes->size()}));
       if (object)
         write_frame("ADDED", write_frame_object(*object, format_, take_columns(),
-                                                ports_.clock.wall_seconds()));
+                                                kit::age_reference(ports_.clock)));
     }
     std::string token = outcome.continue_token() ? outcome.continue_token()->str() : "";
     if (!token.empty()) return continue_with_room([this, token] { list(token); });
@@ -273,7 +274,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     if (type == wire::EventType::Deleted) was = filter_.before(o, event.event().event());
     if (!was && !is) return;
     const char* shown = was && is ? "MODIFIED" : is ? "ADDED" : "DELETED";
-    int64_t now = ports_.clock.wall_seconds();
+    int64_t now = kit::age_reference(ports_.clock);
     if (take_columns()) return write_frame(shown, write_frame_object(o, format_, true, now));
     exchange_->write(event.frame(shown, format_, now));
   }

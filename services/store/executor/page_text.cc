@@ -1,5 +1,6 @@
 #include "services/store/executor/page_text.h"
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -29,7 +30,7 @@ Result<std::unique_ptr<PageText>> PageText::of(const wire::Operation& op,
                                         std::string(version) + "\"");
   writer::ObjectWriter writer(*served, static_cast<writer::Form>(op.form()),
                               static_cast<writer::RowObject>(op.include()),
-                              ports.clock.wall_seconds());
+                              kit::age_reference(ports.clock));
   return std::unique_ptr<PageText>(new PageText(kind, std::move(writer), max_bytes));
 }
 

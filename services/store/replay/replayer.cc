@@ -11,6 +11,9 @@ namespace kubus::store {
 namespace {
 
 constexpr bus::Duration kHeadsEvery = std::chrono::seconds(1);
+// For a gateway that starts later.
+constexpr bus::Duration kClockEvery = std::chrono::milliseconds(200);
+constexpr int64_t kReplayedSecond = 1'000'000'000;
 
 Published published_of(const kit::EventView& event, const State& state) {
   Published p;
@@ -46,7 +49,8 @@ Result<std::unique_ptr<Replayer>> Replayer::open(bus::Ports ports, ReplayerOptio
 
 Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<State> state,
                    std::unique_ptr<ClusterAllocator> allocator, OnEnd on_end)
-    : ports_(ports),
+    : clock_(ports),
+      ports_(clock_.ports()),
       options_(std::move(options)),
       subjects_(bus::Subjects::replay(options_.name)),
       on_end_(std::move(on_end)),
@@ -76,7 +80,10 @@ void Replayer::serve() {
       [this](Status status) { on_end(std::move(status)); });
   control_ =
       std::make_unique<replay::Control>(ports_, options_.home, options_.name, *player_, *source_);
-  if (!options_.standing) on_heads_timeout();
+  if (options_.standing) return;
+  on_heads_timeout();
+  move_clock_to(options_.play.from);
+  on_clock_timeout();
 }
 
 // Moves readers to the event before it is published.
@@ -84,6 +91,8 @@ bool Replayer::publish(const kit::EventView& event) {
   if (!ports_.bus.connected()) return false;
   Published change = published_of(event, *state_);
   if (Status s = state_->pin_readers(change.revision); !s) return false;
+  if (int64_t seconds = event->time() / kReplayedSecond; seconds != clock_.past_seconds())
+    clock_.publish(subjects_, seconds);
   executor_->wake();
   if (change.kind == nullptr) return true;  // the kind no longer exists, so it has no followers
   touch(change);
@@ -95,6 +104,7 @@ void Replayer::on_seek(Revision position) {
   if (Status s = state_->pin_readers(std::max(position, Revision(1))); !s)
     ports_.log.error(s.error().message);
   executor_->wake();
+  move_clock_to(position);
   moved_.clear();
   View view = state_->committed();
   publish_head(ports_.bus, subjects_, Lane(), view.revision());
@@ -111,6 +121,23 @@ void Replayer::on_end(Status status) {
   }
   if (!options_.standing) tell_heads();
   if (on_end_) on_end_(std::move(status));
+}
+
+// ---- the replayed time ----
+
+void Replayer::move_clock_to(Revision position) {
+  // The event of the oldest readable revision may be compacted; then the next one has to do.
+  for (Revision after : {Revision(std::max<uint64_t>(position.value(), 1) - 1), position}) {
+    auto page = state_->unpinned().events_after(Lane(), after);
+    if (!page || page->events.empty()) continue;
+    if (auto event = kit::EventView::from(page->events.front(), ports_.kinds))
+      return clock_.publish(subjects_, event->event().time() / kReplayedSecond);
+  }
+}
+
+void Replayer::on_clock_timeout() {
+  clock_.publish(subjects_, clock_.past_seconds());
+  clock_timer_ = ports_.clock.after(kClockEvery, [this] { on_clock_timeout(); });
 }
 
 // ---- heads ----

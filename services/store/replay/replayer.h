@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "bus/kit/past_clock.h"
 #include "services/common/replay/control.h"
 #include "services/common/replay/player.h"
 #include "services/store/allocator/allocator.h"
@@ -51,7 +52,10 @@ class Replayer {
   void touch(const Published& change);
   void tell_heads();
   void on_heads_timeout();
+  void move_clock_to(Revision position);
+  void on_clock_timeout();
 
+  kit::PastClock clock_;
   bus::Ports ports_;
   ReplayerOptions options_;
   bus::Subjects subjects_;
@@ -67,7 +71,7 @@ class Replayer {
   std::unique_ptr<replay::Player> player_;
   std::unique_ptr<replay::Control> control_;
   std::map<std::string, std::pair<Lane, Revision>> moved_;  // since the last heads
-  std::unique_ptr<bus::Timer> heads_timer_;
+  std::unique_ptr<bus::Timer> heads_timer_, clock_timer_;
 };
 
 }  // namespace kubus::store
