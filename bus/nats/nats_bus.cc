@@ -87,6 +87,8 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
         workers(w),
         gate(std::make_shared<Gate>(std::move(post))) {}
 
+  std::function<void(const std::string&)> on_refusal;
+
   struct Entry {
     Pattern pattern;
     std::shared_ptr<Handler> handler;
@@ -190,8 +192,11 @@ void on_nats_error(natsConnection* connection, natsSubscription*, natsStatus sta
   natsConnection_GetLastError(connection, &text);
   std::string line =
       std::string("bus: ") + natsStatus_GetText(status) + (text ? std::string(": ") + text : "");
-  link->gate->post([impl = link->impl, line] {
-    if (auto self = impl.lock()) self->log.warn(line);
+  link->gate->post([impl = link->impl, line, status] {
+    auto self = impl.lock();
+    if (!self) return;
+    self->log.warn(line);
+    if (status == NATS_NOT_PERMITTED && self->on_refusal) self->on_refusal(line);
   });
 }
 
@@ -571,6 +576,10 @@ std::unique_ptr<Subscription> NatsBus::watch_state(StateHandler handler) {
   return std::make_unique<Handle>([weak = std::weak_ptr<Impl>(impl_), id] {
     if (auto self = weak.lock()) self->watchers.erase(id);
   });
+}
+
+void NatsBus::on_refusal(std::function<void(const std::string&)> f) {
+  impl_->on_refusal = std::move(f);
 }
 
 bool NatsBus::connected() const {

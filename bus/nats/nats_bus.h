@@ -54,6 +54,8 @@ class NatsBus : public Bus {
                            const std::string& name, const std::string& value);
   std::unique_ptr<Subscription> subscribe(const Pattern& pattern, Handler handler) override;
   std::unique_ptr<Subscription> watch_state(StateHandler handler) override;
+  // Calls `f` with the server's message whenever it refuses a subscription or a publish.
+  void on_refusal(std::function<void(const std::string&)> f);
   bool connected() const override;
   size_t max_payload() const override;
 

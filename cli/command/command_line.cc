@@ -1,10 +1,13 @@
 #include "cli/command/command_line.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <iostream>
 
+#include "cli/command/kubectl.h"
 #include "cli/command/remote.h"
 #include "cli/output/safe_output.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/options/program.h"
 
 namespace kubus::cli {
@@ -56,14 +59,42 @@ int report(const Error& error) {
   return error.code == Code::kBadRequest ? kBadUsage : kFailed;
 }
 
+// Reports that only kubectl has a part of the command.
+int refer_to_kubectl(std::string_view problem, const std::string& verb,
+                     std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), verb);
+  return report({Code::kBadRequest,
+                 fmt::format("{}\n  kubectl has it: {}", problem, kubectl_command(arguments))});
+}
+
+int report_unknown_verb(const std::string& name, const std::vector<std::string>& arguments) {
+  std::string problem = fmt::format("there is no verb \"{}\"", name);
+  if (kubectl_has_verb(name)) return refer_to_kubectl(problem, name, arguments);
+  std::vector<std::string> names{"help"};
+  for (const Verb* v : all_verbs()) {
+    if (v->group != VerbGroup::kHidden) names.push_back(v->name);
+  }
+  std::string near = nearest_word(name, names);
+  return report({Code::kBadRequest,
+                 problem + (near.empty() ? "; `kubus help` lists them" : did_you_mean(near))});
+}
+
+int report_bad_option(const Verb& verb, const std::vector<std::string>& arguments,
+                      const Error& error) {
+  if (!error.causes.empty() && kubectl_has_option(verb.name, error.causes[0].field))
+    return refer_to_kubectl(error.message, verb.name, arguments);
+  std::string help =
+      error.message.ends_with('?') ? "" : fmt::format("; see `kubus help {}`", verb.name);
+  return report({Code::kBadRequest, error.message + help});
+}
+
 int run(const Verb& verb, const std::vector<std::string>& arguments) {
   if (Status s = check_cluster_options(verb, arguments); !s) return report(s.error());
   auto options = options_of(verb).parse(arguments);
-  if (!options) {
-    std::cerr << "error: " << options.error().message << "; see `kubus help " << verb.name << "`\n";
-    return kBadUsage;
-  }
+  if (!options) return report_bad_option(verb, arguments, options.error());
   if (options->flag("help")) return print_help(verb), 0;
+  if (std::string part = kubectl_only_part(verb.name, *options); !part.empty())
+    return refer_to_kubectl(fmt::format("kubus has no `{}`", part), verb.name, arguments);
   int exit_code = 0;
   Status status = run_on_cluster(verb, arguments, *options, &exit_code);
   return status ? exit_code : report(status.error());
@@ -103,8 +134,28 @@ Options options_of(const Verb& verb) {
   return out;
 }
 
-int run_command_line(const std::vector<std::string>& arguments) {
+const Verb* find_verb(std::string_view name) {
+  auto found = std::ranges::find(all_verbs(), name, &Verb::name);
+  return found == all_verbs().end() ? nullptr : *found;
+}
+
+std::vector<std::string> verb_first(std::vector<std::string> arguments) {
+  for (auto at = arguments.begin(); at < arguments.end(); ++at) {
+    if (!at->starts_with('-')) {
+      std::rotate(arguments.begin(), at, at + 1);
+      break;
+    }
+    if (*at == "--version") break;
+    bool is_flag = *at == "-A" || *at == "--all-namespaces" || *at == "-h" || *at == "--help";
+    bool has_value = at->starts_with("--") ? at->find('=') != std::string::npos : at->size() > 2;
+    if (!is_flag && !has_value && ++at == arguments.end()) break;
+  }
+  return arguments;
+}
+
+int run_command_line(const std::vector<std::string>& given) {
   escape_standard_output();
+  std::vector<std::string> arguments = verb_first(given);
   std::string name = arguments.empty() ? "" : arguments[0];
   bool help = name == "help" || name == "--help" || name == "-h";
   if (help && arguments.size() > 1) {
@@ -114,15 +165,14 @@ int run_command_line(const std::vector<std::string>& arguments) {
     return help ? 0 : kBadUsage;
   }
   if (name == "--version") return (std::cout << "kubus " << version() << "\n"), 0;
-  const auto& verbs = all_verbs();
-  auto verb =
-      std::find_if(verbs.begin(), verbs.end(), [&](const Verb* v) { return v->name == name; });
-  if (verb == verbs.end()) {
-    std::cerr << "error: there is no verb \"" << name << "\"; `kubus help` lists them\n";
-    return kBadUsage;
-  }
-  if (help) return print_help(**verb), 0;
-  return run(**verb, {arguments.begin() + 1, arguments.end()});
+  if (name.starts_with('-'))
+    return report({Code::kBadRequest, "name a verb; `kubus help` lists them"});
+  std::vector<std::string> rest(arguments.begin() + 1, arguments.end());
+  const Verb* verb = find_verb(name);
+  if (verb == nullptr)
+    return report_unknown_verb(name, help ? std::vector<std::string>{"--help"} : rest);
+  if (help) return print_help(*verb), 0;
+  return run(*verb, rest);
 }
 
 }  // namespace kubus::cli

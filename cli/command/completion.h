@@ -1,13 +1,30 @@
-// Shell completion of verbs, their options, kinds and names.
+// Shell completion. The scripts only pass the command line to `kubus completion words`; candidates
+// derive from the verbs' usage and options.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "schemas/lib/schema/registry.h"
 
 namespace kubus::cli {
 
-// A script for bash, and for zsh with bashcompinit.
-std::string completion_script(const schema::Registry& kinds);
+// For bash, and for zsh with or without bashcompinit.
+std::string completion_script();
+
+struct Completions {
+  std::vector<std::string> words;  // sorted; one that ends in "/" or "=" isn't complete
+  bool files = false;              // the shell adds names of files
+};
+
+// Returns the names of a kind's objects. `options` are the arguments that choose the cluster and
+// the namespace.
+using ListNames = std::function<std::vector<std::string>(const schema::KindInfo& kind,
+                                                         const std::vector<std::string>& options)>;
+
+// Completes the last argument, which may be empty.
+Completions complete(std::vector<std::string> arguments, const schema::Registry& kinds,
+                     const ListNames& list_names);
 
 }  // namespace kubus::cli

@@ -1,9 +1,12 @@
 #include "cli/history/event_printer.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <boost/json.hpp>
 #include <cstdio>
 
 #include "cli/command/machine.h"
+#include "cli/output/safe_output.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/cloudevents/cloudevents.h"
 #include "services/common/inquiry/event_text.h"
@@ -16,13 +19,22 @@ constexpr size_t kMaxShownBytes = 64 << 20;
 
 constexpr int kTries = 6;
 
+// Returns "because of 41, 42, a probe", or "".
+std::string remark_of(const kit::EventView& event) {
+  std::vector<std::string> causes;
+  for (uint64_t revision : causes_of(event)) causes.push_back(std::to_string(revision));
+  if (std::string trigger = trigger_of(event); !trigger.empty()) causes.push_back(trigger);
+  return causes.empty() ? "" : fmt::format("because of {}", fmt::join(causes, ", "));
+}
+
 }  // namespace
 
-EventPrinter::EventPrinter(Session& session, Output output)
+EventPrinter::EventPrinter(Session& session, Output output, std::string ns)
     : session_(session),
       output_(output),
       source_(cloudevents::source_of(session.client().options().cluster.value())),
-      previous_(kMaxShownBytes) {}
+      previous_(kMaxShownBytes),
+      text_(TextStyle::of_standard_output(), std::move(ns)) {}
 
 Result<EventPrinter::Output> EventPrinter::output_of(const std::string& word) {
   if (word == "diff") return Output::kDiff;
@@ -32,25 +44,30 @@ Result<EventPrinter::Output> EventPrinter::output_of(const std::string& word) {
   return Error(Code::kBadRequest, "-o must be diff, line, json or cloudevents");
 }
 
-std::string EventPrinter::text_of(const kit::EventView& event) {
+std::string EventPrinter::line_of(const kit::EventView& event) {
   if (output_ == Output::kJson) return boost::json::serialize(event_json(event, true)) + "\n";
   if (output_ == Output::kCloudEvents) return cloudevents::encode(event, source_) + "\n";
   return event_line(event) + "\n";
 }
 
 Status EventPrinter::print(const kit::EventView& event) {
-  std::string text = text_of(event);
-  auto object = output_ == Output::kDiff ? event.object() : std::nullopt;
-  if (object) {
+  if (output_ == Output::kDiff) {
     auto was = before(event);
     if (!was) return was.error();
-    if (event->type() == wire::EventType::Modified)
-      text += *was ? difference(*was, *object) : "        (the previous values were pruned)\n";
+    std::string text =
+        text_.headline(event, session_.host().ports().clock.wall_ns(), remark_of(event));
+    write_unescaped(stdout, text + text_.changes(event, *was));
+  } else {
+    std::string line = line_of(event);
+    std::fwrite(line.data(), 1, line.size(), stdout);
   }
-  std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
   if (std::ferror(stdout)) return Error(Code::kUnavailable, "standard output is closed");
   return {};
+}
+
+void EventPrinter::finish() {
+  write_unescaped(stdout, text_.take_summary());
 }
 
 Result<Object> EventPrinter::before(const kit::EventView& event) {

@@ -7,25 +7,31 @@
 
 #include "bus/kit/feed.h"
 #include "cli/command/session.h"
+#include "cli/history/change_text.h"
 #include "services/common/inquiry/previous_versions.h"
 
 namespace kubus::cli {
 
 class EventPrinter {
  public:
-  // kDiff: a line, and below it what changed. kJson, kCloudEvents: an object a line.
+  // kDiff: text for people. kJson, kCloudEvents: an object a line.
   enum class Output : uint8_t { kDiff, kLine, kJson, kCloudEvents };
 
-  EventPrinter(Session& session, Output output);
+  // `ns`: the namespace that kDiff needn't mention.
+  EventPrinter(Session& session, Output output, std::string ns);
 
   // kTimeout: the user interrupted. kUnavailable: standard output was closed.
   Status print(const kit::EventView& event);
+  // Counts a routine event instead of printing it. Only for kDiff.
+  void fold(const kit::EventView& event) { text_.fold(event); }
+  // Prints the count of the events that were folded last.
+  void finish();
 
   // Parses "diff", "line", "json" or "cloudevents".
   static Result<Output> output_of(const std::string& word);
 
  private:
-  std::string text_of(const kit::EventView& event);
+  std::string line_of(const kit::EventView& event);
   // Returns the object before a modification; empty if it was pruned or can't be read.
   Result<Object> before(const kit::EventView& event);
 
@@ -33,6 +39,7 @@ class EventPrinter {
   Output output_;
   std::string source_;
   PreviousVersions previous_;
+  ChangeText text_;
 };
 
 }  // namespace kubus::cli

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cctype>
-#include <charconv>
+#include <optional>
 #include <vector>
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
+#include "schemas/lib/jsonpath/jsonpath.h"
 
 namespace kubus::cli {
 namespace {
@@ -43,63 +44,24 @@ Test condition_test(const std::string& type, const std::string& status) {
   };
 }
 
-// Splits ".status.conditions[0].type" or ".metadata.labels['a.b/c']" into steps; empty: malformed.
-std::vector<std::string> steps_of(std::string_view path) {
-  std::vector<std::string> out;
-  while (!path.empty()) {
-    if (path[0] == '[') {
-      size_t end = path.find(']');
-      if (end == std::string_view::npos) return {};
-      std::string_view inner = path.substr(1, end - 1);
-      bool quoted = inner.size() > 2 && (inner[0] == '\'' || inner[0] == '"');
-      out.emplace_back(quoted ? inner.substr(1, inner.size() - 2) : inner);
-      path.remove_prefix(end + 1);
-    } else if (path[0] == '.') {
-      path.remove_prefix(1);
-      size_t end = std::min(path.find_first_of(".["), path.size());
-      if (end == 0) return {};
-      out.emplace_back(path.substr(0, end));
-      path.remove_prefix(end);
-    } else {
-      return {};
-    }
-  }
-  return out;
-}
-
-const json::value* at(const json::value& whole, const std::vector<std::string>& steps) {
-  const json::value* v = &whole;
-  for (const std::string& step : steps) {
-    if (!v || !v->is_array()) {
-      v = member(v, step);
-      continue;
-    }
-    size_t i = 0;
-    auto [end, error] = std::from_chars(step.data(), step.data() + step.size(), i);
-    bool whole_number = error == std::errc() && end == step.data() + step.size();
-    v = whole_number && i < v->as_array().size() ? &v->as_array()[i] : nullptr;
-  }
-  return v;
-}
-
 Result<Test> path_test(std::string text, const std::string& original) {
-  std::string value;
-  bool any = true;
-  size_t close = !text.empty() && text[0] == '{' ? text.find('}') : std::string::npos;
-  size_t equals = text.find('=', close == std::string::npos ? 0 : close);
-  if (equals != std::string::npos) {
-    any = false;
-    value = text.substr(equals + 1);
-    text.resize(equals);
-  }
-  if (close != std::string::npos) text = text.substr(1, close - 1);
-  std::vector<std::string> steps = steps_of(text);
-  if (steps.empty()) return misuse(original);
-  return Test([steps, value, any](const Object& object) {
+  // The value follows the first "=" outside brackets, in which filters have their own.
+  size_t end = 0;
+  for (int depth = 0; end < text.size() && (depth > 0 || text[end] != '='); ++end)
+    depth += text[end] == '[' ? 1 : text[end] == ']' ? -1 : 0;
+  std::optional<std::string> value;
+  if (end < text.size()) value = text.substr(end + 1);
+  text.resize(end);
+  if (text.starts_with('{') && text.ends_with('}')) text = text.substr(1, text.size() - 2);
+  auto path = jsonpath::Path::parse(text);
+  if (text.empty() || !path) return misuse(original);
+  return Test([path = *std::move(path), value](const Object& object) {
     if (!object) return false;
     json::value whole = codec::to_value(object.kind(), object.bytes());
-    const json::value* v = at(whole, steps);
-    return v && (any || value_text(*v) == value);
+    auto found = path.select(whole);
+    return found && !found->empty() && std::ranges::all_of(*found, [&](const json::value* v) {
+             return !value || value_text(*v) == *value;
+           });
   });
 }
 

@@ -38,7 +38,8 @@ TEST(Condition, OfAnObject) {
   EXPECT_TRUE(holds("jsonpath={.metadata.labels['a.b/c']}=x", p));
   EXPECT_TRUE(holds("jsonpath={.status.conditions[1].type}=Bad", p));
   EXPECT_FALSE(holds("jsonpath={.status.conditions[7].type}=Bad", p));
-  EXPECT_FALSE(holds("jsonpath={.status.conditions[-1].type}", p));
+  EXPECT_TRUE(holds("jsonpath={.status.conditions[-1].type}=Bad", p));
+  EXPECT_TRUE(holds(R"(jsonpath={.status.conditions[?(@.type=="Bad")].status}=False)", p));
   EXPECT_TRUE(holds("create", p));
   EXPECT_FALSE(holds("delete", p));
 }
@@ -53,7 +54,7 @@ TEST(Condition, OfWhatIsNotThere) {
 
 TEST(Condition, IsRefused) {
   for (const char* bad : {"", "Ready", "condition=", "condition=Ready=", "jsonpath=", "jsonpath={}",
-                          "jsonpath=status", "jsonpath=.a[0", "jsonpath=.a..b", "deleted"}) {
+                          "jsonpath=status", "jsonpath=.a[0", "jsonpath=.a...b", "deleted"}) {
     auto test = parse_condition(bad);
     ASSERT_FALSE(test) << bad;
     EXPECT_EQ(test.error().code, Code::kBadRequest);

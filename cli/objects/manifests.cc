@@ -4,16 +4,20 @@
 #include <array>
 #include <boost/json/serialize.hpp>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/versions/convert.h"
+#include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli {
 namespace {
@@ -185,6 +189,33 @@ Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* v
   if (out && out->empty())
     return Error(Code::kNotFound, std::string("no objects passed to ") + verb);
   return out;
+}
+
+void add_dry_run_option(Options* options) {
+  options
+      ->flag("dry-run",
+             "Check everything, change nothing; client: only check the manifests' fields, without "
+             "a cluster")
+      .value = "client|server";
+}
+
+bool is_client_dry_run(const Invocation& call) {
+  return call.options.text("dry-run") == "client";
+}
+
+Status check_manifests(const std::vector<Manifest>& manifests) {
+  std::string report;
+  for (const Manifest& m : manifests) {
+    std::vector<codec::Problem> problems;
+    if (auto bytes = codec::from_value(*m.key.kind, m.value, &problems); !bytes)
+      problems.push_back({bytes.error().message, ""});
+    for (const codec::Problem& p : problems)
+      report.append("\n  ").append(printable(m.source + ": " + p.message + did_you_mean(p.hint)));
+    if (problems.empty())
+      std::printf("%s checked (dry run)\n", display_name(*m.key.kind, m.key.name).c_str());
+  }
+  if (report.empty()) return {};
+  return Error(Code::kInvalid, "the manifests are invalid:" + report);
 }
 
 }  // namespace kubus::cli

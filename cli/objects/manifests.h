@@ -36,4 +36,11 @@ void add_manifest_options(Options* options);
 // none.
 Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names);
 
+// --dry-run, which the server runs, and --dry-run=client.
+void add_dry_run_option(Options* options);
+bool is_client_dry_run(const Invocation& call);
+// Checks the names and types of all fields without a cluster, and prints a line for each manifest.
+// kInvalid lists the problems.
+Status check_manifests(const std::vector<Manifest>& manifests);
+
 }  // namespace kubus::cli

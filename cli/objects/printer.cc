@@ -5,6 +5,7 @@
 #include <cctype>
 #include <cstdio>
 #include <iostream>
+#include <map>
 
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
@@ -48,12 +49,93 @@ std::string heading(std::string name) {
   return name;
 }
 
-void print_table(const schema::KindInfo& kind, const std::vector<Object>& objects, bool wide,
-                 bool with_ns, int64_t now) {
-  std::vector<std::vector<std::string>> rows(1);
-  if (with_ns) rows[0].push_back("NAMESPACE");
-  for (const auto& c : kind.columns) {
-    if (wide || c.priority == 0) rows[0].push_back(heading(c.name));
+size_t width_of(const std::string& text) {
+  return static_cast<size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
+}
+
+// Widens `widths` as needed.
+std::string aligned(std::vector<std::vector<std::string>> rows, std::vector<size_t>* widths) {
+  for (auto& row : rows) {
+    for (std::string& cell : row) cell = printable(cell);
+    widths->resize(std::max(widths->size(), row.size()));
+    for (size_t i = 0; i < row.size(); ++i) (*widths)[i] = std::max((*widths)[i], width_of(row[i]));
+  }
+  std::string out;
+  for (const auto& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) {
+      out += row[i];
+      if (i + 1 < row.size()) out.append((*widths)[i] - width_of(row[i]) + 3, ' ');
+    }
+    out += '\n';
+  }
+  return out;
+}
+
+}  // namespace
+
+void add_output_option(Options* options) {
+  options->text("output,o", "FORMAT", "table, wide, yaml, json, name or jsonpath=TEMPLATE",
+                "table");
+}
+
+Result<ObjectPrinter> ObjectPrinter::create(const std::string& format, Columns columns) {
+  static const std::map<std::string, Output> kFormats = {
+      {"", Output::kTable},    {"table", Output::kTable}, {"wide", Output::kWide},
+      {"yaml", Output::kYaml}, {"json", Output::kJson},   {"name", Output::kName}};
+  constexpr std::string_view kJsonPath = "jsonpath=";
+  ObjectPrinter out(Output::kJsonPath, columns);
+  if (auto known = kFormats.find(format); known != kFormats.end()) {
+    out.format_ = known->second;
+    return out;
+  }
+  if (!format.starts_with(kJsonPath) || format == kJsonPath) {
+    return Error(
+        Code::kBadRequest,
+        "-o must be table, wide, yaml, json, name or jsonpath=TEMPLATE, not \"" + format + "\"");
+  }
+  auto parsed = jsonpath::Template::parse(format.substr(kJsonPath.size()));
+  if (!parsed) return parsed.error();
+  out.template_ = *std::move(parsed);
+  return out;
+}
+
+Status ObjectPrinter::print(const std::vector<Object>& objects, bool single, int64_t now) {
+  bool again = std::exchange(printed_, true);
+  if (format_ == Output::kYaml) {
+    std::cout << (again ? "---\n" : "") << codec::to_yaml(document(objects, single));
+  } else if (format_ == Output::kJson) {
+    std::cout << pretty_json(document(objects, single)) << "\n";
+  } else if (format_ == Output::kJsonPath) {
+    auto text = template_.render(document(objects, single));
+    if (!text) return text.error();
+    std::cout << *text;
+  } else if (format_ == Output::kName) {
+    for (const Object& o : objects) std::cout << display_name(o.kind(), o.name()) << "\n";
+  } else {
+    for (auto first = objects.begin(); first != objects.end();) {
+      auto end = std::find_if(first, objects.end(),
+                              [&](const Object& o) { return &o.kind() != &first->kind(); });
+      print_rows(first->kind(), {first, end}, now);
+      first = end;
+    }
+  }
+  return {};
+}
+
+void ObjectPrinter::print_rows(const schema::KindInfo& kind, std::span<const Object> objects,
+                               int64_t now) {
+  bool with_ns = columns_.with_namespace && kind.namespaced;
+  auto shown = [&](const schema::Column& c) { return format_ == Output::kWide || c.priority == 0; };
+  std::vector<std::vector<std::string>> rows;
+  if (table_kind_ != &kind) {
+    if (std::exchange(table_kind_, &kind) != nullptr) std::cout << "\n";
+    widths_.clear();
+    std::vector<std::string>& head = rows.emplace_back();
+    if (with_ns) head.emplace_back("NAMESPACE");
+    for (const schema::Column& c : kind.columns) {
+      if (shown(c)) head.push_back(heading(c.name));
+    }
   }
   table::RowBuilder builder(now);
   for (const Object& o : objects) {
@@ -61,66 +143,22 @@ void print_table(const schema::KindInfo& kind, const std::vector<Object>& object
     std::vector<std::string>& row = rows.emplace_back();
     if (with_ns) row.emplace_back(o.ns());
     for (size_t i = 0; i < cells.size() && i < kind.columns.size(); ++i) {
-      if (wide || kind.columns[i].priority == 0) row.push_back(cell_text(cells[i]));
+      if (!shown(kind.columns[i])) continue;
+      bool prefixed = columns_.with_kind && kind.columns[i].name == "Name";
+      row.push_back(prefixed ? display_name(kind, o.name()) : cell_text(cells[i]));
     }
   }
-  std::cout << align(rows);
-}
-
-size_t width_of(const std::string& text) {
-  return static_cast<size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
-}  // namespace
-
-void add_output_option(Options* options) {
-  options->text("output,o", "FORMAT", "table, wide, yaml, json or name", "table");
-}
-
-Result<Output> output_of(const Invocation& call) {
-  std::string o = call.options.text("output");
-  if (o == "table" || o.empty()) return Output::kTable;
-  if (o == "wide") return Output::kWide;
-  if (o == "yaml") return Output::kYaml;
-  if (o == "json") return Output::kJson;
-  if (o == "name") return Output::kName;
-  return Error(Code::kBadRequest, "-o must be table, wide, yaml, json or name, not \"" + o + "\"");
+  std::cout << aligned(std::move(rows), &widths_);
 }
 
 void print_objects(const schema::KindInfo& kind, const std::vector<Object>& objects, Output output,
                    bool with_ns, int64_t now) {
-  if (output != Output::kName)
-    return print_table(kind, objects, output == Output::kWide, with_ns, now);
-  for (const Object& o : objects) std::cout << display_name(kind, o.name()) << "\n";
-}
-
-bool is_document(Output output) {
-  return output == Output::kYaml || output == Output::kJson;
-}
-
-void print_document(const std::vector<Object>& objects, Output output, bool single) {
-  json::value whole = document(objects, single);
-  std::cout << (output == Output::kYaml ? codec::to_yaml(whole) : pretty_json(whole) + "\n");
+  ObjectPrinter(output, {.with_namespace = with_ns}).print_rows(kind, objects, now);
 }
 
 std::string align(const std::vector<std::vector<std::string>>& rows) {
-  std::vector<std::vector<std::string>> shown = rows;
   std::vector<size_t> widths;
-  for (auto& row : shown) {
-    for (std::string& cell : row) cell = printable(cell);
-    widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
-  }
-  std::string out;
-  for (const auto& row : shown) {
-    for (size_t i = 0; i < row.size(); ++i) {
-      out += row[i];
-      if (i + 1 < row.size()) out.append(widths[i] - width_of(row[i]) + 3, ' ');
-    }
-    out += '\n';
-  }
-  return out;
+  return aligned(rows, &widths);
 }
 
 }  // namespace kubus::cli

@@ -1,7 +1,9 @@
 #include "cli/objects/resources.h"
 
 #include <algorithm>
+#include <tuple>
 
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 
@@ -20,15 +22,32 @@ bool names_component_status(const std::string& word) {
          std::count(kind.short_names.begin(), kind.short_names.end(), text) > 0;
 }
 
+// Returns the kinds of a category such as "all", in kubectl's order.
+std::vector<const schema::KindInfo*> kinds_in(const std::string& category,
+                                              const schema::Registry& kinds) {
+  std::vector<const schema::KindInfo*> out = kinds.kinds();
+  std::erase_if(out, [&](const schema::KindInfo* k) {
+    return !k->stored || std::ranges::count(k->categories, category) == 0;
+  });
+  std::ranges::sort(out, {}, [](const auto* k) { return std::tie(k->group, k->resource); });
+  return out;
+}
+
 }  // namespace
 
 Result<const schema::KindInfo*> kind_named(const std::string& word, const schema::Registry& kinds) {
   if (const schema::KindInfo* kind = kinds.by_user_word(word)) return kind;
   if (names_component_status(word)) return &component_status();
   std::string known = component_status().resource;
+  std::vector<std::string> words;
   for (const schema::KindInfo* k : kinds.kinds()) {
-    if (k->stored) known += ", " + k->resource;
+    if (!k->stored) continue;
+    known += ", " + k->resource;
+    words.insert(words.end(), {k->resource, k->singular});
+    words.insert(words.end(), k->short_names.begin(), k->short_names.end());
   }
+  if (std::string near = nearest_word(to_lower(word), words); !near.empty())
+    return Error(Code::kBadRequest, "there is no kind \"" + word + "\"" + did_you_mean(near));
   return Error(Code::kBadRequest, "there is no kind \"" + word + "\"; the kinds are " + known);
 }
 
@@ -65,10 +84,17 @@ Result<std::vector<Selection>> selections_of(const Invocation& call) {
     }
   } else {
     for (const std::string& word : split(call.words[0], ',')) {
+      auto category = kinds_in(word, call.kinds);
+      if (!category.empty() && call.words.size() > 1)
+        return Error(Code::kBadRequest, "\"" + word + "\" can't be combined with names");
+      for (const schema::KindInfo* kind : category)
+        out.push_back({kind, kind->namespaced ? ns : "", {}});
+      if (!category.empty()) continue;
       if (Status s = add(word); !s) return s.error();
       out.back().names.assign(call.words.begin() + 1, call.words.end());
     }
   }
+  if (out.empty()) return Error(Code::kBadRequest, "name a kind, as in `pods`");
   if (all && !out[0].names.empty())
     return Error(Code::kBadRequest, "--all-namespaces can't be combined with names");
   return out;

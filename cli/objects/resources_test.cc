@@ -15,5 +15,18 @@ TEST(KindNamed, FindsWhatCanBeRead) {
   EXPECT_NE(unknown.error().message.find("the kinds are componentstatuses, "), std::string::npos);
 }
 
+TEST(KindNamed, SuggestsASimilarKind) {
+  EXPECT_EQ(kind_named("Deploymnet", schema::builtin_registry()).error().message,
+            R"(there is no kind "Deploymnet"; did you mean "deployment"?)");
+}
+
+TEST(Selections, AllNamesTheKindsOfWorkloads) {
+  auto all = selections_of({{}, {"all"}, schema::builtin_registry()});
+  ASSERT_TRUE(all);
+  EXPECT_EQ(all->size(), 10u);
+  EXPECT_EQ(all->front().kind->resource, "pods");
+  EXPECT_FALSE(selections_of({{}, {"all", "web"}, schema::builtin_registry()}));
+}
+
 }  // namespace
 }  // namespace kubus::cli

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "cli/objects/resources.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
@@ -67,11 +68,11 @@ const Object* best_of(const std::vector<Object>& pods) {
 Result<PodName> pod_of(Session& session, const std::string& word, const std::string& ns) {
   size_t slash = word.find('/');
   const schema::KindInfo* pods = &schema::builtin_kind("", "pods");
-  const schema::KindInfo* kind = slash == std::string::npos
-                                     ? pods
-                                     : session.client().kinds().by_user_word(word.substr(0, slash));
+  auto named =
+      kind_named(slash == std::string::npos ? "pods" : word.substr(0, slash), session.kinds());
+  if (!named) return named.error();
+  const schema::KindInfo* kind = *named;
   std::string name = slash == std::string::npos ? word : word.substr(slash + 1);
-  if (!kind) return Error(Code::kBadRequest, "there is no kind \"" + word.substr(0, slash) + "\"");
   if (kind == pods) return PodName{ns, name};
   auto owner = session.get({kind, ns, name});
   if (!owner) return owner.error();

@@ -9,7 +9,7 @@ namespace {
 void declare(Options* options) {
   add_manifest_options(options);
   options->flag("force-conflicts", "Take over fields that other managers own");
-  options->flag("dry-run", "Check everything, change nothing");
+  add_dry_run_option(options);
   options->text("field-manager", "NAME", "Owner of the applied fields", "kubus");
 }
 
@@ -17,6 +17,7 @@ void declare(Options* options) {
 Status run(const Invocation& call) {
   auto manifests = manifests_of(call, "apply", Names::kRequired);
   if (!manifests) return manifests.error();
+  if (is_client_dry_run(call)) return check_manifests(*manifests);
   auto session = open_session(call);
   if (!session) return session.error();
   ApplyOptions options{.field_manager = call.options.text("field-manager"),

@@ -1,12 +1,17 @@
+#include <fmt/format.h>
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
+#include <map>
 
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
+#include "cli/output/style.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/inquiry/event_text.h"
+#include "schemas/lib/base/printable.h"
 #include "services/common/inquiry/object_history.h"
+#include "services/common/inquiry/people.h"
 
 namespace kubus::cli::verb_blame {
 namespace {
@@ -26,14 +31,36 @@ std::string why(const kit::EventView& e) {
   return out;
 }
 
-void print_table(const std::vector<FieldOrigin>& origins) {
+void print_table(const std::vector<FieldOrigin>& origins, int64_t now_ns) {
   std::vector<std::vector<std::string>> rows = {
       {"REVISION", "TIME", "BY", "BECAUSE OF", "FIELD", "VALUE"}};
   for (const auto& [path, value, e] : origins) {
-    rows.push_back({std::to_string(e.revision().value()), time_text(e), actor_of(e), why(e), path,
-                    json::serialize(value)});
+    rows.push_back({std::to_string(e.revision().value()), short_time(e->time(), now_ns),
+                    author_name(e), why(e), path, json::serialize(value)});
   }
-  std::printf("%s", align(rows).c_str());
+  std::string table = align(rows);
+  size_t width = TextStyle::of_standard_output().width;
+  auto fits = [&](const std::string& line) { return width == 0 || columns_of(line) <= width; };
+  if (std::ranges::all_of(split(table, '\n'), fits)) return void(std::printf("%s", table.c_str()));
+  // Too wide for the terminal: each change gets a heading, with its fields below it.
+  std::map<uint64_t, std::vector<const FieldOrigin*>> by_revision;
+  for (const FieldOrigin& origin : origins)
+    by_revision[origin.event->revision()].push_back(&origin);
+  for (const auto& [revision, fields] : by_revision) {
+    const kit::EventView& e = fields.front()->event;
+    std::string head = fmt::format("{:>6}  {}  {}{}{}", revision, short_time(e->time(), now_ns),
+                                   author_name(e), why(e).empty() ? "" : "  because of ", why(e));
+    std::printf("%s\n", shortened(head, width).c_str());
+    for (const FieldOrigin* f : fields) {
+      std::string path = fmt::format("        {}:", printable(f->path));
+      std::string value = printable(json::serialize(f->value)),
+                  line = fmt::format("{} {}", path, value);
+      if (!fits(line))
+        line = fmt::format("{}\n{}", shortened(path, width),
+                           shortened(fmt::format("          {}", value), width));
+      std::printf("%s\n", line.c_str());
+    }
+  }
 }
 
 Status run(const Invocation& call) {
@@ -52,7 +79,7 @@ Status run(const Invocation& call) {
       origins_of(**session, *key, at->revision, call.options.text("field"), &notes.lines);
   if (!origins) return origins.error();
   if (output == "table") {
-    print_table(*origins);
+    print_table(*origins, (*session)->host().ports().clock.wall_ns());
     return {};
   }
   for (const FieldOrigin& origin : *origins)

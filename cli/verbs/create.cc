@@ -10,7 +10,7 @@ namespace {
 
 void declare(Options* options) {
   add_manifest_options(options);
-  options->flag("dry-run", "Check everything, change nothing");
+  add_dry_run_option(options);
 }
 
 // Returns the name of the new object, which the server may have generated.
@@ -29,6 +29,7 @@ Result<std::string> create(Session& session, const Manifest& m, bool dry_run) {
 Status run(const Invocation& call) {
   auto manifests = manifests_of(call, "create", Names::kMayBeGenerated);
   if (!manifests) return manifests.error();
+  if (is_client_dry_run(call)) return check_manifests(*manifests);
   auto session = open_session(call);
   if (!session) return session.error();
   bool dry_run = call.options.flag("dry-run");

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "bus/nats/nats_bus.h"
 #include "cli/command/session.h"
 #include "cli/objects/resources.h"
 #include "cli/output/payload.h"
@@ -81,6 +82,9 @@ Status decode_live(const Invocation& call, PayloadReader* reader, std::optional<
   if (!subject.starts_with(prefix.substr(0, prefix.find('.') + 1))) subject = prefix + subject;
   int64_t left = call.options.number("count");
   bool ended = false;
+  auto refused = std::make_shared<bool>(false);
+  if (auto* nats = dynamic_cast<bus::NatsBus*>(&(*session)->host().ports().bus))
+    nats->on_refusal([refused](const std::string&) { *refused = true; });
   auto subscription = (*session)->host().ports().bus.subscribe(
       bus::Pattern::given(subject), [&](const bus::Message& m) {
         if (ended) return;
@@ -96,8 +100,11 @@ Status decode_live(const Invocation& call, PayloadReader* reader, std::optional<
         std::fflush(stdout);
         ended = std::ferror(stdout) != 0 || (left > 0 && --left == 0);
       });
-  (*session)->run_until([&] { return ended; });
-  return {};
+  (*session)->run_until([&] { return ended || *refused; });
+  if (!*refused) return {};
+  return Error(Code::kForbidden, "the bus refused the subscription to " + subject +
+                                     ", which includes subjects that you may not read; try "
+                                     "'event.>', 'head.>' or 'heartbeat.>'");
 }
 
 Status run(const Invocation& call) {

@@ -5,7 +5,7 @@
 
 #include "cli/history/arguments.h"
 #include "cli/output/safe_output.h"
-#include "cli/output/terminal.h"
+#include "cli/output/style.h"
 #include "services/common/inquiry/difference.h"
 
 namespace kubus::cli::verb_diff {
@@ -58,7 +58,7 @@ Status run(const Invocation& call) {
   std::string output = call.options.text("output"), color = call.options.text("color");
   if (output != "diff" && output != "json" && output != "name")
     return Error(Code::kBadRequest, "-o must be diff, json or name");
-  bool colored = color == "always" || (color == "auto" && Terminal::is_terminal(STDOUT_FILENO));
+  bool colored = color == "always" || (color == "auto" && TextStyle::of_standard_output().color);
   auto comparison = comparison_of(call);
   if (!comparison) return comparison.error();
   auto session = open_session(call);

@@ -7,6 +7,7 @@
 #include "cli/history/event_printer.h"
 #include "cli/history/event_reader.h"
 #include "cli/objects/resources.h"
+#include "services/common/inquiry/people.h"
 
 namespace kubus::cli::verb_events {
 namespace {
@@ -20,6 +21,7 @@ void declare(Options* options) {
   options->list("actor", "NAME", "Only changes by this component, user or service account");
   options->list("path", "PATH", "Only changes of this field or fields in it, as in spec.template");
   options->list("only", "WHAT", "created, deleted, spec or status; a,b means either");
+  add_people_options(options);
   options->flag("follow,f", "Also print new events, without a gap, until Ctrl-C");
   options->text(
       "since", "POINT",
@@ -27,8 +29,7 @@ void declare(Options* options) {
       "only new ones)");
   options->text("until", "POINT", "Only events up to this revision or time");
   options->text("output,o", "FORMAT",
-                "diff (a line and its changes), line, json or cloudevents (an object per line)",
-                "diff");
+                "diff (for people), line, json or cloudevents (an object per line)", "diff");
 }
 
 Words words_of(const Invocation& call, const char* option) {
@@ -85,9 +86,32 @@ Result<EventSpan> span_of(Session& session, const Invocation& call, const bus::L
                       &notes.lines);
 }
 
+// Routine events are folded unless the arguments ask for them.
+bool is_folded(const Invocation& call, const kit::EventFilter& filter,
+               const kit::EventView& event) {
+  if (call.options.flag("routine") || !filter.changed.empty()) return false;
+  switch (routine_of(event)) {
+    case Routine::kNone:
+      return false;
+    case Routine::kStatus:
+      return std::ranges::count(filter.only, kit::EventFilter::Only::kStatus) == 0;
+    default:  // Leases and Events
+      return filter.kinds.empty();
+  }
+}
+
+Status check_paths(const Invocation& call, const std::vector<kit::EventFilter>& filters) {
+  kit::EventFilter all = filters.front();
+  for (const kit::EventFilter& f : filters)
+    all.kinds.insert(all.kinds.end(), f.kinds.begin(), f.kinds.end());
+  Status s = all.check_paths(call.kinds);
+  return s ? s : Error(Code::kBadRequest, "--path: " + s.error().message);
+}
+
 Status run(const Invocation& call) {
   auto filters = filters_of(call);
   if (!filters) return filters.error();
+  if (Status s = check_paths(call, *filters); !s) return s;
   auto output = EventPrinter::output_of(call.options.text("output"));
   if (!output) return output.error();
   bool follow = call.options.flag("follow");
@@ -95,18 +119,22 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "-f can't be combined with --until");
   auto session = open_session(call);
   if (!session) return session.error();
-  bus::LaneId lane = filters->size() == 1 ? filters->front().lane() : bus::LaneId{};
-  auto span = span_of(**session, call, lane);
+  auto lane = lane_for(**session, call, *filters);
+  if (!lane) return lane.error();
+  auto span = span_of(**session, call, *lane);
   if (!span) return span.error();
-  EventPrinter printer(**session, *output);
-  EventReader reader(**session, lane, span->after, span->to, follow);
+  EventPrinter printer(**session, *output, call.options.text("namespace"));
+  EventReader reader(**session, *lane, span->after, span->to, follow);
   for (;;) {
     auto event = reader.next();
     if (!event) return event.error();
-    if (!*event) return {};
-    bool wanted = std::any_of(filters->begin(), filters->end(),
-                              [&](const kit::EventFilter& f) { return f.matches(**event); });
-    if (!wanted) continue;
+    if (!*event) return printer.finish(), Status();
+    auto filter = std::ranges::find_if(*filters, [&](const auto& f) { return f.matches(**event); });
+    if (filter == filters->end() || (call.options.flag("people") && !by_person(**event))) continue;
+    if (*output == EventPrinter::Output::kDiff && is_folded(call, *filter, **event)) {
+      printer.fold(**event);
+      continue;
+    }
     Status printed = printer.print(**event);
     if ((*session)->interrupted()) return {};
     if (!printed) return printed;
@@ -120,7 +148,12 @@ extern const Verb kVerb{
     .group = VerbGroup::kHistory,
     .summary = "Show changes of the cluster, past and live",
     .usage = {"events [KIND[,KIND] [NAME…]] [options]", "events KIND/NAME… [options]"},
-    .examples = {{"kubus events -f", "everything from now on"},
+    .details =
+        "The default output folds routine changes into a count, unless `--routine`, `--path`, "
+        "`--only status` or the kind (Leases, Events) asks for them. The other formats have every "
+        "event.",
+    .examples = {{"kubus events --people --since 1h", "who changed what"},
+                 {"kubus events -f", "everything from now on"},
                  {"kubus events pods,nodes -A -f --since 10m",
                   "the last ten minutes and new events"},
                  {"kubus events deployments --only spec"},

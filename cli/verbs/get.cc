@@ -1,5 +1,7 @@
+#include <algorithm>
 #include <cstdio>
 
+#include "bus/kit/informer.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "services/common/inquiry/object_reads.h"
@@ -14,40 +16,85 @@ void declare(Options* options) {
   add_selector_options(options);
   add_output_option(options);
   add_at_option(options);
+  options->flag("watch,w", "Also print each object when it changes, until Ctrl-C");
+}
+
+Result<std::vector<Object>> read_all(Session& session, const Invocation& call,
+                                     const std::vector<Selection>& selections, Revision at) {
+  std::vector<Object> out;
+  for (const Selection& s : selections) {
+    auto objects = read_objects(session, s, call.options.text("selector"),
+                                call.options.text("field-selector"), at);
+    if (!objects) return objects.error();
+    out.insert(out.end(), objects->begin(), objects->end());
+  }
+  return out;
+}
+
+// Prints the objects, and then each one that changes or is deleted.
+Status watch(Session& session, const Invocation& call, const Selection& s, ObjectPrinter& printer) {
+  kit::InformerOptions options;
+  options.kind = s.kind;
+  options.ns = s.ns;
+  if (s.names.empty()) {
+    options.label_selector = call.options.text("selector");
+    options.field_selector = call.options.text("field-selector");
+  }
+  kit::Informer informer(session.host().ports(), session.client(), std::move(options));
+  Status status;
+  bool listed = false;
+  auto print = [&](std::vector<Object> objects) {
+    std::erase_if(objects, [&](const Object& o) {
+      return !s.names.empty() && std::ranges::count(s.names, o.name()) == 0;
+    });
+    int64_t now = session.now_ns() / kNanosPerSecond;
+    if (printer.is_table()) status = printer.print(objects, false, now);
+    for (size_t i = 0; !printer.is_table() && status && i < objects.size(); ++i)
+      status = printer.print({objects[i]}, true, now);
+    std::fflush(stdout);
+  };
+  informer.on_synced([&] {
+    if (std::exchange(listed, true)) return;
+    std::vector<Object> objects;
+    for (const auto& [key, object] : informer.all()) objects.push_back(object);
+    print(std::move(objects));
+  });
+  informer.on_change([&](const kit::Informer::Change& change) {
+    if (!listed || !status) return;
+    auto last = !change.now && change.event != nullptr ? change.event->object() : std::nullopt;
+    print({change.now ? change.now : last.value_or(change.before)});
+  });
+  informer.start();
+  session.run_until([&] { return !status || std::ferror(stdout) != 0; });
+  return status;
 }
 
 Status run(const Invocation& call) {
-  auto output = output_of(call);
-  if (!output) return output.error();
   auto selections = selections_of(call);
   if (!selections) return selections.error();
+  const Selection& first = selections->front();
+  bool all_namespaces = call.options.flag("all-namespaces"), follow = call.options.flag("watch");
+  bool has_category = first.names.empty() && selections->size() > split(call.words[0], ',').size();
+  auto printer = ObjectPrinter::create(call.options.text("output"), {all_namespaces, has_category});
+  if (!printer) return printer.error();
+  if (follow && (selections->size() > 1 || !first.kind->stored))
+    return Error(Code::kBadRequest, "-w follows one kind; `kubus events -f` follows several");
+  if (follow && (call.options.has("at") || call.options.has("file")))
+    return Error(Code::kBadRequest, "-w can't be combined with --at or --file; use `kubus replay`");
   auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();
-  bool all_namespaces = call.options.flag("all-namespaces");
-  std::vector<Object> document;
-  size_t printed = 0;
-  for (const Selection& s : *selections) {
-    auto objects = read_objects(**session, s, call.options.text("selector"),
-                                call.options.text("field-selector"), at->revision);
-    if (!objects) return objects.error();
-    bool as_table = *output == Output::kTable || *output == Output::kWide;
-    if (objects->empty() && as_table) continue;
-    if (printed++ && as_table) std::printf("\n");
-    if (is_document(*output)) {
-      document.insert(document.end(), objects->begin(), objects->end());
-    } else {
-      print_objects(*s.kind, *objects, *output, all_namespaces && s.kind->namespaced,
-                    at->time_ns / kNanosPerSecond);
-    }
+  // Also with -w: an informer would retry a refused request for ever.
+  auto objects = read_all(**session, call, *selections, at->revision);
+  if (!objects) return objects.error();
+  if (follow) return watch(**session, call, first, *printer);
+  if (objects->empty() && printer->is_table()) {
+    std::string in = all_namespaces ? "" : " in namespace " + call.options.text("namespace");
+    std::fprintf(stderr, "nothing found%s\n", in.c_str());
   }
-  bool single = selections->size() == 1 && selections->front().names.size() == 1;
-  if (is_document(*output)) print_document(document, *output, single);
-  if (printed > 0) return {};
-  std::string in = all_namespaces ? "" : " in namespace " + call.options.text("namespace");
-  std::fprintf(stderr, "nothing found%s\n", in.c_str());
-  return {};
+  bool single = selections->size() == 1 && first.names.size() == 1;
+  return printer->print(*objects, single, at->time_ns / kNanosPerSecond);
 }
 
 }  // namespace
@@ -59,6 +106,9 @@ extern const Verb kVerb{
     .usage = {"get KIND[,KIND] [NAME…] [options]", "get KIND/NAME… [options]"},
     .examples = {{"kubus get pods -o wide"},
                  {"kubus get pods,services -A -l app=web"},
+                 {"kubus get all -n shop", "workloads and Services"},
+                 {"kubus get pods -w"},
+                 {"kubus get pods -o jsonpath='{.items[*].status.podIP}'"},
                  {"kubus get pod/web -o yaml --at -10m", "ten minutes ago"},
                  {"kubus get configmaps --at 1200", "at revision 1200"}},
     .declare = declare,

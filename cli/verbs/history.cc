@@ -1,65 +1,113 @@
+#include <fmt/format.h>
 #include <boost/json.hpp>
 #include <cstdio>
+#include <set>
+#include <span>
 #include <vector>
 
 #include "cli/command/session.h"
 #include "cli/history/arguments.h"
+#include "cli/history/change_text.h"
+#include "cli/output/safe_output.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/fields.h"
 #include "services/common/inquiry/object_history.h"
+#include "services/common/inquiry/people.h"
 
 namespace kubus::cli::verb_history {
 namespace {
 
 void declare(Options* options) {
   add_namespace_options(options);
-  options->number("limit", "N", "Only the newest N versions; 0: all", 0).range(0, UINT32_MAX);
+  options->number("limit", "N", "Only the newest N versions, not counting folded ones; 0: all", 0)
+      .range(0, UINT32_MAX);
   options->text("since", "POINT", "Only versions after this revision or time, or of the last 10m");
+  add_people_options(options);
   options->text("output,o", "FORMAT",
                 "diff (changes and causes), line, or json (an object per line)", "diff");
 }
 
-// Prints the origin of the request, its causes and its changes.
-void print_details(const kit::EventView& e, const kit::EventView* before,
-                   const std::map<uint64_t, std::string>& causes) {
-  if (e->source() && e->source()->size() > 0)
-    std::printf("        from %s\n", printable(e->source()->str()).c_str());
-  for (uint64_t cause : causes_of(e)) {
-    auto line = causes.find(cause);
-    std::printf("        because of %llu: %s\n", static_cast<unsigned long long>(cause),
-                line == causes.end() ? "(compacted)" : line->second.c_str());
-  }
-  if (before == nullptr) return;
-  if ((*before)->type() == wire::EventType::Deleted) {
-    std::printf("        a new object; the previous one was deleted at revision %llu\n",
-                static_cast<unsigned long long>(before->revision().value()));
-    return;
-  }
-  auto was = before->object(), is = e.object();
-  if (e->type() != wire::EventType::Modified) return;
-  if (was && is) std::printf("%s", difference(*was, *is).c_str());
-  if (is && is_pruned(*before)) std::printf("        (the previous values were pruned)\n");
+bool is_selected(const Invocation& call, const kit::EventView& event) {
+  return !call.options.flag("people") || by_person(event);
 }
 
-Status print(Session& session, const Events& oldest_first, size_t from, const std::string& output) {
-  std::map<uint64_t, std::string> causes;
-  if (output == "diff") {
-    auto lines = cause_lines(session, oldest_first);
-    if (!lines) return lines.error();
-    causes = *std::move(lines);
+bool is_folded(const Invocation& call, const kit::EventView& event) {
+  Routine routine = routine_of(event);
+  return call.options.text("output") == "diff" && !call.options.flag("routine") &&
+         routine != Routine::kNone && routine != Routine::kEventObject;
+}
+
+// Reads back until --limit versions will be shown.
+Result<ObjectHistory> read_history(Session& session, const Invocation& call, const ObjectKey& key,
+                                   Revision after) {
+  constexpr uint64_t kGrowth = 8;
+  auto limit = static_cast<uint32_t>(call.options.number("limit"));
+  for (uint64_t count = limit;; count *= kGrowth) {
+    VersionRange range;
+    range.limit = count < UINT32_MAX ? static_cast<uint32_t>(count) : 0;
+    range.after = after;
+    auto history = history_of(session, key, range);
+    if (!history || limit == 0) return history;
+    size_t start = history->events.size(), shown = 0;
+    while (start > history->first && shown < limit) {
+      const kit::EventView& event = history->events[--start];
+      shown += is_selected(call, event) && !is_folded(call, event) ? 1 : 0;
+    }
+    bool complete = range.limit == 0 || history->events.size() - history->first < count;
+    history->first = start;
+    if (shown == limit || complete) return history;
   }
-  for (size_t i = from; i < oldest_first.size(); ++i) {
-    const kit::EventView& e = oldest_first[i];
-    if (output == "json") {
-      std::printf("%s\n", boost::json::serialize(event_json(e, true)).c_str());
+}
+
+// Returns a sentence about each readable cause of the shown versions.
+Result<std::map<uint64_t, std::string>> cause_sentences(Session& session, const Invocation& call,
+                                                        const ObjectHistory& history) {
+  std::set<uint64_t> causes;
+  for (const kit::EventView& event : std::span(history.events).subspan(history.first)) {
+    if (!is_selected(call, event) || is_folded(call, event)) continue;
+    for (uint64_t cause : causes_of(event)) causes.insert(cause);
+  }
+  auto found = trace(session, {causes.begin(), causes.end()}, {});
+  if (!found) return found.error();
+  std::map<uint64_t, std::string> out;
+  for (const kit::EventView& event : *found)
+    out[event->revision()] = sentence_of(event, call.options.text("namespace"));
+  return out;
+}
+
+std::string remark_of(const kit::EventView& event) {
+  if (std::string trigger = trigger_of(event); !trigger.empty()) return "because of " + trigger;
+  return text_of(event->source()).empty() ? "" : "from " + printable(text_of(event->source()));
+}
+
+Status print_text(Session& session, const Invocation& call, const ObjectHistory& history) {
+  auto causes = cause_sentences(session, call, history);
+  if (!causes) return causes.error();
+  ChangeText text(TextStyle::of_standard_output(), call.options.text("namespace"));
+  int64_t now = session.host().ports().clock.wall_ns();
+  for (size_t i = history.first; i < history.events.size(); ++i) {
+    const kit::EventView& event = history.events[i];
+    if (!is_selected(call, event)) continue;
+    if (is_folded(call, event)) {
+      text.fold(event);
       continue;
     }
-    bool details = output == "diff";  // they describe the causes
-    std::printf("%s\n", event_line(e, !details || causes_of(e).empty()).c_str());
-    if (details) print_details(e, i > 0 ? &oldest_first[i - 1] : nullptr, causes);
+    std::string out = text.headline(event, now, remark_of(event));
+    for (uint64_t cause : causes_of(event)) {
+      auto known = causes->find(cause);
+      out += text.note(fmt::format("because of {}{}", cause,
+                                   known == causes->end() ? "" : ": " + known->second));
+    }
+    const kit::EventView* before = i > 0 ? &history.events[i - 1] : nullptr;
+    if (before != nullptr && (*before)->type() == wire::EventType::Deleted) {
+      out += text.note(fmt::format("a new object; the previous one was deleted at revision {}",
+                                   (*before)->revision()));
+    }
+    out += text.changes(event, before != nullptr ? before->object().value_or(Object()) : Object());
+    write_unescaped(stdout, out);
   }
+  write_unescaped(stdout, text.take_summary());
   return {};
 }
 
@@ -73,12 +121,16 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto after = start_after(**session, "--since", call.options.text("since"));
   if (!after) return after.error();
-  VersionRange range;
-  range.limit = static_cast<uint32_t>(call.options.number("limit"));
-  range.after = *after;
-  auto history = history_of(**session, *key, range);
+  auto history = read_history(**session, call, *key, *after);
   if (!history) return history.error();
-  return print(**session, history->events, history->first, output);
+  if (output == "diff") return print_text(**session, call, *history);
+  for (const kit::EventView& event : std::span(history->events).subspan(history->first)) {
+    if (!is_selected(call, event)) continue;
+    std::string line =
+        output == "json" ? boost::json::serialize(event_json(event, true)) : event_line(event);
+    std::printf("%s\n", line.c_str());
+  }
+  return {};
 }
 
 }  // namespace
@@ -88,7 +140,8 @@ extern const Verb kVerb{
     .group = VerbGroup::kHistory,
     .summary = "Show every version of an object: who changed what, when and why",
     .usage = {"history KIND/NAME [options]"},
-    .examples = {{"kubus history pod/web"},
+    .examples = {{"kubus history pod/web --routine", "with every change of its status"},
+                 {"kubus history deployment/web --people"},
                  {"kubus history deployment/web -n shop --limit 5"},
                  {"kubus history deployment/web --since 10m"}},
     .declare = declare,

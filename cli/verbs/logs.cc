@@ -1,12 +1,23 @@
+#include <fmt/format.h>
+
+#include <cstdio>
+
+#include "cli/streams/pod_logs.h"
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/standard_stream.h"
+#include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::cli::verb_logs {
 namespace {
 
 void declare(Options* options) {
   options->text("namespace,n", "NAME", "Namespace", "default");
+  options->text("selector,l", "SELECTOR",
+                "The Pods with these labels; their last 10 lines unless --tail is given");
+  options->flag("prefix", "With -l: start each line with the names of Pod and container");
   options->flag("follow,f", "Print new lines until the container ends");
   options->flag("previous,p", "Logs of the container's previous run");
   options->text("container,c", "NAME", "Container; needed if the Pod has several");
@@ -35,14 +46,47 @@ Result<wire::ConnectT> connect_of(const Invocation& call, int64_t now_ns) {
   return out;
 }
 
+// Returns the container that kubectl chooses.
+std::string default_container(const Object& pod) {
+  if (auto named = pod.annotation("kubectl.kubernetes.io/default-container"))
+    return std::string(*named);
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  if (spec == nullptr || spec->containers() == nullptr || spec->containers()->size() == 0)
+    return "";
+  return string_of(spec->containers()->Get(0)->name());
+}
+
+Status print_selected(Session& session, const Invocation& call, wire::ConnectT connect) {
+  constexpr int64_t kSelectedTail = 10;
+  const std::string& ns = call.options.text("namespace");
+  auto pods =
+      session.list_all(schema::builtin_kind("", "pods"), ns, call.options.text("selector"), "");
+  if (!pods) return pods.error();
+  if (pods->items.empty()) std::fprintf(stderr, "nothing found in namespace %s\n", ns.c_str());
+  if (!call.options.given("tail")) connect.tail_lines = kSelectedTail;
+  std::vector<LogRequest> requests;
+  for (const Object& pod : pods->items) {
+    LogRequest& r = requests.emplace_back(LogRequest{{ns, std::string(pod.name())}, connect, ""});
+    if (r.connect.container.empty()) r.connect.container = default_container(pod);
+    if (call.options.flag("prefix"))
+      r.prefix = printable(fmt::format("[pod/{}/{}] ", pod.name(), r.connect.container));
+  }
+  return print_pod_logs(session, requests);
+}
+
 Status run(const Invocation& call) {
-  if (call.words.size() != 1)
+  bool selects = call.options.has("selector");
+  if (selects && !call.words.empty())
+    return Error(Code::kBadRequest, "-l can't be combined with a name");
+  if (!selects && call.options.flag("prefix")) return Error(Code::kBadRequest, "--prefix needs -l");
+  if (!selects && call.words.size() != 1)
     return Error(Code::kBadRequest, "name a Pod or its owner, as in `kubus logs deployment/web`");
   auto session = open_session(call);
   if (!session) return session.error();
   bus::Host& host = (*session)->host();
   auto connect = connect_of(call, host.ports().clock.wall_ns());
   if (!connect) return connect.error();
+  if (selects) return print_selected(**session, call, *std::move(connect));
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();
   auto ticket = ticket_for(**session, *pod, "log", *std::move(connect));
@@ -76,8 +120,9 @@ extern const Verb kVerb{
     .name = "logs",
     .group = VerbGroup::kContainers,
     .summary = "Print the logs of a container",
-    .usage = {"logs POD|KIND/NAME [options]"},
+    .usage = {"logs POD|KIND/NAME [options]", "logs -l SELECTOR [options]"},
     .examples = {{"kubus logs -f web"},
+                 {"kubus logs -f -l app=web --prefix"},
                  {"kubus logs --tail 20 --timestamps deployment/web"},
                  {"kubus logs --previous -c sidecar web"}},
     .declare = declare,

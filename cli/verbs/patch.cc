@@ -14,7 +14,7 @@ void declare(Options* options) {
   options->text("patch-file", "FILE", "File that contains the patch");
   options->text("type", "TYPE", "strategic, merge or json", "strategic");
   options->text("subresource", "NAME", "Patch this subresource, as in status");
-  options->flag("dry-run", "Check everything, change nothing");
+  options->flag("dry-run", "Check everything, change nothing").value = "client|server";
 }
 
 Result<std::string> patch_text(const Invocation& call) {

@@ -12,7 +12,7 @@
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
-#include "cli/output/terminal.h"
+#include "cli/output/style.h"
 
 namespace kubus::cli::verb_undo {
 namespace {
@@ -114,7 +114,7 @@ Status run(const Invocation& call) {
   Status sent = yes ? Status() : dry_run_undo(**session, &*plan);
   if (format == "text") {
     write_unescaped(stdout, undo_text(*plan, {.all = call.options.flag("all"),
-                                              .color = Terminal::is_terminal(STDOUT_FILENO),
+                                              .color = TextStyle::of_standard_output().color,
                                               .now_ns = (*session)->now_ns()}));
     std::fflush(stdout);
   }

@@ -1,5 +1,7 @@
 #include <unistd.h>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <deque>
@@ -8,14 +10,16 @@
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
 #include "cli/history/arguments.h"
+#include "cli/history/change_text.h"
 #include "cli/history/replay_keys.h"
 #include "cli/history/screen.h"
 #include "cli/objects/resources.h"
 #include "cli/output/safe_output.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/event_text.h"
+#include "services/common/inquiry/people.h"
 
 namespace kubus::cli::verb_watch {
 namespace {
@@ -55,7 +59,7 @@ class Canvas {
       case ScreenLine::Style::kHead:
         return "\x1b[2m" + line.text + "\x1b[0m";
       case ScreenLine::Style::kUnhealthy:
-        return "\x1b[31m" + line.text + "\x1b[0m";
+        return TextStyle::of_standard_output().paint(Color::kRed, line.text);
       case ScreenLine::Style::kPlain:
         break;
     }
@@ -121,7 +125,13 @@ class View {
   void on_event(const kit::EventView& event) {
     std::string_view in = event->namespace_() ? event->namespace_()->string_view() : "";
     if (is_noise(event.event()) || (!ns_.empty() && !in.empty() && in != ns_)) return;
-    tail_.push_back(event_line(event));
+    std::string line =
+        fmt::format("{:>6}  {}  {}", event->revision(),
+                    short_time(event->time(), session_.now_ns()), sentence_of(event, ns_));
+    std::vector<std::string> paths = strings_of(event->changed());
+    if (event->type() == wire::EventType::Modified)
+      line += printable(fmt::format("  {}", fmt::join(paths, ", ")));
+    tail_.push_back(std::move(line));
     if (tail_.size() > kMaxTail) tail_.pop_front();
     dirty_ = true;
   }

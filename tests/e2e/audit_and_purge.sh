@@ -72,7 +72,7 @@ expect "configmaps 2s" kubus status
 kubus delete configmap db >/dev/null
 then_gone() { ! kubus get configmap db --at "$twelfth" -o json 2>&1; }
 eventually 20 "they are kept for 2s" then_gone
-expect "data.n  (values pruned)" kubus history configmap/db
+expect "changed configmap/db  (values pruned)" kubus history configmap/db
 expect "allowed  admin from $(hostname) kubus  modified configmaps/default/db" audit --kind configmap --name db
 refuse "were pruned" kubus blame configmap/db --at "$twelfth"
 kubus down >/dev/null

@@ -14,7 +14,7 @@ expect "configmap/a configured" kubus apply -f - < <(config a 2)
 expect '"1" → "2"' kubus history cm/a
 expect 'value: "1"' kubus get cm/a -o yaml --at "$first"
 expect 'value: "2"' kubus get cm/a -o yaml
-expect "configmaps/default/a" kubus events cm a
+expect "admin changed configmap/a" kubus events cm a
 
 say "invalid input is refused and changes nothing"
 # Leaders renew their leases meanwhile.

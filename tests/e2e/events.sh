@@ -100,6 +100,7 @@ lines = [json.loads(line) for line in open(sys.argv[1])]
 assert len(lines) == 2 and all(e['event']['name'] == 'd' and '.event._.configmaps.' in e['subject'] for e in lines), lines
 P
 expect '"lane"' kubus decode --subscribe 'head.>' --count 1
+refuse "the bus refused the subscription" kubus decode --subscribe '>'
 expect '"text"' kubus decode <<<'{"a":1}'
 refuse "a valid event" kubus decode kubus.x.event._.pods.a.b <<<'nonsense'
 refuse "hexadecimal" kubus decode --hex <<<'xyz'

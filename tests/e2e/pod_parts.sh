@@ -50,7 +50,7 @@ expect imported kubus image import "$images/web.tar"
 eventually 30 Running kubus get pod web
 ip=$(field web status.podIP)
 expect "hello from a config map" curl -sS -m 5 "http://$ip:8080/index.html"
-expect "pods/default/web" kubus events pod web
+expect "created pod/web" kubus events pod web
 
 if command -v kubectl >/dev/null; then
   say "kubectl debug: a container that sees the processes of another"

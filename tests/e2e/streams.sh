@@ -41,6 +41,8 @@ refuse "not found" kubus logs nope
 
 say "exec passes input, output and exit code"
 until_says "tool is up" kubus logs tool
+kubus label pods once tool group=a >/dev/null
+equal $'[pod/once/c] all there is\n[pod/tool/c] tool is up' kubus logs -l group=a --prefix
 rc=0
 out=$(printf 'to be read' | kubus exec -i tool -- sh -c 'cat; echo; echo apart >&2; exit 7' 2>"$work/err") || rc=$?
 [[ $rc == 7 && $out == "to be read" && $(<"$work/err") == apart ]] || { say "FAILED: exec gives $rc, $out, $(<"$work/err")"; exit 1; }

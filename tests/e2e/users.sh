@@ -57,11 +57,11 @@ eventually 5 ready cat "$work/live.txt"
 [[ $(grep -c '^error.*Subscription' "$work/live.txt") == 4 ]] || { say "FAILED: not every subscription was refused"; cat "$work/live.txt"; exit 1; }
 "$bin/kubus" events -f configmaps -n shop --since 0 --state "$work/as-shopper" >"$work/feed.txt" 2>&1 &
 feed=$!
-eventually 5 configmaps/shop/a cat "$work/feed.txt"
+eventually 5 "created configmap/a" cat "$work/feed.txt"
 config b shop
 config b default
 eventually 5 "message kubus.default.event._.configmaps.shop.b" cat "$work/live.txt"
-eventually 5 configmaps/shop/b cat "$work/feed.txt"
+eventually 5 "created configmap/b" cat "$work/feed.txt"
 ! grep -qF default.b "$work/live.txt" || { say "FAILED: it heard another namespace"; exit 1; }
 
 say "users survive the restart of all processes"
@@ -76,7 +76,7 @@ kill -9 "$(sed -n 's/^{"pid":\([0-9]*\),.*/\1/p' "$KUBUS_STATE/run/status.json")
 expect ready kubus up
 expect configured as labeller apply -n shop -f - <<<$'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: b\n  namespace: shop\ndata:\n  k: w'
 config c shop
-eventually 10 configmaps/shop/c cat "$work/feed.txt"
+eventually 10 "created configmap/c" cat "$work/feed.txt"
 
 say "a deleted user loses access immediately"
 wait "$live" || true

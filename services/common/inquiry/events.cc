@@ -123,18 +123,6 @@ bool is_pruned(const kit::EventView& event) {
   return bus::is_pruned(event.event());
 }
 
-Result<std::map<uint64_t, std::string>> cause_lines(Source& source, const Events& events) {
-  std::set<uint64_t> causes;
-  for (const kit::EventView& e : events) {
-    for (uint64_t cause : causes_of(e)) causes.insert(cause);
-  }
-  std::map<uint64_t, std::string> out;
-  auto found = trace(source, {causes.begin(), causes.end()}, {});
-  if (!found) return found.error();
-  for (const kit::EventView& e : *found) out[e.revision().value()] = short_line(e);
-  return out;
-}
-
 Result<boost::json::value> current_value(Source& source, const ObjectKey& key) {
   auto object = read_object(source, key);
   if (object) return codec::to_value(object->kind(), object->bytes());

@@ -44,9 +44,6 @@ bool is_purged(const kit::EventView& event);
 // The version's values were pruned: its kind keeps them for a shorter time than its history.
 bool is_pruned(const kit::EventView& event);
 
-// Returns a line about each cause of these events, by revision.
-Result<std::map<uint64_t, std::string>> cause_lines(Source& source, const Events& events);
-
 // Returns the current object, or null.
 Result<boost::json::value> current_value(Source& source, const ObjectKey& key);
 

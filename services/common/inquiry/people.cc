@@ -105,6 +105,7 @@ Routine routine_of(const kit::EventView& event) {
   std::string_view group = text_of(event->group()), resource = text_of(event->resource());
   if (resource == "events" && (group.empty() || group == "events.k8s.io"))
     return Routine::kEventObject;
+  if (resource == "lastoutputs" && group == "kubus.io") return Routine::kStatus;
   if (event->type() != wire::EventType::Modified) return Routine::kNone;
   if (resource == "leases" && group == "coordination.k8s.io" &&
       changes_only(event.event(), "spec.renewTime"))

@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/points.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -59,6 +60,9 @@ TEST_F(People, ReadShortTimes) {
   constexpr int64_t kSecond = 1'000'000'000, kHour = 3600 * kSecond;
   EXPECT_EQ(short_time(kHour + kSecond, 21 * kHour), "03:00:01");
   EXPECT_EQ(short_time(kHour, 22 * kHour), "1970-01-01 03:00:00");
+  for (const char* shown : {"03:00:00", "03:00", "1970-01-01 03:00:00"})
+    EXPECT_EQ(parse_point("--at", shown, 22 * kHour)->time_ns, kHour + kSecond - 1) << shown;
+  EXPECT_FALSE(parse_point("--at", "25:00", kHour));
   EXPECT_EQ(time_ago(kHour, 0), "just now");
   EXPECT_EQ(time_ago(0, 119 * kSecond), "119 seconds ago");
   EXPECT_EQ(time_ago(0, 120 * kSecond), "2 minutes ago");

@@ -1,6 +1,7 @@
 #include "services/common/inquiry/points.h"
 
 #include <charconv>
+#include <ctime>
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
@@ -40,6 +41,27 @@ Result<Revision> revision_at(Source& source, int64_t time_ns) {
   return Revision(listed->outcome().revision());
 }
 
+// Parses what short_time() writes, and the same without seconds. A time of day is its latest
+// occurrence. The result is the end of that second, so that the changes shown with it are included.
+std::optional<int64_t> parse_local_time(const std::string& text, int64_t now_ns) {
+  constexpr int64_t kSecond = 1'000'000'000, kMaxSeconds = INT64_MAX / kSecond - 1;
+  std::time_t now = now_ns / kSecond;
+  for (std::string_view form : {"%T", "%R", "%F %T", "%F %R"}) {
+    std::tm time{};
+    ::localtime_r(&now, &time);
+    time.tm_sec = 0;
+    time.tm_isdst = -1;
+    const char* end = ::strptime(text.c_str(), form.data(), &time);
+    if (end != text.c_str() + text.size()) continue;
+    std::tm day_before = time;
+    --day_before.tm_mday;
+    std::time_t seconds = std::mktime(&time);
+    if (seconds > now && !form.starts_with("%F")) seconds = std::mktime(&day_before);
+    if (seconds > 0 && seconds < kMaxSeconds) return (seconds + 1) * kSecond - 1;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<Point> parse_point(const std::string& option, const std::string& text, int64_t now_ns) {
@@ -54,10 +76,12 @@ Result<Point> parse_point(const std::string& option, const std::string& text, in
     out.time_ns = now_ns - length->count();
   } else if (auto time = codec::parse_micro_time(text)) {
     out.time_ns = *time * kNanosPerMicro;
+  } else if (auto local = parse_local_time(text, now_ns)) {
+    out.time_ns = *local;
   } else {
     return Error(Code::kBadRequest,
                  option +
-                     " takes a revision (1200), a time (2026-11-23T05:00:00Z) or "
+                     " takes a revision (1200), a time (05:38:44, 2026-11-23T05:00:00Z) or "
                      "an age (-10m), not \"" +
                      text + "\"");
   }

@@ -1,0 +1,144 @@
+#include "cli/history/change_text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/inquiry/events.h"
+#include "services/common/inquiry/people.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr std::string_view kBelow = "        ", kArrow = " → ";
+constexpr size_t kMinRoom = 12, kSharedContext = 12;
+// kubectl's copy of the entire object repeats every other change.
+constexpr std::string_view kAppliedCopy =
+    "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]";
+
+// An object with finalizers or a grace period is only marked at first.
+bool starts_deletion(const kit::EventView& event) {
+  return event->type() == wire::EventType::Modified &&
+         std::ranges::count(strings_of(event->changed()), "metadata.deletionTimestamp") > 0 &&
+         by_person(event);
+}
+
+std::pair<const char*, Color> action_of(const kit::EventView& event) {
+  if (event->type() == wire::EventType::Added) return {"created", Color::kGreen};
+  if (event->type() == wire::EventType::Deleted) return {"deleted", Color::kRed};
+  if (starts_deletion(event)) return {"began to delete", Color::kRed};
+  return {"changed", Color::kYellow};
+}
+
+std::string value_or_none(const std::optional<boost::json::value>& value) {
+  return value ? printable(boost::json::serialize(*value)) : "(none)";
+}
+
+// Cuts off most of what both values start with, so that their difference is seen.
+void drop_shared_start(std::string* a, std::string* b) {
+  auto shared = static_cast<size_t>(std::ranges::mismatch(*a, *b).in1 - a->begin());
+  if (shared <= 2 * kSharedContext) return;
+  size_t end = shared - kSharedContext;
+  while (((*a)[end] & 0xC0) == 0x80) --end;
+  a->replace(0, end, "…");
+  b->replace(0, end, "…");
+}
+
+}  // namespace
+
+void add_people_options(Options* options) {
+  options->flag("people", "Only changes by people, not by components or service accounts");
+  options->flag("routine", "Show Lease renewals, changes of status and Events, which are folded");
+}
+
+std::string sentence_of(const kit::EventView& event, std::string_view ns) {
+  return fmt::format("{} {} {}", author_name(event), action_of(event).first, typed_name(event, ns));
+}
+
+std::string ChangeText::headline(const kit::EventView& event, int64_t now_ns,
+                                 std::string_view remark) {
+  std::string values = is_pruned(event)   ? "  (values pruned)"
+                       : is_purged(event) ? "  (values purged)"
+                                          : "";
+  auto [action, color] = action_of(event);
+  const std::pair<Color, std::string> parts[] = {
+      {Color::kNone, fmt::format("{:>6}  ", event->revision())},
+      {Color::kDim, short_time(event->time(), now_ns)},
+      {by_person(event) ? Color::kBold : Color::kNone, fmt::format("  {} ", author_name(event))},
+      {color, action},
+      {Color::kNone, fmt::format(" {}{}", typed_name(event, ns_), values)},
+      {Color::kDim, remark.empty() ? "" : fmt::format("  {}", remark)}};
+  std::string out = take_summary();
+  size_t left = style_.width == 0 ? SIZE_MAX : style_.width;
+  for (const auto& [with, text] : parts) {
+    if (left == 0) break;
+    out += style_.paint(with, shortened(text, left));
+    left -= std::min(left, columns_of(text));
+  }
+  return out + "\n";
+}
+
+std::string ChangeText::changes(const kit::EventView& event, const Object& before) const {
+  if (event->type() != wire::EventType::Modified) return "";
+  std::optional<Object> after = event.object();
+  if (!before || !after) {
+    std::string paths;
+    for (const std::string& path : strings_of(event->changed()))
+      paths.append(paths.empty() ? "" : ", ").append(printable(path));
+    return (paths.empty() ? "" : note(paths)) +
+           (after ? note("(the previous values were pruned)") : "");
+  }
+  std::vector<FieldChange> all = compare(fields_of(before), fields_of(*after));
+  std::string out;
+  for (const FieldChange& change : all) {
+    if (change.path != kAppliedCopy || all.size() == 1) out += field_lines(change);
+  }
+  return out;
+}
+
+std::string ChangeText::field_lines(const FieldChange& change) const {
+  std::string path = printable(change.path);
+  std::string was = value_or_none(change.before), is = value_or_none(change.after);
+  std::string start = fmt::format("{}{}: ", kBelow, path);
+  size_t arrow = columns_of(kArrow);
+  if (style_.width != 0 && columns_of(start + was + is) + arrow > style_.width) {
+    start = fmt::format("{0}{1}:\n{0}  ", kBelow, shortened(path, room() - 1));
+    size_t both = room() - 2 - arrow;
+    if (columns_of(was + is) > both) drop_shared_start(&was, &is);
+    was = shortened(was, both - std::min(columns_of(is), both / 2));
+    is = shortened(is, both - columns_of(was));
+  }
+  return fmt::format("{}{}{}{}\n", start, style_.paint(Color::kRed, was), kArrow,
+                     style_.paint(Color::kGreen, is));
+}
+
+size_t ChangeText::room() const {
+  return style_.width == 0 ? 0 : std::max(style_.width, kBelow.size() + kMinRoom) - kBelow.size();
+}
+
+std::string ChangeText::note(std::string_view text) const {
+  return fmt::format("{}{}\n", kBelow, style_.paint(Color::kDim, shortened(text, room())));
+}
+
+void ChangeText::fold(const kit::EventView& event) {
+  ++folded_.at(static_cast<size_t>(routine_of(event)));
+}
+
+std::string ChangeText::take_summary() {
+  std::string out;
+  for (auto [routine, noun] : {std::pair(Routine::kStatus, "status change"),
+                               std::pair(Routine::kLeaseRenewal, "Lease renewal"),
+                               std::pair(Routine::kEventObject, "Event")}) {
+    size_t count = std::exchange(folded_.at(static_cast<size_t>(routine)), 0);
+    if (count > 0)
+      out += fmt::format("{} {} {}{}", out.empty() ? "…" : ",", count, noun, count > 1 ? "s" : "");
+  }
+  if (out.empty()) return out;
+  return note(std::exchange(explained_, true) ? out : out + " (see --routine)");
+}
+
+}  // namespace kubus::cli

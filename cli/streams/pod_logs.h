@@ -1,0 +1,21 @@
+// Prints the logs of several containers, line by line.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/streams/pod_streams.h"
+
+namespace kubus::cli {
+
+struct LogRequest {
+  PodName pod;
+  wire::ConnectT connect;
+  std::string prefix;  // of each line
+};
+
+// Returns when all logs have ended or the user interrupts. Logs that are followed run at once, the
+// others in their order. A log that fails doesn't stop the others: the error names each.
+Status print_pod_logs(Session& session, const std::vector<LogRequest>& requests);
+
+}  // namespace kubus::cli
