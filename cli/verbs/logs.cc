@@ -4,6 +4,7 @@
 
 #include "cli/streams/pod_logs.h"
 #include "cli/streams/pod_streams.h"
+#include "cli/streams/recorded_log.h"
 #include "cli/streams/standard_stream.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -89,7 +90,9 @@ Status run(const Invocation& call) {
   if (selects) return print_selected(**session, call, *std::move(connect));
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();
-  auto ticket = ticket_for(**session, *pod, "log", *std::move(connect));
+  auto ticket = ticket_for(**session, *pod, "log", *connect);
+  if (!ticket && connect->previous && ticket.error().code == Code::kNotFound)
+    return print_recorded_log(**session, *pod, *connect, ticket.error());
   if (!ticket) return ticket.error();
 
   auto dialer = open_dialer(**session);
