@@ -4,7 +4,8 @@
 #include <fmt/ranges.h>
 #include <boost/json.hpp>
 #include <cstdio>
-#include <deque>
+#include <map>
+#include <set>
 
 #include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
@@ -68,23 +69,55 @@ class Canvas {
   static void put(const std::string& bytes) { write_unescaped(stdout, bytes); }
 };
 
+// What the user may follow.
+struct Followed {
+  std::vector<const schema::KindInfo*> kinds;
+  std::vector<bus::LaneId> lanes;  // of the tail: the cluster's, or those of the kinds
+  Revision from;
+};
+
+Result<Followed> find_followed(Session& session, const std::string& ns) {
+  Followed out{.kinds = {&schema::builtin_kind("", "nodes"),
+                         &schema::builtin_kind("apps", "deployments"),
+                         &schema::builtin_kind("", "pods")}};
+  Status refused;
+  auto add_lane = [&](const bus::LaneId& lane) {
+    auto range = session.call(kit::events_after_request(lane, Revision(UINT64_MAX)));
+    if (!range) return refused = range.error(), false;
+    uint64_t newest = range->outcome().revision();
+    out.from = std::max({out.from, Revision(newest > kMaxTail ? newest - kMaxTail : 0),
+                         Revision(range->outcome().oldest())});
+    out.lanes.push_back(lane);
+    return true;
+  };
+  if (add_lane({})) return out;
+  for (const schema::KindInfo* kind : std::exchange(out.kinds, {})) {
+    if (refused.error().code != Code::kForbidden) return refused.error();
+    if (add_lane({kind->group, kind->resource, kind->namespaced ? ns : ""}))
+      out.kinds.push_back(kind);
+  }
+  if (out.kinds.empty() || refused.error().code != Code::kForbidden) return refused.error();
+  return out;
+}
+
 // The content of the frames, updated by events.
 class View {
  public:
-  View(Session& session, const std::string& ns, Revision tail_from)
-      : session_(session),
-        ns_(ns),
-        feed_(
-            session.host().ports(), session.client(), {}, tail_from,
-            [this](const kit::EventView& e) { on_event(e); }, [this] { on_expired(); },
-            [this](Revision) { current_ = true; }) {
-    add(&schema::builtin_kind("", "nodes"));
-    add(&schema::builtin_kind("apps", "deployments"));
-    add(&schema::builtin_kind("", "pods"));
+  View(Session& session, const std::string& ns, const Followed& followed)
+      : session_(session), ns_(ns) {
+    for (const bus::LaneId& lane : followed.lanes) {
+      size_t i = feeds_.size();
+      behind_.insert(i);
+      feeds_.push_back(std::make_unique<kit::Feed>(
+          session.host().ports(), session.client(), lane, followed.from,
+          [this](const kit::EventView& e) { on_event(e); }, [this, i] { on_expired(i); },
+          [this, i](Revision) { behind_.erase(i); }));
+    }
+    for (const schema::KindInfo* kind : followed.kinds) add(kind);
   }
 
   bool complete() const {
-    bool all = current_;
+    bool all = behind_.empty();
     for (const auto& i : informers_) all &= i->synced();
     return all;
   }
@@ -93,10 +126,12 @@ class View {
 
   Screen screen() const {
     int64_t now = session_.now_ns();
+    Revision position;
+    for (const auto& feed : feeds_) position = std::max(position, feed->position());
     Screen out;
     out.title = "cluster " + session_.client().options().cluster.value() +
                 (ns_.empty() ? "" : ", namespace " + ns_) + "   revision " +
-                std::to_string(feed_.position().value()) + "   " +
+                std::to_string(position.value()) + "   " +
                 codec::format_time(now / kNanosPerSecond) +
                 (session_.host().ports().bus.connected() ? "" : "   (not connected)");
     for (const auto& i : informers_) {
@@ -106,7 +141,7 @@ class View {
       out.tables.push_back(
           table_of(kind, objects, ns_.empty() && kind.namespaced, now / kNanosPerSecond));
     }
-    out.tail.assign(tail_.begin(), tail_.end());
+    for (const auto& [revision, line] : tail_) out.tail.push_back(line);
     return out;
   }
 
@@ -131,22 +166,23 @@ class View {
     std::vector<std::string> paths = strings_of(event->changed());
     if (event->type() == wire::EventType::Modified)
       line += printable(fmt::format("  {}", fmt::join(paths, ", ")));
-    tail_.push_back(std::move(line));
-    if (tail_.size() > kMaxTail) tail_.pop_front();
+    tail_[event.revision()] = std::move(line);
+    if (tail_.size() > kMaxTail) tail_.erase(tail_.begin());
     dirty_ = true;
   }
   // Continues at the revision of the tables.
-  void on_expired() {
+  void on_expired(size_t feed) {
     Revision now;
     for (const auto& i : informers_) now = std::max(now, i->position());
-    feed_.restart(now);
+    feeds_[feed]->restart(now);
   }
 
   Session& session_;
   std::string ns_;
-  std::deque<std::string> tail_;
-  bool current_ = false, dirty_ = true;
-  kit::Feed feed_;
+  std::map<Revision, std::string> tail_;
+  std::set<size_t> behind_;  // the feeds that haven't caught up yet
+  bool dirty_ = true;
+  std::vector<std::unique_ptr<kit::Feed>> feeds_;
   std::vector<std::unique_ptr<kit::Informer>> informers_;
 };
 
@@ -189,12 +225,9 @@ Status run(const Invocation& call) {
   if (!call.words.empty()) return Error(Code::kBadRequest, "watch takes no arguments");
   auto session = open_session(call);
   if (!session) return session.error();
-  auto range = (*session)->call(kit::events_after_request({}, Revision(UINT64_MAX)));
-  if (!range) return range.error();
-  uint64_t newest = range->outcome().revision();
-  Revision from(newest > kMaxTail ? newest - kMaxTail : 0);
-  View view(**session, call.options.text("namespace"),
-            std::max(from, Revision(range->outcome().oldest())));
+  auto followed = find_followed(**session, call.options.text("namespace"));
+  if (!followed) return followed.error();
+  View view(**session, call.options.text("namespace"), *followed);
   if (Terminal::is_terminal(STDOUT_FILENO)) return show_live(**session, view);
   if (!(*session)->run_until([&] { return view.complete(); })) return {};
   for (const ScreenLine& line : lay_out(view.screen(), 0, 0))

@@ -47,6 +47,7 @@ YAML
 ann rollout status deployment/web --timeout 60s >/dev/null
 expect web- ann get pods
 expect web- ann describe deployment web
+expect web- ann watch
 refuse 'User "ann" cannot list' ann get pods -n default
 expect Ready ann get nodes --kubeconfig admin.yaml
 
