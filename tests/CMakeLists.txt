@@ -87,6 +87,7 @@ e2e_test(e2e_policies ${CMAKE_CURRENT_SOURCE_DIR}/e2e/policies.sh SKIP)
 e2e_test(e2e_dns ${CMAKE_CURRENT_SOURCE_DIR}/e2e/dns.sh SKIP)
 e2e_test(e2e_nodes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nodes.sh)
 e2e_test(e2e_users ${CMAKE_CURRENT_SOURCE_DIR}/e2e/users.sh)
+e2e_test(e2e_user_roles ${CMAKE_CURRENT_SOURCE_DIR}/e2e/user_roles.sh SKIP)
 e2e_test(e2e_event_stream ${CMAKE_CURRENT_SOURCE_DIR}/e2e/event_stream.sh)
 e2e_test(e2e_scheduling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/scheduling.sh)
 foreach(machines access certificates control_plane dead_machine dual_stack firewall images join late_address load_balancers monitoring network plugin upgrade)
@@ -103,7 +104,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events e2e_for_people
   e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_problems e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
-  e2e_secrets_at_rest e2e_subscriber e2e_undo e2e_users e2e_windows golden
+  e2e_secrets_at_rest e2e_subscriber e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
   e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote machines_access machines_certificates machines_dead_machine machines_dual_stack machines_firewall machines_images machines_join machines_late_address machines_monitoring
