@@ -64,6 +64,7 @@ e2e_test(e2e_node_pressure ${CMAKE_CURRENT_SOURCE_DIR}/e2e/node_pressure.sh SKIP
 e2e_test(e2e_pod_life ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_life.sh SKIP)
 e2e_test(e2e_pod_lost ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_lost.sh SKIP)
 e2e_test(e2e_volumes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/volumes.sh SKIP)
+e2e_test(e2e_kept ${CMAKE_CURRENT_SOURCE_DIR}/e2e/kept.sh SKIP)
 e2e_test(e2e_streams ${CMAKE_CURRENT_SOURCE_DIR}/e2e/streams.sh SKIP)
 e2e_test(e2e_clients ${CMAKE_CURRENT_SOURCE_DIR}/e2e/clients.sh SKIP)
 e2e_test(e2e_deployment ${CMAKE_CURRENT_SOURCE_DIR}/e2e/deployment.sh SKIP)
