@@ -120,6 +120,9 @@ kubus why namespace/books >"$work/books"
 for name in login search site mail archive till books; do
   expect "undone" kubus undo "$(sed -n 's/^  way back *kubus undo \([0-9]*\).*/\1/p' "$work/$name")" --yes
 done
+# Saves the wait for the end of the back-off.
+expect "sooner: kubus rollout restart deployment/login -n login" cat "$work/login"
+kubus rollout restart deployment/login -n login >/dev/null
 ready login search site mail till books
 eventually 10 "$first_ledger" ledger
 eventually 60 "No problems" kubus why

@@ -280,6 +280,13 @@ TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
   EXPECT_THAT(text_, HasSubstr("taints[gpu]"));
 }
 
+TEST_F(Why, SaysWhatADeletionWaitsFor) {
+  change("ann", "configmaps", "settings", R"({"metadata":{"finalizers":["example.com/keep"]}})");
+  uint64_t deleted = remove("bob", "configmaps", "settings");
+  EXPECT_EQ(why("ann", key("configmaps", "settings")).cause.value_or(Change()).revision, deleted);
+  EXPECT_THAT(text_, HasSubstr("example.com/keep"));
+}
+
 TEST_F(Why, SuspectsAPolicyThatNoPodNames) {
   run_pod("only");
   uint64_t broke =

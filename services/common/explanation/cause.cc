@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/diagnosis/diagnose.h"
 #include "services/common/explanation/changes.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/inquiry/points.h"
@@ -123,10 +124,19 @@ class Investigation {
       try_pods(some_pods_of(reader_, workload, Revision(all[i].change.revision - 1)));
   }
 
+  bool lacks_problem(const ObjectKey& subject, Revision at) {
+    ObjectKey key = diagnosis::problem_key(subject);
+    auto found = inquiry::read_objects(reader_, {key.kind, key.ns, {key.name}}, "", "", at);
+    return !found && found.error().code == Code::kNotFound;
+  }
+
   // Whether the same problem existed just before the change.
   bool failed_before(const Change& change) {
-    auto then = reader_.diagnose(problem_.workload.key(), false, Revision(change.revision - 1),
-                                 change.time_ns);
+    ObjectKey key = problem_.workload.key();
+    Revision before(change.revision - 1);
+    // Pods in a loop of crashes may all be ready for a moment, but then there is a Problem.
+    if (readiness_of(reader_.get(key, before)).all && lacks_problem(key, before)) return false;
+    auto then = reader_.diagnose(key, false, before, change.time_ns);
     if (!then) return false;
     constexpr Aspects kEnds = kCrash | kMemory;
     bool ends = (aspect_of(then->reason) & kEnds) != 0 && (problem_.aspect & kEnds) != 0;

@@ -198,6 +198,8 @@ Explanation of_deletion(Reader& reader, const ObjectKey& key, bool terminating) 
   out.state = Explanation::State::kGone;
   out.summary = terminating ? "It has been terminating" : "It has been gone";
   out.now_ns = reader.now_ns();
+  if (auto waiting = terminating ? reader.diagnose(key, false) : std::nullopt)
+    out.message = waiting->message;
   Repair repair = find_deletion(reader, key, &out);
   find_way_back(reader, nullptr, repair, &out);
   if (terminating && out.cause && out.way_back.undo == 0 && repair.undo == Repair::Undo::kHeals)

@@ -150,11 +150,11 @@ Row cause_row(const Explanation& e) {
   return {1, "cause", e.notes.empty() ? "" : "unknown"};
 }
 
+// Commands get a line of their own, to be copied.
 std::string way_back_text(const WayBack& way) {
   if (way.undo == 0) return way.advice;
   std::string out = fmt::format("kubus undo {}", way.undo);
-  if (!way.then.empty()) out += fmt::format(", then {}", way.then);
-  return way.advice.empty() ? out : fmt::format("{}  ({})", out, way.advice);
+  return way.then.empty() ? out : fmt::format("{}, then {}", out, way.then);
 }
 
 std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
@@ -176,6 +176,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
     rows.push_back({8, "also changed", change_text(e.others.front(), home, e.now_ns) + more, 1});
   }
   rows.push_back({2, "way back", way_back_text(e.way_back)});
+  if (e.way_back.undo != 0) rows.push_back({3, " ", e.way_back.advice});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
   std::erase_if(rows, [](const Row& row) { return row.text.empty(); });
   for (Row& row : rows) row.text = printable(row.text);
@@ -190,7 +191,7 @@ void share_lines(std::vector<Row>* rows) {
   constexpr int kEssential = 2;  // these ranks get all their lines first
   std::vector<Row*> ranked;
   for (Row& row : *rows) ranked.push_back(&row);
-  std::ranges::sort(ranked, {}, &Row::rank);
+  std::ranges::stable_sort(ranked, {}, &Row::rank);
   size_t left = kMaxLines;
   for (bool first : {true, false}) {
     for (Row* row : ranked) {

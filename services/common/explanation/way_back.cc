@@ -53,6 +53,15 @@ std::string advice_for(const Case& problem) {
   }
 }
 
+// Returns the command that replaces the failing Pods; "" if nothing would create new ones.
+std::string restart_of(const Case& problem) {
+  const std::string& resource = problem.workload.kind().resource;
+  if (resource == "deployments" || resource == "daemonsets")
+    return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
+  if (resource == "pods" || !problem.finding.pod) return "";
+  return fmt::format("kubus delete {}", name_in(problem.finding.pod.key(), ""));
+}
+
 // Returns the command without which the failing Pods would stay as they are after the undo.
 std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
   const Object& pod = problem.finding.pod;
@@ -65,9 +74,7 @@ std::string follow_up(const Case& problem, const Repair& repair, const Change& c
   // A container that crashes reads its inputs again at each start. Limits are part of the Pod.
   bool in_pod = cause.object.kind->resource == "limitranges";
   if (!in_pod && !(repair.read_once && problem.aspect == kProbe)) return "";
-  if (resource == "deployments" || resource == "daemonsets")
-    return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
-  return resource == "pods" ? "" : fmt::format("kubus delete {}", name_in(pod.key(), ""));
+  return restart_of(problem);
 }
 
 // Returns what remains to be said about the Pods after the undo.
@@ -75,6 +82,10 @@ std::string after_undo(const Case& problem, const Repair& repair) {
   const std::string& resource = problem.workload.kind().resource;
   if (problem.finding.reason == Reason::kJobFailed && resource == "jobs")
     return "Then create the Job again.";
+  // The kubelet waits for up to five minutes between the starts of a crashing container.
+  bool backs_off = problem.finding.reason == Reason::kCrashing && repair.read_once;
+  if (std::string restart = restart_of(problem); backs_off && !restart.empty())
+    return fmt::format("To heal the Pods sooner: {}", restart);
   bool stays = problem.finding.reason == Reason::kPodFailed ||
                (repair.read_once && problem.aspect == kProbe);
   return resource == "pods" && stays ? "Then create the Pod again." : "";
@@ -153,13 +164,13 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
   }
   way.undo = undone->revision;
   if (removes) {
-    way.advice =
-        joined(fmt::format("It deletes {}. To keep it, {}.", name_in(whole, whole.ns), way.advice),
-               " ", trial.remark);
+    way.advice = joined(fmt::format("It deletes {}. Or {}.", name_in(whole, whole.ns), way.advice),
+                        " ", trial.remark);
     return;
   }
-  way.advice = joined(trial.remark, " ", problem ? after_undo(*problem, repair) : "");
   if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);
+  way.advice =
+      joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
 }
 
 }  // namespace kubus::explanation

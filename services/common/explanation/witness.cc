@@ -130,10 +130,25 @@ std::optional<int64_t> failure_seconds_of(const diagnosis::Finding& finding) {
   return std::nullopt;
 }
 
+Readiness readiness_of(const Object& workload) {
+  if (!workload || workload.kind().group != "apps") return {};
+  boost::json::object whole = json_of(workload);
+  const boost::json::object& status = object_in(whole, "status");
+  if (number_in(status, "observedGeneration") == 0) return {};
+  int64_t ready = number_in(status, "readyReplicas") + number_in(status, "numberReady");
+  int64_t existing = number_in(status, "replicas") + number_in(status, "desiredNumberScheduled");
+  int64_t wanted = number_in(object_in(whole, "spec"), "replicas", existing);
+  bool refused = std::ranges::any_of(array_in(status, "conditions"), [](const auto& condition) {
+    return text_in(condition, "type") == "ReplicaFailure";
+  });
+  return {ready == 0, ready == existing && ready == wanted && !refused};
+}
+
 std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revision at) {
   const std::string& resource = workload.kind().resource;
   std::string ns(workload.ns()), labels;
   if (resource == "pods") return {workload};
+  if (at && readiness_of(reader.get(workload.key(), at)).none) return {};
   if (resource == "cronjobs") {
     // The names of its Jobs end with their time, so the newest come last.
     std::vector<Object> jobs =
@@ -151,7 +166,8 @@ std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revisio
     if (selector && !selector->requirements().empty()) labels = selector->str();
   }
   if (labels.empty()) return {};
-  return reader.list(schema::builtin_kind("", "pods"), ns, labels, kMaxSampledPods, at);
+  // Without a limit it is the request of the diagnosis, whose answer the Reader has.
+  return reader.list(schema::builtin_kind("", "pods"), ns, labels, at ? kMaxSampledPods : 0, at);
 }
 
 std::optional<Witness> last_backend_of(Reader& reader, const ObjectKey& service) {

@@ -22,7 +22,15 @@ std::optional<Witness> witness_among(Reader& reader, std::vector<Object> pods,
 // Returns how long the container of the finding ran before it last ended.
 std::optional<int64_t> failure_seconds_of(const diagnosis::Finding& finding);
 
-// Returns some of the Pods that a workload had at a revision; 0: at Options::at.
+// What a workload's status says about its Pods. A list of Pods scans their entire namespace, and
+// this often saves it. Neither is set if the status doesn't tell.
+struct Readiness {
+  bool none = false, all = false;
+};
+Readiness readiness_of(const Object& workload);
+
+// Returns some of the Pods that a workload had at a revision; 0: all, at Options::at. May return
+// none if none was ready.
 std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revision at);
 
 // Returns the last Pod that a Service sent traffic to.
