@@ -135,7 +135,7 @@ std::string condition_text(const json::value& condition) {
   for (auto [name, form] :
        {std::pair("status", ": {}"), std::pair("reason", " ({})"),
         std::pair("lastTransitionTime", " since {}"), std::pair("message", ": {}")}) {
-    if (const json::value* part = member(&condition, name))
+    if (const json::value* part = member(&condition, name); part != nullptr && !part->is_null())
       out += fmt::format(fmt::runtime(form), scalar_text(part));
   }
   return out;
