@@ -6,7 +6,6 @@
 #include <cctype>
 
 #include "bus/kit/feed.h"
-#include "cli/command/machine.h"
 #include "cli/output/request_json.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
@@ -82,7 +81,8 @@ ByteView view_of(const flatbuffers::Vector<uint8_t>* bytes) {
 
 json::value nested_event(ByteView bytes, const schema::Registry& kinds) {
   auto event = kit::EventView::from(Payload::copy_of(bytes), kinds);
-  return event ? json::value(event_json(*event, true)) : json::object{{"bytes", bytes.size()}};
+  return event ? json::value(inquiry::event_json(*event, true))
+               : json::object{{"bytes", bytes.size()}};
 }
 
 json::object refusal_json(const wire::Refusal& r) {
@@ -233,7 +233,7 @@ std::optional<json::value> PayloadReader::as_event(ByteView payload) const {
   if (!event || text_of((*event)->resource()).empty() || !event->revision() ||
       (*event)->time() == 0)
     return std::nullopt;
-  return event_json(*event, true);
+  return inquiry::event_json(*event, true);
 }
 
 std::optional<json::value> PayloadReader::as_request(ByteView payload) {
