@@ -127,7 +127,8 @@ Page markdown_reference() {
          "-->\n\n"
          "`kubus VERB [options]` manages clusters and their objects. `kubus help VERB` shows the "
          "same text. Options and names may be mixed; `--` ends the options.\n\n"
-         "`POINT` stands for a revision (`1200`), a time (`2026-11-23T05:00:00Z`) or an age "
+         "`POINT` stands for a revision (`1200`), a time (`2026-11-23T05:00:00Z`, or `05:38:44` in "
+         "the local zone) or an age "
          "(`-10m`).\n\nExit code: "
       << kExitCodes << "\n\nEvery verb has these options:\n\n";
   add_option_table(common_options(), out);
