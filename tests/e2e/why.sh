@@ -127,4 +127,8 @@ ready login search site mail till books
 eventually 10 "$first_ledger" ledger
 eventually 60 "No problems" kubus why
 expect "No problem" kubus why deployment/login -n login --at "$((broken - 1))"
+
+say "the tutorial"
+PATH=$bin:$PATH "$(dirname "$0")/../../compose/examples/incident" | tee "$work/tutorial"
+for line in "likely cause  ann changed configmap/api-config" "successfully rolled out"; do expect "$line" cat "$work/tutorial"; done
 say ok
