@@ -279,11 +279,13 @@ TEST_F(RemoteTest, AnOpenConnectionEndsWhenItsTokenExpires) {
 TEST_F(RemoteTest, MalformedFramesEndOnlyTheirConnection) {
   using remote::FrameType;
   Laptop bob(this, "bob");
-  auto frame_of = [](const std::string& resource, const std::string& subresource, size_t times) {
+  auto frame_of = [](const std::string& resource, const std::string& subresource, size_t times,
+                     const char* group = "") {
     flatbuffers::FlatBufferBuilder b;
     wire::OperationT op;
     op.resource = resource;
     op.subresource = subresource;
+    op.group = group;
     op.patch.resize(1000);
     std::vector all(times, wire::CreateOperation(b, &op));
     auto id = b.CreateString("1");
@@ -302,8 +304,8 @@ TEST_F(RemoteTest, MalformedFramesEndOnlyTheirConnection) {
   for (const std::string& bad :
        {remote::write_frame(FrameType::kRequest, 0, "nonsense"),
         frame_of(std::string(5000, 'x'), "", 1), frame_of("pods", "proxy", 1),
-        frame_of("pods", "", 0), frame_of("pods", "", 100),
-        remote::write_frame(FrameType::kFollow, 1, "kubus.test.>"),
+        frame_of("pods", "", 1, "metrics.k8s.io"), frame_of("pods", "", 0),
+        frame_of("pods", "", 100), remote::write_frame(FrameType::kFollow, 1, "kubus.test.>"),
         remote::write_frame(FrameType::kFollow, 1, "kubus.test.event._.*.>"),
         remote::write_frame(FrameType::kUsage, 1, "{}"), std::string(9, '\xff')}) {
     c.world.run_for(1s);

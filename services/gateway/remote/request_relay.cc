@@ -80,12 +80,13 @@ const wire::Request* verified_request(ByteView bytes) {
   return request;
 }
 
-// The store authorizes such a stream for one HTTP method, and relies on the gateway to write the
-// HTTP request.
-bool opens_proxy(const wire::Request& request) {
+// For these the store relies on the gateway: it authorizes a proxy stream for one HTTP method, and
+// answers reads of metrics with the whole Pods and Nodes to measure.
+bool is_for_gateway_only(const wire::Request& request) {
   return std::any_of(
-      request.operations()->begin(), request.operations()->end(),
-      [](const wire::Operation* op) { return text_of(op->subresource()) == "proxy"; });
+      request.operations()->begin(), request.operations()->end(), [](const wire::Operation* op) {
+        return text_of(op->subresource()) == "proxy" || text_of(op->group()) == "metrics.k8s.io";
+      });
 }
 
 // The store answers a known id of an actor with the earlier reply, and events show ids. All users
@@ -153,7 +154,7 @@ bool RequestRelay::full() const {
 
 bool RequestRelay::relay(ByteView bytes) {
   const auto* request = verified_request(bytes);
-  if (request == nullptr || opens_proxy(*request)) return false;
+  if (request == nullptr || is_for_gateway_only(*request)) return false;
   std::string_view given_id = text_of(request->id());
   auto subject = subject_for(*request, peer_.client);
   if (!subject || given_id.empty() || given_id.size() > remote::kMaxNameBytes) return false;

@@ -20,7 +20,7 @@ class RequestRelay {
                std::function<void()> on_room);
   RequestRelay(const RequestRelay&) = delete;
 
-  // Returns false if the bytes are no valid wire::Request, or one for a proxy subresource.
+  // Returns false if the bytes are no valid wire::Request, or one for a proxy or for metrics.
   bool relay(ByteView bytes);
   // Whether so many requests are unanswered that further ones are dropped.
   bool full() const;

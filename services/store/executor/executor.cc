@@ -5,6 +5,7 @@
 
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/bus/verbs.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/store/auth/node_restriction.h"
@@ -57,6 +58,40 @@ void set_cause(const wire::Cause* cause, Origin* origin) {
   if (cause == nullptr || cause->revisions() == nullptr) return;
   for (flatbuffers::uoffset_t i = 0; i < std::min(kMaxCauses, cause->revisions()->size()); ++i)
     origin->cause_revisions.push_back(cause->revisions()->Get(i));
+}
+
+// Whether the operation answers with the object of that event. `own`: its request wrote the event.
+bool is_result_of(const Scope& s, const wire::Event& event, bool own) {
+  using wire::Verb;
+  if (s.env.ports.kinds.by_resource(text_of(event.group()), text_of(event.resource())) != s.kind ||
+      text_of(event.namespace_()) != s.ns)
+    return false;
+  Verb verb = s.op.verb();
+  bool added = event.type() == wire::EventType::Added;
+  if (verb == Verb::Create) return own && added;  // the name may be generated
+  if (text_of(event.name()) != s.name) return false;
+  // The right to replace an object doesn't show what others wrote into it.
+  if (verb == Verb::Update && s.subresource.empty())
+    return own && text_of(event.subresource()).empty();
+  if (verb != Verb::Update && verb != Verb::Patch && verb != Verb::Apply && verb != Verb::Delete)
+    return false;
+  // A write that changed nothing has the revision of an earlier one. Once the object has changed,
+  // that revision would open its past.
+  return own || s.find(*s.kind, s.ns, s.name).revision == Revision(event.revision());
+}
+
+Error reply_is_full() {
+  return {Code::kTooLarge, "the answer doesn't fit into one message: request less"};
+}
+
+// Counts an outcome against the room that is left in its reply. If it doesn't fit, a read fails and
+// a write loses its objects.
+Status take_room(bool writes, size_t* room, OutcomeData* out) {
+  *room -= std::min(*room, out->bytes());
+  if (*room > 0) return {};
+  out->object = Payload();
+  out->items.clear();
+  return writes ? Status() : Status(reply_is_full());
 }
 
 }  // namespace
@@ -312,9 +347,10 @@ void Executor::answer(const std::string& to, ReplyData reply) {
 
 // Rebuilds the reply of an earlier run from its revisions and the objects as they were then. Other
 // writers may have changed the objects since.
-ReplyData Executor::recall(const Incoming& incoming, const PastRequest& past) const {
+ReplyData Executor::recall(const Incoming& incoming, const PastRequest& past) {
   ReplyData reply{incoming.id(), {}, {}};
   size_t operations = incoming.request->operations()->size();
+  size_t room = env_.ports.bus.max_payload();
   bool each = past.revisions.size() == operations;
   for (size_t i = 0; i < operations; ++i) {
     OutcomeData out;
@@ -325,40 +361,52 @@ ReplyData Executor::recall(const Incoming& incoming, const PastRequest& past) co
               ? past.revisions.front()
               : past.revisions.back();
       out.revision = each ? past.revisions[i] : last;
-      if (each || operations == 1)
-        show_again(*incoming.request->operations()->Get(static_cast<flatbuffers::uoffset_t>(i)),
-                   &out);
+      const auto* op = incoming.request->operations()->Get(static_cast<flatbuffers::uoffset_t>(i));
+      if (each || operations == 1) show_again(incoming, *op, &room, &out);
     }
     reply.outcomes.push_back(std::move(out));
   }
   return reply;
 }
 
-ReplyData Executor::recall(const Incoming& incoming, const Refusals::Told& told) const {
+ReplyData Executor::recall(const Incoming& incoming, const Refusals::Told& told) {
   ReplyData reply{incoming.id(), {}, told};
   reply.outcomes.resize(incoming.request->operations()->size());
+  size_t room = env_.ports.bus.max_payload();
   for (size_t i = 0; i < std::min(told.size(), reply.outcomes.size()); ++i) {
     const auto* op = incoming.request->operations()->Get(static_cast<flatbuffers::uoffset_t>(i));
-    if (!told[i].failure && told[i].revision) show_again(*op, &reply.outcomes[i]);
+    if (!told[i].failure && told[i].revision) show_again(incoming, *op, &room, &reply.outcomes[i]);
   }
   return reply;
 }
 
-void Executor::show_again(const wire::Operation& op, OutcomeData* out) const {
+// A repetition shares only its id with the first request, so its operation is checked like a new
+// one.
+void Executor::show_again(const Incoming& incoming, const wire::Operation& op, size_t* room,
+                          OutcomeData* out) {
   out->created = op.verb() == wire::Verb::Create;
-  Payload record = env_.state.latest().event(out->revision);
+  View view = env_.state.latest();
+  Payload record = view.event(out->revision);
   if (record.empty()) return;
-  const auto* event = flatbuffers::GetRoot<wire::Event>(record.data());
-  out->gone = event->type() == wire::EventType::Deleted;
-  const auto* kind =
-      env_.ports.kinds.by_resource(text_of(event->group()), text_of(event->resource()));
-  std::string_view subresource = text_of(op.subresource());
-  bool whole = subresource.empty() || subresource == "status";
-  if (kind == nullptr || !whole || !op.return_object() || out->gone) return;
-  if (is_hidden_from(text_of(event->actor()), *kind)) return;
-  auto stored = env_.state.latest().find_at(*kind, text_of(event->namespace_()),
-                                            text_of(event->name()), out->revision);
-  if (stored) out->object = std::move(stored->bytes);
+  const auto& event = *flatbuffers::GetRoot<wire::Event>(record.data());
+  Origin origin = origin_of(incoming);
+  bool own = text_of(event.actor()) == origin.actor && text_of(event.user()) == origin.user &&
+             text_of(event.request_id()) == origin.request_id;
+  out->gone = own && event.type() == wire::EventType::Deleted;
+  auto kind = kind_of(op, env_.ports.kinds);
+  if (!kind || *kind == nullptr || !op.return_object() || out->gone || *room == 0) return;
+  Caller caller = caller_of(incoming);
+  Scope s{env_, &*tx_, caller, origin, op, *kind, false, {}, out};
+  s.ns = text_of(op.namespace_());
+  s.name = text_of(op.name());
+  s.subresource = text_of(op.subresource());
+  bool whole = s.subresource.empty() || s.subresource == "status";
+  if (!whole || is_hidden_from(caller.actor, *s.kind) || !check_form(s)) return;
+  if (!is_result_of(s, event, own) || !authorize(s)) return;
+  auto stored = view.find_at(*s.kind, s.ns, text_of(event.name()), out->revision);
+  if (!stored) return;
+  *room -= std::min(*room, stored->bytes.size());
+  if (*room > 0) out->object = std::move(stored->bytes);
 }
 
 // Rejects writes of a leader whose lease has moved on to another epoch.
@@ -387,6 +435,7 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
   std::optional<Transaction::Savepoint> begin;
   if (tx_) begin = tx_->savepoint();
   size_t claims = env_.allocator.savepoint();
+  size_t room = env_.ports.bus.max_payload();
   for (const wire::Operation* op : *request.operations()) {
     if (admission != nullptr) admission->begin_operation(reply.outcomes.size());
     OutcomeData& out = reply.outcomes.emplace_back();
@@ -394,7 +443,10 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
     if (tx_) here = tx_->savepoint();
     size_t claims_here = env_.allocator.savepoint();
     set_cause(op->cause() != nullptr ? op->cause() : request.cause(), &origin);
-    Status done = run_operation(incoming, *op, origin, admission, &out);
+    bool writes = wire::is_write(op->verb());
+    Status done = writes || room > 0 ? run_operation(incoming, *op, origin, admission, &out)
+                                     : Status(reply_is_full());
+    if (done && request.operations()->size() > 1) done = take_room(writes, &room, &out);
     if (done) continue;
     ++stats_.refused;
     if (env_.audit != nullptr) note_refusal(*env_.audit, incoming, *op, done.error(), env_.ports);

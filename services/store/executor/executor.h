@@ -113,9 +113,11 @@ class Executor {
   void undo_all(const wire::Request& request, size_t failed, ReplyData* reply);
   Status run_operation(const Incoming& incoming, const wire::Operation& op, const Origin& origin,
                        AdmissionPass* admission, OutcomeData* out);
-  ReplyData recall(const Incoming& incoming, const PastRequest& past) const;
-  ReplyData recall(const Incoming& incoming, const Refusals::Told& told) const;
-  void show_again(const wire::Operation& op, OutcomeData* out) const;
+  ReplyData recall(const Incoming& incoming, const PastRequest& past);
+  ReplyData recall(const Incoming& incoming, const Refusals::Told& told);
+  // Completes the outcome of a repeated operation, with the object only if it fits into `room`.
+  void show_again(const Incoming& incoming, const wire::Operation& op, size_t* room,
+                  OutcomeData* out);
   Status check_fence(const wire::Request& request);
   void commit();
   void on_committed(Result<Committed> committed, Turn* turn);

@@ -9,7 +9,7 @@ namespace kubus::store {
 namespace {
 
 constexpr size_t kMaxRequestBytes = 4 << 20;
-constexpr size_t kMaxOperations = 512;
+constexpr size_t kMaxOperations = 512, kMaxScans = 8;
 constexpr uint16_t kVersion = 1;
 constexpr int kBusyDelaySeconds = 1;
 constexpr flatbuffers::uoffset_t kMaxDepth = 32, kMaxTables = 20'000;
@@ -25,6 +25,21 @@ const wire::Request* verified(ByteView bytes) {
   flatbuffers::Verifier verifier(bytes.data(), bytes.size(), kMaxDepth, kMaxTables);
   if (!verifier.VerifyBuffer<wire::Request>(nullptr)) return nullptr;
   return flatbuffers::GetRoot<wire::Request>(bytes.data());
+}
+
+// Counts the operations that can search much of the history for a small answer. Programs on the bus
+// may have any number of them, except on filtered lanes, which need no right.
+size_t scans_in(const wire::Request& request) {
+  size_t scans = 0;
+  for (const wire::Operation* op : *request.operations()) {
+    bool scans_history =
+        wire::info(op->verb()).target == wire::Target::kLane || op->verb() == wire::Verb::History;
+    const wire::Lane* lane = op->lane();
+    bool filtered = lane != nullptr && text_of(lane->resource()).empty() &&
+                    !text_of(lane->namespace_()).empty();
+    if (scans_history && (filtered || request.on_behalf_of() != nullptr)) ++scans;
+  }
+  return scans;
 }
 
 }  // namespace
@@ -124,6 +139,8 @@ Status Intake::check(const wire::Request& request, const bus::ApiSubject& subjec
   for (const wire::Operation* op : *operations) {
     if (op->verb() > wire::Verb::MAX) return Error(Code::kBadRequest, "unknown verb");
   }
+  if (scans_in(request) > kMaxScans)
+    return Error(Code::kBadRequest, "a request may have up to 8 reads of lanes and histories");
   const wire::Operation& first = *operations->Get(0);
   const wire::Lane* lane = first.lane();
   std::string_view group = text_of(first.group()), resource = text_of(first.resource());

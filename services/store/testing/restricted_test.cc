@@ -273,5 +273,104 @@ TEST_F(Restricted, ReviewsKnowTheTokensOfUsers) {
   EXPECT_NE(review("secret"), "ann");
 }
 
+// Requests that the gateway passes on as the user built them.
+struct OwnRequests : ::testing::Test {
+  using Verb = wire::Verb;
+
+  static wire::OperationT op(Verb verb, const char* resource, const char* name,
+                             const char* subresource = "", std::string_view patch = "{}") {
+    wire::OperationT out = *StoreWorld::request(verb, resource, "default", name).operations[0];
+    out.subresource = subresource;
+    out.patch_type = wire::PatchType::Merge;
+    out.patch.assign(patch.begin(), patch.end());
+    return out;
+  }
+  Result<kit::Answer> send(const char* id, const std::vector<wire::OperationT>& operations) {
+    wire::RequestT request;
+    request.id = id;
+    request.on_behalf_of = identity("eve");
+    for (const auto& o : operations)
+      request.operations.push_back(std::make_unique<wire::OperationT>(o));
+    std::optional<Result<kit::Answer>> answer;
+    w.client("gateway").call(std::move(request),
+                             [&](Result<kit::Answer> a) { answer.emplace(std::move(a)); });
+    EXPECT_TRUE(w.world.run_until([&] { return answer.has_value(); }));
+    return answer.value_or(Error());
+  }
+  // Whether the last operation returns an object.
+  bool shows(const char* id, const std::vector<wire::OperationT>& operations) {
+    auto answer = send(id, operations);
+    return answer && answer->outcome(operations.size() - 1).object() != nullptr;
+  }
+  void grant(const std::string& verb, const std::string& resource) {
+    w.grant("eve", "default", "r" + std::to_string(roles++),
+            R"({"apiGroups":["*"],"verbs":[")" + verb + R"("],"resources":[")" + resource + "\"]}");
+  }
+
+  ApiWorld w;
+  int roles = 0;
+  wire::OperationT refused = op(Verb::Delete, "pods", "none");
+};
+
+TEST_F(OwnRequests, ARepeatedReadShowsNoObjectOfItsRevision) {
+  grant("get", "configmaps");
+  grant("create", "secrets");
+  grant("update", "secrets");
+  ASSERT_TRUE(w.create("configmaps", "default", R"({"metadata":{"name":"a"}})"));
+  ASSERT_TRUE(w.create("secrets", "default", R"({"metadata":{"name":"s"}})"));
+  ASSERT_TRUE(shows("x", {refused, op(Verb::Get, "configmaps", "a")}));
+  EXPECT_FALSE(shows("x", {refused, op(Verb::Get, "configmaps", "a")}));
+  for (Verb verb : {Verb::Get, Verb::Create, Verb::Update, Verb::Patch, Verb::Delete})
+    EXPECT_FALSE(shows("x", {refused, op(verb, "secrets", "s")})) << wire::EnumNameVerb(verb);
+}
+
+TEST_F(OwnRequests, ARepetitionCannotDropItsSubresource) {
+  grant("patch", "replicasets/scale");
+  grant("create", "replicasets");
+  grant("update", "replicasets");
+  ASSERT_TRUE(w.create("replicasets", "default", R"({"metadata":{"name":"a"},"spec":{
+    "selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},
+    "spec":{"containers":[{"name":"c","image":"i"}]}}}})"));
+  ASSERT_TRUE(
+      shows("x", {op(Verb::Patch, "replicasets", "a", "scale", R"({"spec":{"replicas":3}})")}));
+  for (Verb verb : {Verb::Patch, Verb::Create, Verb::Update})
+    EXPECT_FALSE(shows("x", {op(verb, "replicasets", "a")})) << wire::EnumNameVerb(verb);
+}
+
+TEST_F(OwnRequests, ARepeatedWriteWithoutChangeShowsItsObjectWhileThatIsCurrent) {
+  grant("patch", "configmaps");
+  ASSERT_TRUE(w.create("configmaps", "default", R"({"metadata":{"name":"a"}})"));
+  ASSERT_TRUE(shows("x", {refused, op(Verb::Patch, "configmaps", "a")}));
+  EXPECT_TRUE(shows("x", {refused, op(Verb::Patch, "configmaps", "a")}));
+  ASSERT_TRUE(w.patch("configmaps", "default", "a", R"({"data":{"k":"v"}})"));
+  EXPECT_FALSE(shows("x", {refused, op(Verb::Patch, "configmaps", "a")}));
+}
+
+TEST_F(OwnRequests, ReadsFailOnceTheReplyIsFull) {
+  grant("get", "configmaps");
+  ASSERT_TRUE(
+      w.create("configmaps", "default",
+               R"({"metadata":{"name":"a"},"data":{"k":")" + std::string(900'000, 'x') + "\"}}"));
+  auto answer = send("x", std::vector(64, op(Verb::Get, "configmaps", "a")));
+  ASSERT_TRUE(answer);
+  EXPECT_NE(answer->outcome(0).object(), nullptr);
+  Status last = kit::status_of(answer->outcome(63));
+  ASSERT_FALSE(last);
+  EXPECT_EQ(last.error().code, Code::kTooLarge);
+}
+
+TEST_F(OwnRequests, HaveFewReadsOfTheHistory) {
+  wire::OperationT lane, trace;
+  lane.verb = Verb::EventsAfter;
+  lane.lane = std::make_unique<wire::LaneT>();
+  lane.lane->namespace_ = "*";
+  trace.verb = Verb::Trace;
+  trace.revisions = {1};
+  for (const wire::OperationT& read : {lane, trace}) {
+    EXPECT_TRUE(send("", std::vector(8, read)));
+    EXPECT_FALSE(send("", std::vector(9, read)));
+  }
+}
+
 }  // namespace
 }  // namespace kubus::store::testing
