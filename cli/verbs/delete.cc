@@ -44,9 +44,9 @@ Result<std::vector<ObjectKey>> targets(const Invocation& call, Session& session)
   return out;
 }
 
-// Returns whether the object is gone already.
-Result<bool> remove(Session& session, const ObjectKey& key, const OptionValues& options,
-                    wire::Propagation how) {
+// Returns the uid of the object if it is still terminating, otherwise "".
+Result<std::string> remove(Session& session, const ObjectKey& key, const OptionValues& options,
+                           wire::Propagation how) {
   wire::RequestT request;
   auto op = std::make_unique<wire::OperationT>();
   op->verb = wire::Verb::Delete;
@@ -61,7 +61,10 @@ Result<bool> remove(Session& session, const ObjectKey& key, const OptionValues& 
   request.operations.push_back(std::move(op));
   auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
-  return answer->outcome().gone();
+  if (answer->outcome().gone()) return std::string();
+  auto object = object_in(*answer, *key.kind, answer->outcome().object());
+  if (!object) return object.error();
+  return std::string(object->uid());
 }
 
 Status run(const Invocation& call) {
@@ -72,19 +75,19 @@ Status run(const Invocation& call) {
   auto keys = targets(call, **session);
   if (!keys) return keys.error();
   // Waits afterwards: one object may wait for the deletion of another, as a claim for its Pod.
-  std::vector<ObjectKey> terminating;
+  std::vector<std::pair<ObjectKey, std::string>> terminating;
   for (const ObjectKey& key : *keys) {
-    auto gone = remove(**session, key, call.options, *how);
-    bool missing = !gone && gone.error().code == Code::kNotFound;
+    auto uid = remove(**session, key, call.options, *how);
+    bool missing = !uid && uid.error().code == Code::kNotFound;
     if (missing && call.options.flag("ignore-not-found")) continue;
-    if (!gone) return gone.error();
+    if (!uid) return uid.error();
     std::printf("%s deleted\n", display_name(*key.kind, key.name).c_str());
     std::fflush(stdout);
-    if (!*gone && call.options.flag("wait")) terminating.push_back(key);
+    if (!uid->empty() && call.options.flag("wait")) terminating.emplace_back(key, *uid);
   }
-  for (const ObjectKey& key : terminating) {
-    Status s = await_object(**session, key, Deadline(**session, std::nullopt),
-                            [](const Object& o) { return !o; });
+  for (const auto& one : terminating) {
+    Status s = await_object(**session, one.first, Deadline(**session, std::nullopt),
+                            [&](const Object& o) { return !o || o.uid() != one.second; });
     if (!s) return Error(s.error().code, s.error().message + "; the deletion continues");
   }
   return {};
