@@ -1,5 +1,7 @@
 #include "cli/objects/printer.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cctype>
@@ -9,6 +11,7 @@
 
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
+#include "cli/output/safe_output.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
@@ -109,7 +112,12 @@ Status ObjectPrinter::print(const std::vector<Object>& objects, bool single, int
   } else if (format_ == Output::kJsonPath) {
     auto text = template_.render(document(objects, single));
     if (!text) return text.error();
-    std::cout << *text;
+    // Scripts write values to files this way.
+    if (::isatty(STDOUT_FILENO) == 1) {
+      std::cout << *text;
+    } else {
+      write_unescaped(stdout, *text);
+    }
   } else if (format_ == Output::kName) {
     for (const Object& o : objects) std::cout << display_name(o.kind(), o.name()) << "\n";
   } else {

@@ -39,6 +39,8 @@ refuse "$kubectl create namespace x" kubus create namespace x
 expect "deployment.apps/web " kubus get all -n=shop
 expect '"kind": "Service"' kubus -n shop get svc/web -o=json
 equal "web:80" kubus get svc -n shop -o 'jsonpath={range .items[*]}{.metadata.name}:{.spec.ports[0].port}{end}'
+echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: dos}, data: {file: "a\r\nb"}}' | kubus apply -f - >/dev/null
+equal $'a\r\nb' kubus get configmap dos -o 'jsonpath={.data.file}'
 expect "Selector: app=web" kubus describe svc web -n shop
 expect "Endpoints: <none>" kubus describe svc web -n shop
 "$bin/kubus" get deployments -n shop -w >"$work/watched" &
