@@ -46,6 +46,7 @@ expect "Endpoints: <none>" kubus describe svc web -n shop
 "$bin/kubus" get deployments -n shop -w >"$work/watched" &
 watching=$!
 eventually 20 "0/1" cat "$work/watched"
+kubus -n shop wait deployment/web --for 'jsonpath={.status.replicas}=1' >/dev/null
 kubus scale deployment/web -n shop --replicas 2 >/dev/null
 eventually 20 "0/2" cat "$work/watched"
 kill "$watching"

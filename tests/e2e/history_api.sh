@@ -16,7 +16,7 @@ undo() { "$1" /undo "$3" -H 'Content-Type: application/json' -d "$2"; }
 ann_patches() {
   request "$1" -X PATCH -H "Authorization: Bearer $token" -H 'Content-Type: application/merge-patch+json' -d "$2" | jq -er .metadata.resourceVersion
 }
-follow() { request "/history/v1/events?$1" -H "Authorization: Bearer $token" "${@:2}"; }
+follow() { request "/history/v1/events?$1" -H "Authorization: Bearer $token" -m 280 "${@:2}"; }
 
 start --hollow 1 --api-port 0 --bus-port 0
 for part in certificate-authority client-certificate client-key; do

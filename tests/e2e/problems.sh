@@ -28,7 +28,7 @@ workload StatefulSet refused '' 'priorityClassName: absent'
 k create service clusterip typo --tcp 80 -n shop >/dev/null
 all="[deployment.crashes=Crashing deployment.far=Unschedulable service.typo=NoBackends statefulset.refused=PodsRefused ]"
 eventually 60 "$all" problems
-expect "Pods crash. None serves" k get problems -A
+eventually 30 "Pods crash. None serves" k get problems -A
 
 say "Viewers read them, but not those of nodes, and nobody writes them"
 k create clusterrolebinding ann --clusterrole view --user ann >/dev/null
