@@ -394,6 +394,17 @@ TEST_F(UndoWithStore, NamesWhatTheStoreRefusesAndRestoresTheRest) {
   EXPECT_EQ(value("a") + value("frozen"), "12");
 }
 
+TEST_F(UndoWithStore, ANamespaceStaysForWhatCameIntoItLater) {
+  uint64_t revision = revision_in(w.get("namespaces", "", kNs).object).value();
+  ASSERT_TRUE(apply("configmaps", config("later", "1")));
+  EXPECT_THAT(undo(admin, revision), HasSubstr("it stays, because configmap/later came"));
+  EXPECT_EQ(w.get("namespaces", "", kNs).text("status.phase"), "Active");
+  EXPECT_TRUE(w.get("serviceaccounts", kNs, "default"));
+  ASSERT_TRUE(w.remove("configmaps", kNs, "later"));
+  EXPECT_EQ(undo(admin, revision), "");
+  EXPECT_EQ(w.get("namespaces", "", kNs).text("status.phase"), "Terminating");
+}
+
 TEST_F(UndoWithStore, ReportsNoSuccessIfAnotherObjectTookTheName) {
   ASSERT_TRUE(apply("configmaps", config("a", "1")));
   uint64_t edit = revision_of(apply("configmaps", config("a", "2")));

@@ -57,10 +57,9 @@ void drop_only_revisions(std::vector<Object>* revisions) {
   std::erase_if(*revisions, [&](const Object& o) { return counts[controlling_workload(o)] == 1; });
 }
 
-}  // namespace
-
-Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns, Revision at) {
-  std::vector<UndoStep> unreadable;
+// Returns the objects of a Namespace at `at` (0: now) that no controller would create again.
+Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Revision at,
+                                       std::vector<UndoStep>* unreadable) {
   std::vector<Object> all, wanted;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
     if (!kind->stored || !kind->served() || !kind->namespaced || is_record(kind->resource))
@@ -72,15 +71,51 @@ Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns
     }
     auto lost = lost_or_error({kind, ns, "*"}, objects.error());
     if (!lost) return lost.error();
-    unreadable.push_back(*std::move(lost));
+    unreadable->push_back(*std::move(lost));
   }
   std::ranges::copy_if(all, std::back_inserter(wanted), [&](const Object& o) {
     return !o.terminating() && !is_derived(o, all) &&
            !returns_with_owner(o.kind(), codec::to_value(o.kind(), o.bytes()));
   });
-  auto out = plan_return(source, wanted);
+  return wanted;
+}
+
+}  // namespace
+
+Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns, Revision at) {
+  std::vector<UndoStep> unreadable;
+  auto content = content_of(source, ns, at, &unreadable);
+  if (!content) return content.error();
+  auto out = plan_return(source, *content);
   if (out) out->insert(out->end(), unreadable.begin(), unreadable.end());
   return out;
+}
+
+Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
+  std::set<ObjectKey> deleted;
+  for (const UndoStep& step : *steps) {
+    if (step.action == UndoStep::Action::kDelete) deleted.insert(step.key);
+  }
+  for (UndoStep& ns : *steps) {
+    if (ns.key.kind->resource != "namespaces" || !deleted.contains(ns.key)) continue;
+    std::vector<UndoStep> unreadable;
+    auto content = content_of(source, ns.key.name, Revision(), &unreadable);
+    if (!content) return content.error();
+    auto later = std::ranges::find_if(*content, [&](const Object& o) {
+      return !deleted.contains(o.key()) && !comes_with_namespace(o.key()) &&
+             o.meta().owner_references() == nullptr;
+    });
+    if (later == content->end() && unreadable.empty()) continue;
+    ns = lost_step(ns.key, later == content->end()
+                               ? fmt::format("it stays: {}", unreadable.front().note)
+                               : fmt::format("it stays, because {} came into it later",
+                                             display_name(later->kind(), later->name())));
+    for (UndoStep& step : *steps) {
+      if (step.key.ns == ns.key.name && comes_with_namespace(step.key))
+        step = nothing(std::move(step), "it stays with its namespace");
+    }
+  }
+  return {};
 }
 
 Result<std::vector<UndoStep>> plan_rollouts(Source& source, const std::string& ns, Revision at,

@@ -14,6 +14,9 @@ namespace kubus::inquiry {
 // be read gets a lost step with the name "*".
 Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns, Revision at);
 
+// Turns the deletion of a Namespace into a lost step if that would delete more than `steps` do.
+Status spare_namespaces(Source& source, std::vector<UndoStep>* steps);
+
 // Returns the steps that restore the ReplicaSets and ControllerRevisions that the workloads which
 // `steps` create in a Namespace had at `at`. They return without an owner, and the new workload
 // adopts them.

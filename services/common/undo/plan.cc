@@ -35,6 +35,7 @@ class Planner {
       if (Status s = link_owners(source_, &step); !s) return s;
       plan_.conflicts |= !step.conflicts.empty();
     }
+    if (Status s = spare_namespaces(source_, &plan_.steps); !s) return s;
     if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
     plan_.steps = ordered(std::move(plan_.steps));
     return {};

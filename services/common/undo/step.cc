@@ -42,12 +42,6 @@ bool all_changed(const kit::EventView& e, F&& f) {
                      [&](const auto* path) { return f(text_of(path)); });
 }
 
-// The store creates them with each namespace.
-bool comes_with_namespace(const ObjectKey& key) {
-  return (key.kind->resource == "serviceaccounts" && key.name == "default") ||
-         (key.kind->resource == "configmaps" && key.name == "kube-root-ca.crt");
-}
-
 // Turns the creation of such an object into a patch with what users added to it. `now`: the new
 // object, if it exists already.
 UndoStep after_namespace(UndoStep step, const json::value& now) {
@@ -123,7 +117,6 @@ UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
     return nothing(std::move(step), "another object has its name now");
   if (is_terminating(t.now)) return nothing(std::move(step), "it is being deleted already");
   step.action = UndoStep::Action::kDelete;
-  if (t.key.kind->resource == "namespaces") step.note = "with everything that is in it now";
   return step;
 }
 
@@ -321,6 +314,11 @@ UndoStep plan_step(const ChangedObject& t) {
   if (t.after.is_null() || (was_active && is_terminating(t.after)))
     return undo_deletion(t, std::move(step));
   return undo_edit(t, std::move(step));
+}
+
+bool comes_with_namespace(const ObjectKey& key) {
+  return (key.kind->resource == "serviceaccounts" && key.name == "default") ||
+         (key.kind->resource == "configmaps" && key.name == "kube-root-ca.crt");
 }
 
 bool is_record(std::string_view resource) {
