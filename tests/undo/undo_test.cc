@@ -405,6 +405,16 @@ TEST_F(UndoWithStore, ANamespaceStaysForWhatCameIntoItLater) {
   EXPECT_EQ(w.get("namespaces", "", kNs).text("status.phase"), "Terminating");
 }
 
+TEST_F(UndoWithStore, DeletesNothingAfterARefusal) {
+  ASSERT_TRUE(apply("configmaps", config("frozen", "1")));
+  uint64_t revision = revision_of(apply("configmaps", config("new", "1"), "g"));
+  json::value frozen = config("frozen", "2");
+  frozen.as_object()["immutable"] = true;
+  ASSERT_TRUE(apply("configmaps", frozen, "g"));
+  EXPECT_THAT(undo(admin, revision), HasSubstr("configmap/new -n golden: it stays"));
+  EXPECT_EQ(value("new"), "1");
+}
+
 TEST_F(UndoWithStore, ReportsNoSuccessIfAnotherObjectTookTheName) {
   ASSERT_TRUE(apply("configmaps", config("a", "1")));
   uint64_t edit = revision_of(apply("configmaps", config("a", "2")));

@@ -206,11 +206,14 @@ class Sender {
       step->note = "its address is taken, so it gets another one";
       return true;
     }
+    bool restores = step->action != StepAction::kDelete;
+    bool of_namespace = creates && step->key.kind->resource == "namespaces";
     *step = lost_step(step->key, error.message);
-    if (!creates || step->key.kind->resource != "namespaces") return true;
     for (UndoStep& other : *steps) {
-      if (other.key.ns == step->key.name && other.action != StepAction::kNothing)
+      if (of_namespace && other.key.ns == step->key.name && other.action != StepAction::kNothing)
         other = lost_step(other.key, "its namespace doesn't return");
+      if (restores && other.action == StepAction::kDelete)
+        other = lost_step(other.key, "it stays, because what doesn't return may need it");
     }
     return true;
   }
