@@ -415,6 +415,27 @@ TEST_F(UndoWithStore, DeletesNothingAfterARefusal) {
   EXPECT_EQ(value("new"), "1");
 }
 
+TEST_F(UndoWithStore, RestoresTheClaimsThatWentWithThePodsOfAScaledSet) {
+  ASSERT_TRUE(w.create("statefulsets", kNs, json::serialize(sample_of(kind("statefulsets")))));
+  ASSERT_TRUE(w.create("persistentvolumeclaims", kNs,
+                       json::serialize(sample_of(kind("persistentvolumeclaims")))));
+  uint64_t revision =
+      revision_of(w.patch("statefulsets", kNs, "one", R"({"spec":{"replicas":0}})"));
+  kit::WriteOptions options;
+  options.cause.revisions = {Revision(revision)};
+  ASSERT_TRUE(w.call(
+      kit::merge_patch_request(
+          {&kind("persistentvolumeclaims"), kNs, "one"},
+          R"({"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"one-0","uid":"u","controller":true}]}})",
+          options),
+      "controllers"));
+  ASSERT_TRUE(w.call(ApiWorld::request(wire::Verb::Delete, "persistentvolumeclaims", kNs, "one"),
+                     "controllers"));
+  finish_deletion("persistentvolumeclaims", kNs, "one");
+  EXPECT_EQ(undo(admin, revision), "");
+  EXPECT_TRUE(w.get("persistentvolumeclaims", kNs, "one"));
+}
+
 TEST_F(UndoWithStore, ReportsNoSuccessIfAnotherObjectTookTheName) {
   ASSERT_TRUE(apply("configmaps", config("a", "1")));
   uint64_t edit = revision_of(apply("configmaps", config("a", "2")));

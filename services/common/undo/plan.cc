@@ -21,6 +21,14 @@ ObjectKey changed_key(const kit::EventView& e) {
   return {e.kind(), string_of(e->namespace_()), string_of(e->name())};
 }
 
+bool changes_owners_of_claim(const kit::EventView& e) {
+  return text_of(e->resource()) == "persistentvolumeclaims" &&
+         e->type() == wire::EventType::Modified && e->changed() != nullptr &&
+         std::any_of(e->changed()->begin(), e->changed()->end(), [](const auto* path) {
+           return text_of(path).starts_with("metadata.ownerReferences");
+         });
+}
+
 class Planner {
  public:
   Planner(Source& source, UndoPlan* plan)
@@ -28,7 +36,8 @@ class Planner {
 
   Status run() {
     for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_changes,
-                       &Planner::add_content, &Planner::add_dependents, &Planner::add_rollouts}) {
+                       &Planner::add_content, &Planner::add_dependents, &Planner::add_claims,
+                       &Planner::add_rollouts}) {
       if (Status s = (this->*stage)(); !s) return s;
     }
     for (UndoStep& step : plan_.steps) {
@@ -56,13 +65,25 @@ class Planner {
   Status find_changes() {
     if (Status s = take(plan_.request, true); !s) return s;
     std::vector<uint64_t> own;
-    for (const kit::EventView& e : plan_.request) own.push_back(e.revision().value());
-    auto effects = trace(source_, own, {.effects = true});
-    if (!effects) return effects.error();
-    std::erase_if(*effects, [&](const kit::EventView& e) {
-      return std::ranges::binary_search(own, e.revision().value());
-    });
-    return take(*effects, false);
+    // A trace is limited, and each node can have evicted many Pods.
+    std::vector<std::vector<uint64_t>> starts(1);
+    for (const kit::EventView& e : plan_.request) {
+      own.push_back(e.revision().value());
+      (text_of(e->resource()) == "nodes" ? starts.emplace_back() : starts.front())
+          .push_back(own.back());
+    }
+    std::set<uint64_t> seen(own.begin(), own.end());
+    Events effects;
+    for (const auto& revisions : starts) {
+      auto found = trace(source_, revisions, {.effects = true});
+      if (!found) return found.error();
+      std::ranges::copy_if(*found, std::back_inserter(effects), [&](const kit::EventView& e) {
+        return seen.insert(e.revision().value()).second;
+      });
+    }
+    std::ranges::sort(effects, {}, &kit::EventView::revision);
+    std::ranges::copy_if(effects, std::back_inserter(adopted_claims_), changes_owners_of_claim);
+    return take(effects, false);
   }
 
   // Sorts changes into those to undo and those that need no step.
@@ -165,6 +186,21 @@ class Planner {
     return {};
   }
 
+  // A StatefulSet that scales down may hand its claims to the Pods, which take them along.
+  Status add_claims() {
+    for (const kit::EventView& e : adopted_claims_) {
+      ChangedObject t{changed_key(e), nullptr, nullptr, nullptr};
+      auto after = past_value(source_, t.key, e.revision());
+      if (after && !returns_with_owner(*t.key.kind, *after)) continue;
+      auto before = restorable_value(source_, t.key, Revision(e.revision().value() - 1));
+      if (before) t.before = *std::move(before);
+      auto step = before ? plan_against_present(source_, t) : lost_or_error(t.key, before.error());
+      if (!step) return step.error();
+      add({*std::move(step)});
+    }
+    return {};
+  }
+
   Status add_rollouts() {
     std::set<std::string> namespaces;
     for (const UndoStep& step : plan_.steps) namespaces.insert(step.key.ns);
@@ -183,6 +219,7 @@ class Planner {
   std::vector<Events> changes_;                 // for each object, in order of its first change
   std::map<ObjectKey, size_t> index_;           // into changes_; has every object with a step
   DeletedObjects deleted_;
+  Events adopted_claims_;
 };
 
 }  // namespace
