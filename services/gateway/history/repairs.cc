@@ -1,4 +1,6 @@
 // The answers about what is wrong and how to get back: diagnosis and undo.
+#include <fmt/format.h>
+
 #include <boost/json.hpp>
 
 #include "services/common/explanation/explanation.h"
@@ -54,6 +56,13 @@ Answer answer_undo(const Question& q) {
   bool dry_run = q.arguments.flag("dryRun");
   Status done =
       dry_run ? inquiry::dry_run_undo(q.source, &*plan) : inquiry::execute_undo(q.source, &*plan);
+  if (!done && plan->undone_at) {
+    // `last` would now undo this part.
+    return Error(
+        done.error().code,
+        fmt::format("only a part was undone: {}; an undo of revision {} continues with the rest",
+                    done.error().message, plan->revision));
+  }
   if (!done && !(dry_run && plan->conflicts)) return done.error();
   if (!dry_run) {
     done = inquiry::check_complete(
