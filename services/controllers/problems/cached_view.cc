@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/strings.h"
 #include "services/common/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
@@ -15,6 +16,20 @@ std::string object_topic(const schema::KindInfo& kind, std::string_view ns, std:
 
 std::string list_topic(const schema::KindInfo& kind, std::string_view ns) {
   return fmt::format("{}/{}", kind.number, ns);
+}
+
+std::string label_topic(std::string_view ns, std::string_view key, std::string_view value) {
+  return fmt::format("pods/{}/{}={}", ns, key, value);
+}
+
+// A reader of Pods with a label isn't woken by the others.
+std::string selection_topic(const schema::KindInfo& kind, std::string_view ns,
+                            const selectors::LabelSelector& labels) {
+  for (const auto& r : labels.requirements()) {
+    if (kind.kind == "Pod" && r.values.size() == 1 && r.op == selectors::LabelSelector::Op::kIn)
+      return label_topic(ns, r.key, r.values.front());
+  }
+  return list_topic(kind, ns);
 }
 
 std::string slices_topic(std::string_view ns, std::string_view service) {
@@ -106,6 +121,11 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
   Revision revision = revision_of(change);
   if (changes_list(change)) notify(list_topic(kind, any.ns()), revision);
   if (kind.kind == "Pod") {
+    for (const Object* pod : {&change.before, &change.now}) {
+      if (!*pod || !changes_list(change) || pod->meta().labels() == nullptr) continue;
+      for (const auto* label : *pod->meta().labels())
+        notify(label_topic(any.ns(), text_of(label->key()), text_of(label->value())), revision);
+    }
     on_pod(Name(any.ns(), any.name()), change.now, revision);
     return arm_pod_timer();
   }
@@ -225,7 +245,7 @@ std::optional<diagnosis::View::Objects> CachedView::list(const schema::KindInfo&
   // The diagnosis of one subject needs no other lists.
   if (informer == informers_.end() || parts_.contains(kind.number) || ns.empty())
     return std::nullopt;
-  subscribe(list_topic(kind, ns));
+  subscribe(selection_topic(kind, ns, labels));
   Objects out;
   const auto& all = informer->second->all();
   for (auto at = all.lower_bound(Name(ns, "")); at != all.end() && at->first.first == ns; ++at) {

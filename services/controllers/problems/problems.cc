@@ -90,6 +90,7 @@ class Problems : public Controller {
     return (key.kind->namespaced ? problems_ : cluster_problems_).find(key.ns, key.name);
   }
   void reconcile(kit::Pass& pass);
+  bool is_still_there(const Object& problem, const Object& subject);
   void update(kit::Pass& pass, const Object& problem, json::object spec);
   void resolve(kit::Pass& pass, const Object& problem);
 
@@ -143,10 +144,19 @@ void Problems::reconcile(kit::Pass& pass) {
                                     {"spec", problem_spec(subject, *finding)}});
   }
   if (!exists) return pass.remove(place, problem.uid());
+  if (!finding && is_still_there(problem, subject))
+    return void(paces_[pass.key()].resolved.reset());
   if (!finding) return resolve(pass, problem);
   paces_[pass.key()].resolved.reset();
   if (!means_the_same(problem, subject, *finding))
     update(pass, problem, problem_spec(subject, *finding));
+}
+
+// Any write to a subject starts its time of grace again, which is no reason to close its Problem.
+bool Problems::is_still_there(const Object& problem, const Object& subject) {
+  view_.moment().patient = false;
+  auto finding = diagnosis::diagnose_for_list(view_, subject);
+  return finding && means_the_same(problem, subject, *finding);
 }
 
 void Problems::update(kit::Pass& pass, const Object& problem, json::object spec) {

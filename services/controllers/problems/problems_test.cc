@@ -82,6 +82,27 @@ TEST_F(ProblemsTest, NoticesThePassingOfTimeAndOtherObjects) {
   EXPECT_EQ(after(12), "statefulset.db ProbeFailing: Pods fail their probe. None serves;");
 }
 
+TEST_F(ProblemsTest, StaysOpenWhenItsSubjectIsWritten) {
+  auto ingress = [&] {
+    put("ingresses", "web", R"("spec":{"tls":[{"secretName":"absent"}]})",
+        fmt::format(R"("managedFields":[{{"manager":"m","operation":"Update","time":{}}}],)",
+                    ago(0)));
+  };
+  ingress();
+  std::string open = "ingress.web ConfigMissing: Its certificate is missing;";
+  EXPECT_EQ(after(65), open);
+  ingress();
+  EXPECT_EQ(after(30), open);
+  EXPECT_EQ(writes(), 1U);
+}
+
+TEST_F(ProblemsTest, NoticesAPodThatAServiceSelects) {
+  put("services", "web", R"("spec":{"selector":{"app":"web"}})");
+  EXPECT_NE(after(5), "");
+  put("pods", "p", R"("spec":{"containers":[{"name":"c"}]})", R"("labels":{"app":"web"},)");
+  EXPECT_EQ(after(20), "");
+}
+
 TEST_F(ProblemsTest, RevertsWhatOthersWrite) {
   put("nodes", "n", R"("status":{)" + condition("Ready", "Unknown") + "}");
   std::string lost = "node.n NodeLost: The node doesn't report, so its Pods don't serve;";
