@@ -45,6 +45,20 @@ struct InformerTest : ::testing::Test {
   std::string told;
 };
 
+TEST_F(InformerTest, IsEmptyUntilTheStoreKnowsItsKind) {
+  map("a");
+  schema::KindInfo added = kind("configmaps");
+  added.resource = "novelties";
+  auto informer = make({.kind = &added});
+  EXPECT_TRUE(informer->synced());
+  EXPECT_EQ(told, "");
+  added.resource = "configmaps";
+  c.world.run_for(seconds(60));
+  map("b");
+  c.world.settle();
+  EXPECT_EQ(told, "+a! +b ");
+}
+
 TEST_F(InformerTest, ListsThenFollows) {
   map("a");
   map("b");

@@ -432,7 +432,7 @@ TEST_F(UndoWithStore, RestoresTheClaimsThatWentWithThePodsOfAScaledSet) {
   ASSERT_TRUE(w.call(ApiWorld::request(wire::Verb::Delete, "persistentvolumeclaims", kNs, "one"),
                      "controllers"));
   finish_deletion("persistentvolumeclaims", kNs, "one");
-  EXPECT_EQ(undo(admin, revision), "");
+  EXPECT_THAT(undo(admin, revision), HasSubstr("the data of its volume v doesn't return"));
   EXPECT_TRUE(w.get("persistentvolumeclaims", kNs, "one"));
 }
 
