@@ -61,6 +61,8 @@ struct Informer::Impl {
     if (!page) {
       ports.log.warn("cannot list " + options.kind->resource + ": " + page.error().message);
       retry = ports.clock.after(backoff(), [this] { list(); });
+      // During an upgrade the store may not know the kind yet, and so has no such objects.
+      if (page.error().code == Code::kNotFound) mark_synced();
       return;
     }
     failures = 0;
@@ -74,6 +76,11 @@ struct Informer::Impl {
     } else {
       follow();
     }
+    mark_synced();
+  }
+
+  void mark_synced() {
+    std::weak_ptr<bool> weak = alive;
     if (std::exchange(synced, true)) return progressed();
     for (size_t i = 0; !weak.expired() && i < synced_handlers.size(); ++i) synced_handlers[i]();
     if (!weak.expired()) progressed();

@@ -171,7 +171,9 @@ void Namespaces::on_listed(const std::string& name, const std::string& uid,
   bool empty = bool(answer);
   for (size_t i = 0; empty && i < kinds_.size(); ++i) {
     const wire::Outcome& o = answer->outcome(i);
-    empty = bool(kit::status_of(o)) && (!o.items() || o.items()->size() == 0);
+    Status listed = kit::status_of(o);
+    // During an upgrade the store may not know a kind yet.
+    empty = listed ? !o.items() || o.items()->size() == 0 : listed.error().code == Code::kNotFound;
   }
   if (empty) {
     confirmed_.insert(uid);
