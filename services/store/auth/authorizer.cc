@@ -87,17 +87,6 @@ Attributes log_attributes(std::string_view ns) {
   return out;
 }
 
-// Whether the volume is kept for an undo that hasn't happened.
-bool is_unclaimed(const Object& volume, const View& view) {
-  static const schema::KindInfo& kClaims = schema::builtin_kind("", "persistentvolumeclaims");
-  if (!storage::is_kept(volume)) return false;
-  const auto* ref = volume.as<core::v1::PersistentVolume>()->spec()->claim_ref();
-  std::string_view ns = text_of(ref->namespace_()), name = text_of(ref->name());
-  if (ns.size() > kMaxNs || name.size() > kMaxName) return true;
-  Stored claim = view.find(kClaims, ns, name);
-  return !claim || !storage::restores(claim.object(kClaims), volume);
-}
-
 class FixedRoles final : public Authorizer {
  public:
   FixedRoles(const Roles& roles, std::optional<std::string> own_node)
@@ -221,8 +210,7 @@ class FixedRoles final : public Authorizer {
     Stored stored = view.find(*a.kind, a.ns, a.name);
     if (!stored) return !deletes;
     Object volume = stored.object(*a.kind);
-    if (volume.label("kubernetes.io/hostname") == node)
-      return !deletes || is_unclaimed(volume, view);
+    if (volume.label("kubernetes.io/hostname") == node) return !deletes || storage::is_kept(volume);
     const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
     const auto* claim = spec ? spec->claim_ref() : nullptr;
     return a.verb == Verb::Get && claim &&

@@ -4,6 +4,9 @@
 
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/storage/kept.h"
+#include "services/common/storage/storage.h"
+#include "services/store/errors/errors.h"
 #include "services/store/executor/emit.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/values.h"
@@ -95,6 +98,23 @@ bool is_simple(const Scope& s, const Stored& stored) {
   return !meta->finalizers() || meta->finalizers()->size() == 0;
 }
 
+// An undo writes only the claim, so no precondition on the volume tells an expiry, a purge or a
+// node with a full disk that the undo was faster.
+Status check_not_restored(const Scope& s, const Draft& draft) {
+  static const schema::KindInfo& kVolumes = schema::builtin_kind("", "persistentvolumes");
+  static const schema::KindInfo& kClaims = schema::builtin_kind("", "persistentvolumeclaims");
+  if (draft.kind->number != kVolumes.number) return {};
+  Object volume = draft.before.object(kVolumes);
+  std::string key = storage::claim_key_of(volume);
+  size_t slash = key.find('/');
+  if (slash == std::string::npos) return {};
+  Stored stored = s.find(kClaims, key.substr(0, slash), key.substr(slash + 1));
+  if (!stored) return {};
+  Object claim = stored.object(kClaims);
+  if (claim.uid() == storage::claim_uid_of(volume) || !storage::restores(claim, volume)) return {};
+  return conflict(kVolumes, draft.name, "an undo is attaching it to the claim " + key);
+}
+
 RemoveOptions options_of(const wire::Operation& op) {
   RemoveOptions out;
   if (op.grace_seconds()) out.grace_seconds = *op.grace_seconds();
@@ -122,6 +142,7 @@ Status remove_object(Scope& s, Draft* draft) {
 
 Status remove_gracefully(Scope& s, Draft* draft, const RemoveOptions& options) {
   const schema::KindInfo& kind = *draft->kind;
+  if (Status st = check_not_restored(s, *draft); !st) return st;
   draft->now = json::value(draft->old, s.memory);
   draft->manager = writer_of(s, kind).name;
   json::object& object = draft->now.get_object();

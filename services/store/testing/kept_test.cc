@@ -138,7 +138,8 @@ TEST_F(KeptFiles, ReturnOnlyToTheirClaim) {
   EXPECT_EQ(restore("kube-system", "data").message(), missing.message());
   EXPECT_EQ(restore("default", "other").message(), missing.message());
   EXPECT_TRUE(restore("default", "data"));
-  EXPECT_EQ(drop("kubelet:n1").code(), Code::kForbidden) << "an undo was faster";
+  for (const char* actor : {"kubelet:n1", "controllers", "admin"})
+    EXPECT_EQ(drop(actor).code(), Code::kConflict) << "an undo was faster than " << actor;
 }
 
 TEST_F(KeptFiles, AreDeletedByTheirOwnNodeOnly) {
