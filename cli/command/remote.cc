@@ -6,12 +6,12 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 #include <cstdio>
-#include <cstdlib>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/os/environment.h"
 #include "services/common/os/files.h"
 #include "services/common/remote/gateway_bus.h"
 
@@ -28,11 +28,6 @@ bool declares_option(const Verb& verb, std::string_view name) {
   Options own;
   if (verb.declare) verb.declare(&own);
   return std::ranges::any_of(own.all(), [&](const Option& o) { return o.name == name; });
-}
-
-std::string environment_value(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
 }
 
 std::vector<std::string> environment_kubeconfigs() {
@@ -165,6 +160,7 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
     auto with_namespace = options_of(verb).parse(arguments);
     if (!with_namespace) return with_namespace.error();
     call.options = *std::move(with_namespace);
+    cluster->adds_namespace = true;
   }
   Status status = verb.run(call);
   *exit_code = call.exit_code;

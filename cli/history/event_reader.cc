@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/inquiry/points.h"
 
@@ -10,11 +11,6 @@ namespace {
 
 constexpr size_t kMaxWaiting = 10'000;
 constexpr std::chrono::milliseconds kRetryAfter{300}, kAskForHeadEvery{200};
-
-bool is_temporary(const Error& error) {
-  return error.code == Code::kTimeout || error.code == Code::kUnavailable ||
-         error.code == Code::kTooManyRequests;
-}
 
 }  // namespace
 
@@ -100,7 +96,7 @@ Status EventReader::read_page() {
     if (waiting_.empty()) position_ = std::max(position_, complete);
     return {};
   }
-  if (!follow_ || !is_temporary((*page).error())) return (*page).error();
+  if (!follow_ || !kit::is_temporary((*page).error())) return (*page).error();
   bool waited = false;
   auto timer = session_.host().ports().clock.after(kRetryAfter, [&] { waited = true; });
   interrupted_ = !session_.run_until([&] { return waited; });
@@ -112,7 +108,7 @@ Status EventReader::await_head() {
   interrupted_ = !session_.run_for(kAskForHeadEvery);
   if (interrupted_) return {};
   auto range = inquiry::history_range(session_, lane_);
-  if (!range) return is_temporary(range.error()) ? Status() : range.error();
+  if (!range) return kit::is_temporary(range.error()) ? Status() : range.error();
   to_ = range->newest;
   return {};
 }

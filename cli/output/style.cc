@@ -4,7 +4,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <cstdlib>
+#include "services/common/os/environment.h"
 
 namespace kubus::cli {
 namespace {
@@ -17,17 +17,13 @@ size_t columns_at(char byte) {
   return static_cast<unsigned char>(byte) >= kFirstWide ? 2 : 1;
 }
 
-std::string_view variable(const char* name) {
-  const char* value = std::getenv(name);
-  return value != nullptr ? value : "";
-}
-
 }  // namespace
 
 TextStyle TextStyle::of_standard_output() {
   winsize size{};
   if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0) return {};
-  return {size.ws_col, variable("NO_COLOR").empty() && variable("TERM") != "dumb"};
+  return {size.ws_col,
+          environment_value("NO_COLOR").empty() && environment_value("TERM") != "dumb"};
 }
 
 std::string TextStyle::paint(Color with, std::string_view text) const {

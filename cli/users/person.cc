@@ -11,11 +11,13 @@
 #include "bus/kit/requests.h"
 #include "cli/command/remote.h"
 #include "cli/users/bindings.h"
+#include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/token/person.h"
 #include "services/common/os/files.h"
+#include "services/common/secrets/sha256.h"
 
 namespace kubus::cli {
 namespace {
@@ -42,13 +44,21 @@ Result<ApiEndpoint> endpoint_of(const Invocation& call, Session& session) {
   return ApiEndpoint{cluster, fmt::format("https://{}:{}", address, config->api_port), *authority};
 }
 
+// Most clusters are called "default", so their CA tells them apart.
+std::string unique_name_of(const ApiEndpoint& api) {
+  constexpr size_t kDigestBytes = 4;
+  auto digest =
+      secrets::sha256(as_bytes(api.authority_pem.empty() ? api.server : api.authority_pem));
+  return fmt::format("kubus-{}-{}", api.cluster, to_hex({digest.data(), kDigestBytes}));
+}
+
 // The names differ for each person and cluster, so kubeconfigs can be merged.
 std::string kubeconfig_of(const ApiEndpoint& api, const std::string& user, const std::string& token,
                           const std::string& ns) {
   auto named = [](const std::string& name, const char* key, json::object value) {
     return json::array(1, json::object{{"name", name}, {key, std::move(value)}});
   };
-  std::string cluster_name = fmt::format("kubus-{}", api.cluster);
+  std::string cluster_name = unique_name_of(api);
   std::string name = fmt::format("{}@{}", user, cluster_name);
   json::object cluster{{"server", api.server}};
   if (!api.authority_pem.empty())
@@ -81,8 +91,7 @@ Result<std::vector<std::string>> distinct_values(const Invocation& call, const c
 Result<std::vector<std::string>> role_namespaces(const Invocation& call) {
   auto given = distinct_values(call, "namespace");
   if (!given || (!given->empty() && !call.options.flag("all-namespaces"))) return given;
-  // The namespace of the administrator's context arrives as -n.
-  bool of_context = call.remote && *given == std::vector{call.remote->context.ns};
+  bool of_context = call.remote && call.remote->adds_namespace;
   if (!given->empty() && !of_context)
     return Error(Code::kBadRequest, "-n can't be combined with -A");
   return std::vector<std::string>(1);

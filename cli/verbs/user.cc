@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -99,6 +100,12 @@ Status create_program(const Invocation& call, const std::string& name) {
   if (!session) return session.error();
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
+  if (call.remote != nullptr) {
+    fmt::print(stderr,
+               "Warning: --may ignores KUBECONFIG and creates the user in this machine's cluster; "
+               "to list or delete it, add --state {}\n",
+               (*session)->layout().dir);
+  }
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   std::string password = random_password();
   auto hash = bcrypt_hash(password);

@@ -22,8 +22,19 @@ refuse '"shpo" not found' kubus user create bob --role edit -n shop,shpo --kubec
 refuse "is empty" kubus user create bob --role edit -n "" --kubeconfig "$work/bob.yaml"
 refuse "choose another" kubus user create kubus-admin --role view --kubeconfig "$work/bob.yaml"
 refuse forbidden as ann kubus user create bob --role view -n shop --kubeconfig "$work/bob.yaml"
+refuse "can't be combined" as ann kubus user create bob --role view -n shop -A --kubeconfig "$work/bob.yaml"
+refuse forbidden as ann kubus user create bob --role view -A --kubeconfig "$work/bob.yaml"
 [[ ! -e $work/bob.yaml ]] || { say "FAILED: a file is left"; exit 1; }
 equal "rolebinding.rbac.authorization.k8s.io/kubus:user:ann:edit" as root kubectl get rolebindings -n shop -o name
+
+say "entries are named after the cluster's CA, so kubeconfigs of clusters with one name can be merged"
+digest=$(sha256sum <"$KUBUS_STATE/pki/ca.crt" | cut -c1-8)
+for name in root ann; do expect "$digest" as $name kubectl config current-context; done
+
+say "a program's user is created on the machine, with a warning if KUBECONFIG names a cluster"
+mkdir "$work/.kubus" && ln -s "$KUBUS_STATE" "$work/.kubus/default"
+expect "ignores KUBECONFIG" as root kubus user create reader --may watch:pods --out "$work/reader.json"
+rm -r "$work/.kubus"
 
 say "rights and name"
 as root kubectl create rolebinding team --clusterrole view --user ann --user carl -n blog >/dev/null

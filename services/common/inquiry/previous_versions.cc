@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
 
 namespace kubus::inquiry {
@@ -31,9 +32,7 @@ Result<Object> PreviousVersions::advance(Source& source, const kit::EventView& e
   Selection one{&object->kind(), std::string(object->ns()), {std::string(object->name())}};
   auto read = read_objects(source, one, "", "", Revision(event.revision().value() - 1));
   if (read) return std::move(read->front());
-  Code code = read.error().code;
-  if (code == Code::kTimeout || code == Code::kUnavailable || code == Code::kTooManyRequests)
-    return read.error();
+  if (kit::is_temporary(read.error())) return read.error();
   return Object();
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "bus/kit/temporary.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/history/event_pages.h"
 
@@ -16,11 +17,6 @@ constexpr std::chrono::milliseconds kLivePause{50};
 // Also bounds the delay after a lost message of the bus, and after a right has ended.
 constexpr std::chrono::seconds kHeartbeat{5};
 constexpr std::chrono::milliseconds kRetryPause{500};
-
-bool may_retry(const Error& error) {
-  return error.code == Code::kTimeout || error.code == Code::kUnavailable ||
-         error.code == Code::kTooManyRequests;
-}
 
 // Returns what the subjects of the lane's events start with.
 std::string subject_prefix(const bus::Subjects& subjects, const bus::LaneId& lane) {
@@ -98,7 +94,7 @@ class EventStreams::Stream : public std::enable_shared_from_this<Stream> {
 
   void on_page(const Status& status, std::string text) {
     job_.reset();
-    if (!status && (!streaming_ || !may_retry(status.error()))) return fail(status.error());
+    if (!status && (!streaming_ || !kit::is_temporary(status.error()))) return fail(status.error());
     if (!status) return pause(kRetryPause, true);
     if (pages_->resumed_at_end()) {  // this status stops a browser from reconnecting
       exchange_->respond(204, "", "", private_headers());

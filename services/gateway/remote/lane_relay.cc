@@ -2,6 +2,7 @@
 
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
+#include "bus/kit/temporary.h"
 
 namespace kubus::gateway {
 namespace {
@@ -69,8 +70,7 @@ void LaneRelay::on_answer(const Result<kit::Answer>& answer) {
 
 void LaneRelay::on_error(const Error& error) {
   if (error.code == Code::kExpired) position_ = kUnknown;
-  if (error.code == Code::kExpired || error.code == Code::kTimeout ||
-      error.code == Code::kUnavailable || error.code == Code::kTooManyRequests) {
+  if (error.code == Code::kExpired || kit::is_temporary(error)) {
     changed_ = true;  // further events don't hasten the next attempt
     return read_after(kRetryDelay);
   }
