@@ -37,6 +37,8 @@ Result<Revision> revision_at(Source& source, int64_t time_ns) {
   if (answer) return Revision(answer->outcome().head());
   if (!is_from_earlier_store(answer)) return answer.error();
   auto listed = source.call(replay::revision_at_request(time_ns));
+  if (!listed && listed.error().message == "the history doesn't go back that far")
+    return Revision();
   if (!listed) return listed.error();
   return Revision(listed->outcome().revision());
 }
