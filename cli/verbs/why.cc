@@ -40,16 +40,7 @@ void print_tree(const CauseTree& tree, const std::string& output) {
 }
 
 void print_overview(const explanation::Overview& all, const std::string& ns) {
-  if (all.problems.empty())
-    std::printf("No problems%s%s.\n", ns.empty() ? "" : " in the namespace ", ns.c_str());
-  bool first = !all.problems.empty();
-  for (const auto* list : {&all.problems, &all.deletions}) {
-    for (const explanation::Explanation& one : *list)
-      std::printf("%s%s", std::exchange(first, false) ? "" : "\n", to_text(one, ns).c_str());
-  }
-  if (size_t most = explanation::Options().max_explained; all.problems.size() > most)
-    std::printf("\nThe newest %zu have their causes; `kubus why KIND/NAME` explains another.\n",
-                most);
+  std::fputs(to_text(all, ns).c_str(), stdout);
   for (const std::string& right : all.missing_rights)
     std::fprintf(stderr, "note: not checked, because you may not %s\n", right.c_str());
 }

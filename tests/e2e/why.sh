@@ -87,7 +87,7 @@ answer deployment/site site "its image" "  cause         ann changed deployment/
 answer deployment/mail mail "by a quota" "  cause         ann changed resourcequota/budget" "bob's scaling to 3"
 answer pod/writer archive "StorageClass" "ann created persistentvolumeclaim/tapes" '"cold"'
 answer ingress/till till "matches no Pod" "  cause         ann changed service/till" '"till" → "checkout"'
-answer deployment/books books "has been gone" "ann deleted namespace/books"
+answer deployment/books books "It is gone" "ann deleted namespace/books"
 eventually_gone 60 kubus get namespace books
 
 say "who may not change the quota is offered the undo of the scaling"

@@ -4,11 +4,13 @@
 
 #include <boost/json.hpp>
 
+#include "bus/kit/request_group.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/explanation/explanation.h"
+#include "services/common/undo/undo.h"
 #include "services/store/testing/users_of_api.h"
 
 namespace kubus::explanation {
@@ -27,6 +29,10 @@ class UserSource : public inquiry::Source {
       : world_(world), user_(std::move(user)) {}
   Result<kit::Answer> call(wire::RequestT request) override {
     ++calls;
+    for (const auto& op : request.operations) {
+      pod_lists += op->verb == wire::Verb::List && op->resource == "pods" ? 1 : 0;
+      traced += op->revisions.size();
+    }
     request.on_behalf_of = store::testing::identity(user_);
     std::optional<Result<kit::Answer>> answer;
     world_.client("gateway").call(std::move(request),
@@ -43,7 +49,7 @@ class UserSource : public inquiry::Source {
   int64_t now_ns() override {
     return world_.host("store").ports().clock.wall_seconds() * 1'000'000'000;
   }
-  size_t calls = 0;
+  size_t calls = 0, pod_lists = 0, traced = 0;
 
  private:
   store::testing::ApiWorld& world_;
@@ -157,6 +163,8 @@ class Why : public testing::Test {
     UserSource source(w_, user);
     auto answer = explain(source, about, options);
     calls_ = source.calls;
+    pod_lists_ = source.pod_lists;
+    traced_ = source.traced;
     EXPECT_TRUE(answer) << answer.error().message;
     if (!answer) return {};
     text_ = to_text(*answer, "default");
@@ -173,9 +181,23 @@ class Why : public testing::Test {
     EXPECT_EQ(answer.way_back.undo, revision) << text_;
   }
 
+  void undo(const char* user, uint64_t revision) {
+    UserSource source(w_, user);
+    auto plan = inquiry::plan_undo(source, revision);
+    ASSERT_TRUE(plan && inquiry::execute_undo(source, &*plan));
+    wait(3);
+  }
+  void expect_reverted(uint64_t revision, const char* by, const char* advice) {
+    Explanation answer = why();
+    EXPECT_EQ(answer.cause.value_or(Change()).revision, revision) << text_;
+    EXPECT_EQ(answer.way_back.undo, 0U) << text_;
+    EXPECT_THAT(text_, HasSubstr(fmt::format("reverted      by {} at", by)));
+    EXPECT_THAT(text_, HasSubstr(advice));
+  }
+
   store::testing::ApiWorld w_;
   std::string text_;
-  size_t calls_ = 0;
+  size_t calls_ = 0, pod_lists_ = 0, traced_ = 0;
 };
 
 TEST_F(Why, BlamesWhoChangedTheInputAndNotWhoRestartedOrCameLater) {
@@ -230,6 +252,222 @@ TEST_F(Why, SaysThatNobodyChangedAnything) {
   EXPECT_THAT(text_, HasSubstr("nobody changed anything"));
 }
 
+TEST_F(Why, NamesARevertedChangeUntilThePodHasFailedWithoutIt) {
+  change("ann", "configmaps", "settings", R"({"data":{"PORT":"8081"}})");
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  uint64_t added = set_container("carl", "args", json::array{"--verbose"});
+  add_pod("new", "n1");
+  std::string failed = now();
+  crash("new");
+  undo("bob", broke);
+  wait(100);
+  expect_reverted(broke, "bob", "reads configmap/settings again at its next start");
+
+  report("new", true,
+         fmt::format(R"("restartCount":4,"state":{{"running":{{"startedAt":"{0}"}}}},
+    "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{1}","finishedAt":"{1}"}}}})",
+                     now(), failed));
+  expect_reverted(broke, "bob", "the Pod runs again");
+
+  remove("bob", "pods", "new");
+  crash_new_pod("newer");
+  expect_cause(why(), added, Certainty::kInferred);
+}
+
+TEST_F(Why, KnowsRevertedSecretsDeletionsCreationsAndTemplates) {
+  run_pod("old");
+  uint64_t broke = change("carl", "secrets", "login", R"({"stringData":{"word":"swordfish"}})");
+  crash_new_pod("a");
+  undo("bob", broke);
+  expect_reverted(broke, "bob", "at its next start");
+  crash("a");
+  expect_cause(why(), 0, Certainty::kNoChange);
+  remove("bob", "pods", "a");
+
+  broke = remove("carl", "secrets", "login");
+  block_new_pod("b", "CreateContainerConfigError", R"(Secret "login" not found)");
+  undo("ann", broke);
+  expect_reverted(broke, "ann", "none is needed");
+  remove("bob", "pods", "b");
+
+  broke = set_container("carl", "image", "api:typo");
+  block_new_pod("c", "ErrImagePull", "api:typo was not found");
+  set_container("bob", "image", "api:1");
+  expect_reverted(broke, "bob", "are being replaced");
+  remove("bob", "pods", "c");
+
+  broke =
+      create("carl", "networkpolicies",
+             R"({"metadata":{"name":"deny"},"spec":{"podSelector":{},"policyTypes":["Egress"]}})");
+  crash("old");
+  remove("ann", "networkpolicies", "deny");
+  expect_reverted(broke, "ann", "tries again");
+}
+
+TEST_F(Why, ReadsLittleOnABusyCluster) {
+  run_pod("old");
+  wire::RequestT edit =
+      kit::merge_patch_request(key("configmaps", "settings"), R"({"data":{"PORT":"80B0"}})", {});
+  edit.id = kit::id_in_group("command");
+  uint64_t broke = w_.as("ann", std::move(edit)).revision();
+  for (int i = 1; i <= 1500; ++i)
+    ASSERT_TRUE(w_.patch("nodes", "", "n1",
+                         fmt::format(R"({{"status":{{"capacity":{{"pods":"{}"}}}}}})", i),
+                         "status"));
+  crash_new_pod("new");
+  expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_LT(traced_, 1200U);
+}
+
+TEST_F(Why, ListsPodsOnceIfNoneHasGone) {
+  done(w_.patch("replicasets", "default", "api",
+                R"({"status":{"observedGeneration":1,"replicas":1,"readyReplicas":1}})", "status"));
+  crash_new_pod("first");
+  wait(700);
+  crash_new_pod("second");
+  remove("bob", "pods", "first");
+  why();
+  EXPECT_GT(pod_lists_, 1U);
+
+  wait(700);
+  crash("second");
+  why();
+  EXPECT_EQ(pod_lists_, 2U) << "now, and before the creation of the second";
+}
+
+TEST_F(Why, SaysThatAQuotaHasBeenRestoredOrRaisedSinceTheRefusal) {
+  create("ann", "resourcequotas", R"({"metadata":{"name":"team"},"spec":{"hard":{"pods":"9"}}})");
+  run_pod("old");
+  run_pod("second");
+  uint64_t broke = change("carl", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"2"}}})");
+  change("bob", "replicasets", "api", R"({"spec":{"replicas":4}})");
+  done(w_.patch("replicasets", "default", "api",
+                fmt::format(R"({{"status":{{"replicas":2,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "pods \"api-x\" is forbidden: exceeded quota: team, used: pods=2"}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  undo("ann", broke);
+  wait(35);
+  expect_reverted(broke, "ann", "tries again");
+  change("ann", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"12"}}})");
+  wait(600);
+  change("ann", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"15"}}})");
+  why();
+  EXPECT_THAT(text_, HasSubstr("reported      exceeded quota: team, used: pods=2"));
+  EXPECT_THAT(text_, HasSubstr("Then ann changed resourcequota/team"));
+}
+
+TEST_F(Why, PointsToHelmForItsChanges) {
+  run_pod("old");
+  kit::WriteOptions helm;
+  helm.field_manager = "helm";
+  create("ann", "secrets", R"({"metadata":{"name":"sh.helm.release.v1.shop.v1",
+    "labels":{"owner":"helm","name":"shop","version":"1","status":"deployed"}}})");
+  create("ann", "secrets", R"({"metadata":{"name":"sh.helm.release.v1.shop.v2"}})");
+  change("ann", "configmaps", "settings", R"({"metadata":{"annotations":
+    {"meta.helm.sh/release-name":"shop","meta.helm.sh/release-namespace":"default"}}})");
+  uint64_t broke =
+      done(w_.as("ann", kit::merge_patch_request(key("configmaps", "settings"),
+                                                 R"({"data":{"PORT":"80B0"}})", helm)));
+  done(w_.as("ann",
+             kit::merge_patch_request(key("secrets", "sh.helm.release.v1.shop.v2"),
+                                      R"({"metadata":{"labels":{"status":"deployed"}}})", helm)));
+  UserSource source(w_, "ann"), stranger(w_, "vic");
+  auto last = inquiry::last_change_by_person_in(source, "default");
+  ASSERT_FALSE(last);
+  EXPECT_THAT(last.error().message, HasSubstr("`helm rollback shop -n default`"));
+  EXPECT_EQ(inquiry::last_change_by_person_in(stranger, "kube-system").error().code,
+            Code::kForbidden);
+  crash_new_pod("new");
+  Explanation answer = why();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, broke);
+  EXPECT_EQ(answer.way_back.undo, 0U);
+  EXPECT_EQ(answer.way_back.advice, "helm rollback shop 1 -n default");
+}
+
+TEST_F(Why, ForgetsATemplateChangeThatWasRevertedBeforeThePodWorked) {
+  undo("bob", set_container("ann", "image", "api:typo"));
+  run_pod("only");
+  crash("only");
+  expect_cause(why(), 0, Certainty::kNoChange);
+}
+
+TEST_F(Why, FindsASecondFaultBehindARepairedOne) {
+  run_pod("old");
+  uint64_t first = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  crash_new_pod("a");
+  uint64_t second = set_container("bob", "command", json::array{"/bin/serve"});
+  undo("ann", first);
+  remove("ann", "pods", "a");
+  crash_new_pod("b");
+  expect_cause(why(), second, Certainty::kInferred);
+}
+
+TEST_F(Why, SaysThatAnUndoWouldNameADeletedObject) {
+  run_pod("old");
+  uint64_t broke = set_container("ann", "env", parse(R"([{"name":"PORT","value":"80B0"}])"));
+  remove("ann", "configmaps", "settings");
+  UserSource source(w_, "ann");
+  auto plan = inquiry::plan_undo(source, broke);
+  ASSERT_TRUE(plan);
+  Status complete = inquiry::check_complete(*plan, "incomplete");
+  ASSERT_FALSE(complete);
+  EXPECT_THAT(complete.error().message,
+              HasSubstr("`kubus undo configmap/settings` brings it back"));
+}
+
+TEST_F(Why, ShowsALostNodeOnceWithItsWorkloads) {
+  run_pod("only");
+  auto overview = [&] {
+    UserSource source(w_, "ann");
+    auto all = explain_all(source, "default", {});
+    return all ? to_text(*all, "default") : all.error().message;
+  };
+  done(w_.patch("nodes", "", "n1",
+                R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})", "status"));
+  EXPECT_THAT(overview(), testing::StartsWith("node/n1: "));
+  done(w_.patch(
+      "pods", "default", "only",
+      R"({"status":{"conditions":[{"type":"Ready","status":"False","reason":"NodeNotReady"}]}})",
+      "status"));
+  EXPECT_THAT(overview(), testing::EndsWith("\n  affects       replicaset/api\n"));
+  why("vic");
+  EXPECT_THAT(text_, HasSubstr("its node n1 isn't ready"));
+}
+
+TEST(WhyText, KeepsSentencesWhole) {
+  Explanation e;
+  e.subject = {&kind("pods"), "default", "web"};
+  e.state = Explanation::State::kProblem;
+  e.summary = "The Pod waits for a volume";
+  e.since_ns = e.now_ns = 1'000'000'000;
+  e.message = std::string(150, 'm');
+  e.output = {"output"};
+  e.cause = Change{.object = e.subject, .author = std::string(90, 'a'), .fields = {}};
+  e.notes = {fmt::format("A note that has a long word, {}.", std::string(70, 'n'))};
+  e.way_back = {7, "",
+                fmt::format("It deletes {}. It also reverts 2 objects. Then {}.",
+                            std::string(65, 'd'), std::string(90, 't'))};
+  std::string text = to_text(e, "default");
+  EXPECT_THAT(text, HasSubstr("waits for a volume (since "));
+  EXPECT_THAT(text, testing::EndsWith(" It also reverts 2 objects.\n"));
+  EXPECT_THAT(text, Not(HasSubstr("A note")));
+}
+
+TEST_F(Why, CountsNoCompanionOfANamespaceAsAPersonsChange) {
+  done(w_.create_as("ann", "namespaces", "", R"({"metadata":{"name":"shop"}})"));
+  UserSource source(w_, "ann");
+  auto last = inquiry::last_change_by_person_in(source, "shop");
+  ASSERT_TRUE(last);
+  EXPECT_EQ(std::to_string(*last),
+            w_.get("namespaces", "", "shop").text("metadata.resourceVersion"));
+  EXPECT_FALSE(
+      inquiry::last_change_by_person(source, {&kind("serviceaccounts"), "shop", "default"}));
+}
+
 TEST_F(Why, NamesTheKeyOfASecretAndOnlyToItsReaders) {
   run_pod("old");
   uint64_t broke = change("carl", "secrets", "login", R"({"stringData":{"word":"swordfish"}})");
@@ -268,6 +506,7 @@ TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
   refuse_new_pod("new", "1 node(s) didn't match Pod's node affinity/selector");
   expect_cause(why(), broke, Certainty::kRecorded);
   EXPECT_THAT(why("vic").missing_rights, testing::Contains("list nodes"));
+  EXPECT_THAT(text_, HasSubstr("give a node the labels disk=ssd"));
   EXPECT_THAT(text_, Not(HasSubstr("carl")));
 
   change("carl", "nodes", "n1", R"({"metadata":{"labels":{"disk":"ssd"}}})");
@@ -275,9 +514,13 @@ TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
   run_pod("healed");
   broke =
       change("ann", "nodes", "n1", R"({"spec":{"taints":[{"key":"gpu","effect":"NoSchedule"}]}})");
-  refuse_new_pod("newer", "1 node(s) had untolerated taint {gpu: }");
+  refuse_new_pod("newer",
+                 "0/3 nodes are available: 1 node(s) had untolerated taint {gpu: }, 1 node(s) were "
+                 "unschedulable, "
+                 "1 node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }.");
   expect_cause(why(), broke, Certainty::kRecorded);
   EXPECT_THAT(text_, HasSubstr("taints[gpu]"));
+  EXPECT_THAT(text_, HasSubstr("available: 1 node(s) had untolerated taint {gpu: }"));
 }
 
 TEST_F(Why, SaysWhatADeletionWaitsFor) {
@@ -307,6 +550,10 @@ TEST_F(Why, ShowsHarmThatNoStatusShows) {
   uint64_t broke =
       change("bob", "services", "api", R"({"spec":{"ports":[{"port":80,"targetPort":8081}]}})");
   expect_cause(why("ann", key("services", "api")), broke, Certainty::kInferred);
+  UserSource source(w_, "ann");
+  auto all = explain_all(source, "default", {});
+  ASSERT_TRUE(all && all->problems.size() == 1);
+  EXPECT_EQ(all->problems[0].way_back.undo, broke);
 
   remove("carl", "secrets", "login");
   EXPECT_EQ(why().state, Explanation::State::kHealthy);

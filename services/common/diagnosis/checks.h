@@ -10,6 +10,8 @@
 
 namespace kubus::diagnosis {
 
+inline constexpr const char* kNotStarted = "its node hasn't started it";
+
 using Verdict = std::optional<Finding>;
 
 // How long the end of an object may be overdue.

@@ -129,7 +129,7 @@ class PodReader {
     if (containers().empty() || condition_in(status_, "ContainersReady", "True")) {
       if (moment_.lasted(unready_since(), kStartSeconds))
         report(Reason::kCannotStart, unready_since(),
-               unready_ ? string_of(unready_->message()) : "its node hasn't started it");
+               unready_ ? string_of(unready_->message()) : kNotStarted);
     }
   }
 

@@ -169,6 +169,8 @@ class WorkloadReader {
   void refine(Finding* out) {
     const auto* spec = out->pod.as<core::v1::Pod>()->spec();
     if (out->reason == Reason::kUnschedulable || out->reason == Reason::kCannotStart) {
+      if (out->message == kNotStarted && spec)
+        out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
       blame_claims(view_, out);
     } else if (out->reason == Reason::kConfigMissing) {
       bool map = out->message.find("ConfigMap \"") != out->message.npos;
@@ -178,6 +180,7 @@ class WorkloadReader {
       out->missing_key = between(out->message, "has no key \"", "\"");
     } else if (out->reason == Reason::kNodeLost && spec) {
       out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
+      out->message = fmt::format("its node {} isn't ready", out->related->name);
     } else if (out->reason == Reason::kProbeFailing) {
       if (auto failed = latest_warning(view_, out->pod, "Unhealthy"))
         out->message = failed->message;

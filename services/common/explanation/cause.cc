@@ -15,6 +15,7 @@ namespace kubus::explanation {
 namespace {
 
 constexpr size_t kMaxProbes = 6, kMaxOthers = 8;
+constexpr int64_t kStartingSeconds = 15;
 
 // Returns the nearest recorded cause of a revision that came from outside the cluster.
 std::optional<Change> outside_cause_of(Reader& reader, uint64_t revision) {
@@ -48,8 +49,13 @@ class Investigation {
   Repair run() {
     find_witness();
     const Witness* witness = witness_ ? &*witness_ : nullptr;
-    suspects_ = suspects_among(reader_, problem_, inputs_of(reader_, problem_, witness), baseline(),
+    std::vector<Input> inputs = inputs_of(reader_, problem_, witness);
+    suspects_ = suspects_among(reader_, problem_, inputs, baseline(),
                                problem_.aspect == kRouting ? nullptr : witness);
+    for (Suspect& one : reverted_among(reader_, problem_, inputs, baseline()))
+      (one.over ? repaired_ : suspects_).push_back(std::move(one));
+    std::ranges::stable_sort(suspects_, std::greater<>(),
+                             [](const Suspect& s) { return s.change.revision; });
     drop_later_changes();
     // Altering or removing what worked does harm more often than adding to it.
     std::ranges::stable_sort(suspects_, std::greater<>(), [](const Suspect& s) {
@@ -64,7 +70,8 @@ class Investigation {
     }
     if (out_.cause)
       out_.since_ns = std::max(out_.since_ns, (out_.trigger ? out_.trigger : out_.cause)->time_ns);
-    if (later_) note("It failed already before {}'s later change.", later_->author);
+    if (later_) note_later_change();
+    if (!later_ && !out_.reversal && problem_.aspect == kAdmission) note_new_quota();
     return repair_;
   }
 
@@ -74,6 +81,24 @@ class Investigation {
     out_.notes.push_back(fmt::format(format, std::forward<Parts>(parts)...));
   }
   std::string name(const ObjectKey& key) const { return name_in(key, out_.subject.ns); }
+
+  void note_later_change() {
+    Attempt last = last_attempt_of(problem_.finding, reader_.now_ns() / kSecond);
+    bool unread = later_->read_once && last.started != 0 &&
+                  later_->change.time_ns / kSecond > std::max(last.started, last.retried);
+    note("It failed already before {}'s later change{}.", later_->change.author,
+         unread ? ", which it reads at its next start" : "");
+  }
+
+  // A refusal stays on record until the next try, also if the quota has been raised.
+  void note_new_quota() {
+    if (!problem_.finding.related) return;
+    std::vector<Change> changes = changes_of(reader_, *problem_.finding.related);
+    int64_t refused = last_attempt_of(problem_.finding, reader_.now_ns() / kSecond).failed;
+    if (changes.empty() || changes[0].time_ns / kSecond <= refused) return;
+    note("Then {}; the next try may succeed.",
+         short_text(changes[0], out_.subject.ns, reader_.now_ns()));
+  }
 
   // Whether the subject is a Service that has Pods, and may only send to the wrong port.
   bool has_backends() const { return problem_.aspect == kRouting && problem_.finding.pod; }
@@ -143,16 +168,31 @@ class Investigation {
     if (then->reason != problem_.finding.reason && !ends) return false;
     // Every Pod fails its readiness probe at first.
     if (problem_.aspect == kProbe && change.time_ns / kSecond - then->start < 2) return false;
+    // And none has started at first.
+    if (then->reason == diagnosis::Reason::kCannotStart &&
+        then->message != problem_.finding.message &&
+        change.time_ns / kSecond - then->start < kStartingSeconds)
+      return false;
     if (then->missing != problem_.finding.missing) return false;
     out_.since_ns = std::min(out_.since_ns, then->start * kSecond);
     return true;
+  }
+
+  bool came_during_repaired(const Change& change) const {
+    return std::ranges::any_of(repaired_, [&](const Suspect& fault) {
+      return fault.change.revision < change.revision && change.revision < fault.reversal->revision;
+    });
   }
 
   void drop_later_changes() {
     size_t later = 0;
     while (later < std::min(suspects_.size(), kMaxProbes) && failed_before(suspects_[later].change))
       ++later;
-    if (later > 0) later_ = suspects_[later - 1].change;
+    // An earlier fault that has been repaired can have hidden a second one.
+    if (later == suspects_.size()) {
+      while (later > 0 && came_during_repaired(suspects_[later - 1].change)) --later;
+    }
+    if (later > 0) later_ = suspects_[later - 1];
     suspects_.erase(suspects_.begin(), suspects_.begin() + static_cast<long>(later));
     if (problem_.aspect != kCertificate) return;
     // A certificate that was good when it was stored has only aged.
@@ -163,6 +203,7 @@ class Investigation {
   void blame_first_suspect() {
     const Suspect& first = suspects_.front();
     out_.cause = first.change;
+    out_.reversal = first.reversal;
     bool alone = suspects_.size() == 1 && !reader_.lacks_rights();
     bool named = first.score > kTypical && std::ranges::none_of(suspects_, [&](const Suspect& s) {
                    return s.score == first.score && s.change.object != first.change.object;
@@ -173,11 +214,12 @@ class Investigation {
                          : Certainty::kInferred;
     find_trigger();
     for (size_t i = 1; i < suspects_.size() && out_.others.size() < kMaxOthers; ++i) {
+      if (suspects_[i].reversal) continue;
       bool is_trigger = out_.trigger && out_.trigger->revision == suspects_[i].change.revision;
       repair_.trigger_heals |= is_trigger && lacks_room_;
       if (!is_trigger || !lacks_room_) out_.others.push_back(suspects_[i].change);
     }
-    if (alone && witness_ && (problem_.aspect & kRunning) != 0 && !later_) {
+    if (alone && witness_ && (problem_.aspect & kRunning) != 0 && !later_ && !first.reversal) {
       note("Nothing else differs from the Pod that {}.",
            problem_.finding.working_pod ? "works" : "worked");
     }
@@ -196,8 +238,11 @@ class Investigation {
         "{} of {}", field.before || field.after ? field_name(field.path) : field_text(field),
         name(cause.object));
     if (field.before) {
-      repair_.by_hand =
-          fmt::format("set {} back to {}", what, boost::json::serialize(*field.before));
+      constexpr size_t kMaxValueBytes = 48;
+      std::string value = boost::json::serialize(*field.before);
+      if (value.size() > kMaxValueBytes)
+        value = fmt::format("its value at revision {}", cause.revision - 1);
+      repair_.by_hand = fmt::format("set {} back to {}", what, value);
     } else {
       repair_.by_hand = fmt::format("{} {}", field.after ? "remove" : "restore", what);
     }
@@ -251,8 +296,10 @@ class Investigation {
 
   void blame_nobody() {
     out_.certainty = reader_.lacks_rights() ? Certainty::kUnknown : Certainty::kNoChange;
-    if (witness_ &&
-        witness_->pod.uid() != (problem_.finding.pod ? problem_.finding.pod.uid() : "")) {
+    if (later_) {
+      out_.others.push_back(later_->change);
+    } else if (witness_ &&
+               witness_->pod.uid() != (problem_.finding.pod ? problem_.finding.pod.uid() : "")) {
       if (out_.certainty == Certainty::kNoChange && problem_.finding.pod)
         note("The Pods have the same inputs as the last one that worked.");
     } else if (witness_) {
@@ -275,7 +322,8 @@ class Investigation {
   uint64_t failing_since_ = 0;  // the creation of the failing Pod
   std::optional<Witness> witness_;
   std::vector<Suspect> suspects_;
-  std::optional<Change> later_;  // the first suspect that came after the problem
+  std::vector<Suspect> repaired_;  // the problem has outlasted their reversal
+  std::optional<Suspect> later_;   // the first suspect that came after the problem
   Repair repair_;
 };
 

@@ -7,7 +7,9 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/patch/rollback.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/undo/request.h"
 
 namespace kubus::explanation {
 namespace {
@@ -115,6 +117,8 @@ Change change_of(const kit::EventView& event) {
   out.author = inquiry::author_name(event);
   out.by_person = inquiry::by_person(event);
   out.by_cluster = inquiry::author_of(event) == inquiry::Author::kSystem;
+  out.by_undo = text_of(event->manager()) == patch::kUndoManager;
+  out.by_helm = inquiry::made_by_helm(event);
   return out;
 }
 

@@ -151,6 +151,8 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
   auto descend = [&](const Finding& root) {
     out->root = root.subject;
     out->root_summary = root.impact;
+    if (root.reason == diagnosis::Reason::kNodeLost && finding.reason == root.reason)
+      out->since_ns = std::min(out->since_ns, root.start * kSecond);
     follow(reader, root, depth + 1, out);
   };
   if (auto root = depth < kMaxRoots ? root_of(reader, finding) : std::nullopt)
@@ -196,7 +198,7 @@ Explanation of_deletion(Reader& reader, const ObjectKey& key, bool terminating) 
   Explanation out;
   out.subject = key;
   out.state = Explanation::State::kGone;
-  out.summary = terminating ? "It has been terminating" : "It has been gone";
+  out.summary = terminating ? "It is terminating" : "It is gone";
   out.now_ns = reader.now_ns();
   if (auto waiting = terminating ? reader.diagnose(key, false) : std::nullopt)
     out.message = waiting->message;
@@ -222,12 +224,33 @@ std::vector<Change> changes_around(Reader& reader, const Object& object, uint64_
   return out;
 }
 
+// An undeclared port counts only if the Service or its Pods have been changed to that.
+std::optional<Explanation> of_wrong_port(Reader& reader, const Object& service) {
+  auto port = with_undeclared_port(reader, service);
+  if (!port) return std::nullopt;
+  Explanation out = of_problem(reader, *port);
+  if (!out.cause || out.cause->type != Change::Type::kChanged) return std::nullopt;
+  return out;
+}
+
+// Checks the ports of the Services that were edited last.
+void add_wrong_ports(Reader& reader, const std::string& ns, std::vector<Explanation>* problems) {
+  constexpr size_t kMaxChecked = 16;
+  std::vector<Object> services = reader.list(schema::builtin_kind("", "services"), ns, "", 0);
+  std::erase_if(services, [&](const Object& service) {
+    return std::ranges::count(*problems, service.key(), &Explanation::subject) > 0;
+  });
+  std::ranges::sort(services, std::greater<>(), &Object::revision);
+  services.resize(std::min(services.size(), kMaxChecked));
+  for (const Object& service : services) {
+    if (auto found = of_wrong_port(reader, service)) problems->push_back(*std::move(found));
+  }
+  reader.take_missing_rights();  // it is only a suspicion
+}
+
 Explanation of_healthy(Reader& reader, const Object& object) {
-  auto port =
-      object.kind().resource == "services" ? with_undeclared_port(reader, object) : std::nullopt;
-  if (port) {
-    Explanation suspicion = of_problem(reader, *port);
-    if (suspicion.cause && suspicion.cause->type == Change::Type::kChanged) return suspicion;
+  if (object.kind().resource == "services") {
+    if (auto suspicion = of_wrong_port(reader, object)) return *std::move(suspicion);
   }
   Explanation out;
   out.subject = object.key();
@@ -276,6 +299,22 @@ std::vector<ObjectKey> deleted_namespaces(Reader& reader, const std::string& ns)
   return out;
 }
 
+// Adds the lost nodes that have Pods of the namespace, if the reader may see them. Their Pods show
+// it only most of a minute later.
+void add_lost_nodes(Reader& reader, const std::string& ns, std::vector<Finding>* out) {
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  for (const Object& node :
+       view.list(schema::builtin_kind("", "nodes"), "").value_or(diagnosis::View::Objects())) {
+    auto finding = diagnosis::diagnose(view, node);
+    if (!finding || finding->reason != diagnosis::Reason::kNodeLost) continue;
+    auto pods =
+        view.list(schema::builtin_kind("", "pods"), ns).value_or(diagnosis::View::Objects());
+    if (std::ranges::any_of(
+            pods, [&](const Object& pod) { return pod.field("spec.nodeName") == node.name(); }))
+      out->push_back(*std::move(finding));
+  }
+}
+
 Result<std::vector<Finding>> all_findings(Reader& reader, const std::string& ns) {
   std::vector<Finding> out;
   std::set<ObjectKey> subjects;
@@ -289,13 +328,21 @@ Result<std::vector<Finding>> all_findings(Reader& reader, const std::string& ns)
     if (!view.status()) return view.status().error();
     for (const schema::KindInfo* kind : view.denied()) {
       if (kind->resource == "pods") {
-        return Error(Code::kForbidden, fmt::format("you lack the right to list pods in {}",
-                                                   ns.empty() ? "all namespaces" : ns));
+        if (ns.empty())
+          return Error(Code::kForbidden, "you lack the right to list pods in all namespaces");
+        return Error(Code::kForbidden,
+                     fmt::format("you lack the right to list pods in {0}. If you had it, the "
+                                 "namespace or your role may have been deleted: an administrator "
+                                 "can ask `kubus why -n {0}`",
+                                 ns));
       }
       reader.deny("list", *kind, ns);
     }
   }
-  std::ranges::stable_sort(out, std::greater<>(), &Finding::start);
+  if (!ns.empty()) add_lost_nodes(reader, ns, &out);
+  std::ranges::stable_sort(out, std::greater<>(), [](const Finding& finding) {
+    return std::pair(finding.subject.kind->resource == "nodes", finding.start);
+  });
   return out;
 }
 
@@ -327,10 +374,16 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
   if (!findings) return findings.error();
   Overview out;
   out.missing_rights = reader.take_missing_rights();
+  size_t explained = 0;
   for (const Finding& finding : *findings) {
-    bool explained = out.problems.size() < options.max_explained;
-    out.problems.push_back(explained ? of_problem(reader, finding) : headline_of(reader, finding));
+    // What only follows from a listed node costs no search.
+    bool of_node = finding.related && finding.related->kind->resource == "nodes" &&
+                   std::ranges::count(out.problems, *finding.related, &Explanation::subject) > 0;
+    bool explains = of_node || explained++ < options.max_explained;
+    out.problems.push_back(explains ? of_problem(reader, finding) : headline_of(reader, finding));
   }
+  out.unexplained = explained - std::min(explained, options.max_explained);
+  if (!options.patient) add_wrong_ports(reader, ns, &out.problems);
   for (const ObjectKey& key : deleted_namespaces(reader, ns))
     out.deletions.push_back(of_deletion(reader, key, false));
   if (!reader.status()) return reader.status().error();

@@ -23,6 +23,7 @@ struct Change {
   std::string author;  // a person, or the program that wrote
   bool by_person = false;
   bool by_cluster = false;  // by one of its components
+  bool by_undo = false, by_helm = false;
   // The fields that matter, the most telling first. Without values for Secrets and pruned versions.
   std::vector<inquiry::FieldChange> fields;
 };
@@ -57,6 +58,7 @@ struct Explanation {
   std::optional<Change> cause;
   std::optional<Change> last_change;  // of a healthy object, by a person
   std::optional<Change> trigger;      // the later change with which `cause` took effect
+  std::optional<Change> reversal;     // took `cause` back, after the failure that the state shows
   std::vector<Change> others;         // other differences from what worked, the likeliest first
   std::vector<std::string> notes;     // sentences about the cause
   WayBack way_back;
@@ -77,7 +79,8 @@ struct Options {
 Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const Options& options);
 
 struct Overview {
-  std::vector<Explanation> problems;   // the newest first
+  std::vector<Explanation> problems;   // those of nodes, then the others; the newest first
+  size_t unexplained = 0;              // problems whose cause wasn't sought
   std::vector<Explanation> deletions;  // of namespaces, in the last hour
   std::vector<std::string> missing_rights;
 };
@@ -89,6 +92,8 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
 // Returns up to 8 lines of up to 100 columns, safe for terminals. Names of objects outside the
 // namespace `ns` are followed by "-n NAMESPACE".
 std::string to_text(const Explanation& explanation, const std::string& ns);
+// Returns each incident once: a node with the workloads that it affects, a Pod without its claim.
+std::string to_text(const Overview& overview, const std::string& ns);
 boost::json::object to_json(const Explanation& explanation);
 // Returns {"problems": […], "deletions": […], "missingRights": […]}.
 boost::json::object to_json(const Overview& overview);

@@ -6,6 +6,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/explanation/changes.h"
 #include "services/common/explanation/suspects.h"
+#include "services/common/inquiry/points.h"
 
 namespace kubus::explanation {
 namespace {
@@ -140,6 +141,10 @@ std::vector<Input> inputs_of(Reader& reader, const Case& problem, const Witness*
   }
   add_surroundings(reader, problem, {}, &out);
   if (witness != nullptr) add_surroundings(reader, problem, Revision(witness->started), &out);
+  if (problem.finding.start == 0) return out;
+  // What began the problem may have been deleted since.
+  auto began = inquiry::revision_of(reader, {0, (problem.finding.start + 1) * kSecond});
+  if (began && *began) add_surroundings(reader, problem, *began, &out);
   return out;
 }
 

@@ -91,15 +91,23 @@ Object Reader::get(const ObjectKey& key, Revision at) {
 std::vector<Object> Reader::list(const schema::KindInfo& kind, const std::string& ns,
                                  const std::string& labels, uint32_t limit, Revision at) {
   ObjectKey all{&kind, kind.namespaced ? ns : "", ""};
-  wire::RequestT request = request_at(wire::Verb::List, all, at ? at : options_.at);
-  request.operations[0]->label_selector = labels;
-  request.operations[0]->limit = limit;
-  auto answer = read(std::move(request), all);
   std::vector<Object> out;
-  if (!answer || answer->outcome().items() == nullptr) return out;
-  for (const auto* item : *answer->outcome().items()) {
-    if (auto object = inquiry::object_in(*answer, kind, item->bytes())) out.push_back(*object);
-  }
+  std::string token;
+  // In a large namespace, a page can end before it has found anything.
+  do {
+    wire::RequestT request = request_at(wire::Verb::List, all, at ? at : options_.at);
+    request.operations[0]->label_selector = labels;
+    request.operations[0]->limit = limit;
+    request.operations[0]->continue_token = token;
+    auto answer = read(std::move(request), all);
+    if (!answer) break;
+    const auto* items = answer->outcome().items();
+    for (flatbuffers::uoffset_t i = 0; items != nullptr && i < items->size(); ++i) {
+      if (auto object = inquiry::object_in(*answer, kind, items->Get(i)->bytes()))
+        out.push_back(*object);
+    }
+    token = string_of(answer->outcome().continue_token());
+  } while (!token.empty() && (limit == 0 || out.size() < limit));
   return out;
 }
 

@@ -35,7 +35,9 @@ struct Suspect {
   Change change;  // has only the fields that can cause the problem
   int score = 0;  // above kTypical: the clues point at it
   bool read_once = false;
-  bool replaces = false;  // it creates an object in place of a deleted one
+  bool replaces = false;                // it creates an object in place of a deleted one
+  std::optional<Change> reversal = {};  // the later change that took it back
+  bool over = false;                    // it was taken back before the last failure
 };
 
 // Returns the changes of the inputs that can cause the problem and are still in force, newest
@@ -44,6 +46,14 @@ struct Suspect {
 std::vector<Suspect> suspects_among(Reader& reader, const Case& problem,
                                     const std::vector<Input>& inputs, uint64_t baseline,
                                     const Witness* witness);
+
+// Returns the changes that can cause the problem and were taken back. Unless one is `over`, nothing
+// has been tried without it yet. `baseline`: the revision whose values are known to work.
+std::vector<Suspect> reverted_among(Reader& reader, const Case& problem,
+                                    const std::vector<Input>& inputs, uint64_t baseline);
+
+// Whether Pods get the change when they are created, and then keep it.
+bool becomes_part_of_pods(const Change& change);
 
 // Keeps the fields that can cause the problem, best first. Returns the best score; 0: none is left.
 int rank_fields(const Case& problem, const Input& input, Change* change);

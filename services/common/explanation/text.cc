@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <utility>
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -61,9 +62,27 @@ std::vector<std::string> wrapped(std::string_view text, size_t columns, size_t m
   return out;
 }
 
-// Errors of runtimes are chains, "a: b: c", whose end has the reason. Drops links after the first.
-std::string without_middle(std::string message) {
+// Drops sentences from the end until the rest fits; "" if even the first doesn't.
+std::string_view sentences_within(std::string_view text, size_t columns, size_t lines) {
+  while (wrapped(text, columns, lines + 1).size() > lines) {
+    size_t period = text.rfind(". "), semicolon = text.rfind("; ");
+    // One more than npos is 0.
+    text =
+        text.substr(0, std::max(period + 1, semicolon == std::string_view::npos ? 0 : semicolon));
+  }
+  return text;
+}
+
+// Shortens what a component reported. Errors of runtimes are chains, "a: b: c", whose end has the
+// reason, so links after the first go.
+std::string gist_of(std::string message) {
   constexpr size_t kMaxBytes = 150;
+  constexpr std::string_view kRefusal = " is forbidden: ";
+  message.erase(message.find_last_not_of(" \r\n") + 1);
+  if (size_t at = message.find(kRefusal); at != std::string::npos && message.starts_with("pods "))
+    return message.substr(at + kRefusal.size());
+  if (message.find(" nodes are available: ") != std::string::npos)
+    return message.substr(0, message.find(" preemption: "));
   size_t first = message.find(": ");
   if (message.size() <= kMaxBytes || first > kMaxBytes / 2) return message;
   size_t rest = message.find(": ", message.size() - (kMaxBytes - first));
@@ -125,13 +144,19 @@ std::string trigger_text(const Change& trigger, const std::string& ns) {
 struct Row {
   int rank = 0;
   std::string label, text;
-  size_t max_lines = 2, lines = 0;
+  size_t max_lines = 2;
+  bool whole = false;  // loses sentences, not the end of one
+  size_t lines = 0;
 };
 
 std::string headline(const Explanation& e, const std::string& ns) {
   std::string out = fmt::format("{}: {}", name_in(e.subject, ns), e.summary);
   if (e.since_ns != 0) {
-    out += fmt::format(" since {} ({})", inquiry::short_time(e.since_ns, e.now_ns),
+    // "Since" continues a count, but no sentence in the present tense.
+    bool counts = std::ranges::any_of(std::array{" once", " twice", " times"},
+                                      [&](const char* end) { return e.summary.ends_with(end); });
+    out += fmt::format(fmt::runtime(counts ? " since {} ({})" : " (since {}, {})"),
+                       inquiry::short_time(e.since_ns, e.now_ns),
                        inquiry::time_ago(e.since_ns, e.now_ns));
   }
   return e.remaining.empty() ? out + "." : fmt::format("{}. {}.", out, e.remaining);
@@ -143,7 +168,9 @@ Row cause_row(const Explanation& e) {
             change_text(*e.cause, e.subject.ns, e.now_ns)};
   }
   if (e.last_change) return {1, "last change", change_text(*e.last_change, e.subject.ns, e.now_ns)};
-  if (e.certainty == Certainty::kNoChange) return {1, "cause", "nobody changed anything"};
+  if (e.certainty == Certainty::kNoChange)
+    return {1, "cause",
+            fmt::format("nobody changed anything{}", e.others.empty() ? "" : " before it began")};
   if (e.state == Explanation::State::kHealthy) return {};
   if (!e.missing_rights.empty())
     return {1, "cause", "unknown: nothing that you may read has changed"};
@@ -166,18 +193,23 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   // An exit code says little beside the program's own words.
   if (e.output.empty() || !e.message.starts_with("exit code"))
-    rows.push_back({5, "reported", without_middle(e.message)});
+    rows.push_back({6, "reported", gist_of(e.message), 3});
   if (!e.output.empty()) rows.push_back({4, "last output", e.output.back(), 1});
   rows.push_back(cause_row(e));
-  rows.push_back({7, " ", fmt::format("{}", fmt::join(notes, " "))});
+  rows.push_back({8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});
+  if (e.reversal) {
+    rows.push_back({2, "reverted",
+                    fmt::format("by {} at {}", e.reversal->author,
+                                inquiry::short_time(e.reversal->time_ns, e.now_ns))});
+  }
   if (!e.others.empty()) {
     std::string more =
         e.others.size() > 1 ? fmt::format(" (and {} more)", e.others.size() - 1) : "";
-    rows.push_back({8, "also changed", change_text(e.others.front(), home, e.now_ns) + more, 1});
+    rows.push_back({9, "also changed", change_text(e.others.front(), home, e.now_ns) + more, 1});
   }
-  rows.push_back({2, "way back", way_back_text(e.way_back)});
-  if (e.way_back.undo != 0) rows.push_back({3, " ", e.way_back.advice});
-  rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
+  rows.push_back({2, "way back", way_back_text(e.way_back), 3, true});
+  if (e.way_back.undo != 0) rows.push_back({5, " ", e.way_back.advice, 2, true});
+  rows.push_back({7, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
   std::erase_if(rows, [](const Row& row) { return row.text.empty(); });
   for (Row& row : rows) row.text = printable(row.text);
   return rows;
@@ -187,8 +219,18 @@ size_t columns_of(const Row& row) {
   return row.label.empty() ? kMaxColumns : kMaxColumns - kLabelColumns;
 }
 
+constexpr int kEssential = 2,
+              kAdvice = 5;  // ranks up to the one, and the other, get all lines first
+
+std::vector<std::string> lines_of(const Row& row, size_t most) {
+  if (most == 0) return {};
+  std::string_view text = row.text;
+  if (row.whole) text = sentences_within(text, columns_of(row), most);
+  if (text.empty() && row.rank <= kEssential) text = row.text;
+  return wrapped(text, columns_of(row), most);
+}
+
 void share_lines(std::vector<Row>* rows) {
-  constexpr int kEssential = 2;  // these ranks get all their lines first
   std::vector<Row*> ranked;
   for (Row& row : *rows) ranked.push_back(&row);
   std::ranges::stable_sort(ranked, {}, &Row::rank);
@@ -196,8 +238,10 @@ void share_lines(std::vector<Row>* rows) {
   for (bool first : {true, false}) {
     for (Row* row : ranked) {
       size_t wanted = wrapped(row->text, columns_of(*row), row->max_lines).size();
-      if (first && row->rank > kEssential) wanted = 1;
-      size_t more = std::min(wanted - row->lines, left);
+      if (first && row->rank > kEssential && row->rank != kAdvice) wanted = 1;
+      wanted = std::min(wanted, row->lines + left);
+      if (row->whole) wanted = lines_of(*row, wanted).size();
+      size_t more = wanted - std::min(wanted, row->lines);
       row->lines += more;
       left -= more;
     }
@@ -273,14 +317,44 @@ std::string to_text(const Explanation& explanation, const std::string& ns) {
   share_lines(&rows);
   std::string out;
   for (Row& row : rows) {
-    if (row.lines == 0) continue;
     bool is_headline = row.label.empty();
-    for (const std::string& line : wrapped(row.text, columns_of(row), row.lines)) {
+    for (const std::string& line : lines_of(row, row.lines)) {
       out += is_headline ? fmt::format("{}\n", line) : fmt::format("  {:<14}{}\n", row.label, line);
       row.label.clear();
     }
   }
   return out;
+}
+
+std::string to_text(const Overview& overview, const std::string& ns) {
+  const std::vector<Explanation>& problems = overview.problems;
+  std::vector<std::string> blocks;
+  if (problems.empty() && ns.empty()) blocks.emplace_back("No problems.\n");
+  if (problems.empty() && !ns.empty() && overview.deletions.empty())
+    blocks.push_back(fmt::format("No problems in the namespace {}.\n", printable(ns)));
+  for (const Explanation& one : problems) {
+    std::vector<std::string> affected;
+    for (const Explanation& other : problems) {
+      if (other.root == one.subject) affected.push_back(name_in(other.subject, ns));
+    }
+    bool follows_node = one.root && one.root->kind->resource == "nodes" &&
+                        std::ranges::count(problems, *one.root, &Explanation::subject) > 0;
+    const std::string& resource = one.subject.kind->resource;
+    if (follows_node || (resource == "persistentvolumeclaims" && !affected.empty())) continue;
+    blocks.push_back(to_text(one, ns));
+    if (resource != "nodes") continue;
+    std::string_view label = "affects";
+    for (const std::string& line : wrapped(fmt::format("{}", fmt::join(affected, ", ")),
+                                           kMaxColumns - kLabelColumns, SIZE_MAX))
+      blocks.back() += fmt::format("  {:<14}{}\n", std::exchange(label, ""), line);
+  }
+  for (const Explanation& one : overview.deletions) blocks.push_back(to_text(one, ns));
+  if (overview.unexplained > 0) {
+    blocks.push_back(fmt::format(
+        "The causes of the oldest {} weren't sought; `kubus why KIND/NAME` explains one.\n",
+        overview.unexplained));
+  }
+  return fmt::format("{}", fmt::join(blocks, "\n"));
 }
 
 json::object to_json(const Explanation& e) {
@@ -305,6 +379,7 @@ json::object to_json(const Explanation& e) {
   out["lastOutput"] = std::move(output);
   if (e.cause) out["cause"] = change_json(*e.cause);
   if (e.trigger) out["trigger"] = change_json(*e.trigger);
+  if (e.reversal) out["reversal"] = change_json(*e.reversal);
   if (e.last_change) out["lastChange"] = change_json(*e.last_change);
   for (const Change& other : e.others) others.emplace_back(change_json(other));
   out["otherChanges"] = std::move(others);

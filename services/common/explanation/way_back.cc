@@ -1,9 +1,12 @@
 // The undo that would heal a problem, or else advice.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
+#include "schemas/lib/base/json_fields.h"
 #include "services/common/explanation/cause.h"
+#include "services/common/explanation/changes.h"
 #include "services/common/undo/undo.h"
 
 namespace kubus::explanation {
@@ -11,6 +14,24 @@ namespace {
 
 using diagnosis::Reason;
 using inquiry::UndoStep;
+
+std::string placement_advice(const diagnosis::Finding& finding) {
+  std::vector<std::string> labels;
+  boost::json::object pod = json_of(finding.pod);
+  const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
+  for (const auto& label : selector)
+    labels.push_back(
+        fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
+  if (!labels.empty() && mentions(finding.message, "selector"))
+    return fmt::format("give a node the labels {}, or change the nodeSelector",
+                       fmt::join(labels, ","));
+  constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
+  // The scheduler separates its reasons with commas.
+  if (mentions(finding.message, kControlPlane) && finding.message.find(", ") == std::string::npos)
+    return fmt::format("add a node, or allow Pods on these: `kubus taint nodes --all {}-`",
+                       kControlPlane);
+  return "change what the Pods request, or add a node with `kubus token create`";
+}
 
 std::string advice_for(const Case& problem) {
   const diagnosis::Finding& finding = problem.finding;
@@ -28,7 +49,7 @@ std::string advice_for(const Case& problem) {
     case Reason::kImageUnavailable:
       return "check the image's name and pull secrets, or load it with `kubus image import`";
     case Reason::kUnschedulable:
-      return "change what the Pods request, or add a node with `kubus token create`";
+      return placement_advice(finding);
     case Reason::kQuotaExceeded:
       return "raise the quota, or request less";
     case Reason::kNodeLost:
@@ -91,28 +112,91 @@ std::string after_undo(const Case& problem, const Repair& repair) {
   return resource == "pods" && stays ? "Then create the Pod again." : "";
 }
 
+// Returns what remains to be done about a cause that has been taken back.
+std::string after_reversal(Reader& reader, const Case& problem, const Repair& repair,
+                           const Explanation& e) {
+  const std::string& resource = problem.workload.kind().resource;
+  Attempt last = last_attempt_of(problem.finding, reader.now_ns() / kSecond);
+  bool in_pod = problem.finding.pod && becomes_part_of_pods(*e.cause);
+  if (!in_pod && last.retried >= e.reversal->time_ns / kSecond)
+    return "none is needed: the Pod runs again, and the problem ends if it keeps running";
+  if (resource == "cronjobs") return "none is needed: the next run starts without the change";
+  if (std::string command = follow_up(problem, repair, *e.cause); !command.empty())
+    return fmt::format("the Pods still have the change: {}", command);
+  std::string rest = after_undo(problem, repair);
+  if (rest.starts_with("Then ") || (in_pod && resource == "pods"))
+    return fmt::format("create the {} again", problem.workload.kind().kind);
+  if (in_pod) return "none is needed: the Pods that have the change are being replaced";
+  if (!repair.read_once || !problem.finding.pod)
+    return "none is needed: the cluster tries again, after a pause";
+  return fmt::format("none is needed: the Pod reads {} again at its next start{}{}",
+                     name_in(e.cause->object, e.subject.ns), rest.empty() ? "" : ". ", rest);
+}
+
+// Returns the command that reverts the upgrade that a change was part of; "" if it was none. An
+// undo would revert one of its requests, and Helm's next upgrade would bring that back.
+std::string helm_rollback(Reader& reader, const Change& change) {
+  if (!change.by_helm) return "";
+  boost::json::object whole = json_of(last_version_of(reader, change.object));
+  const boost::json::object& marks = object_in(object_in(whole, "metadata"), "annotations");
+  std::string release = string_in(marks, "meta.helm.sh/release-name");
+  std::string ns = string_in(marks, "meta.helm.sh/release-namespace");
+  // Anybody can write annotations, and the command will be pasted into a shell.
+  constexpr std::string_view kInNames = "abcdefghijklmnopqrstuvwxyz0123456789-.";
+  if (release.empty() || ns.empty() ||
+      (release + ns).find_first_not_of(kInNames) != std::string::npos)
+    return "";
+  auto records = inquiry::read_objects(reader, {&schema::builtin_kind("", "secrets"), ns, {}},
+                                       fmt::format("owner=helm,name={}", release), "",
+                                       Revision(change.revision));
+  if (!records || records->empty())
+    return fmt::format("helm rollback {0} REVISION -n {1}; `helm history {0} -n {1}` lists them",
+                       release, ns);
+  for (const Object& record : *records) {
+    std::string_view version = record.label("version").value_or("");
+    if (record.label("status") == "deployed" &&
+        version.find_first_not_of("0123456789") == std::string_view::npos)
+      return fmt::format("helm rollback {} {} -n {}", release, version, ns);
+  }
+  return "";
+}
+
 struct Trial {
   bool passed = false;
   std::string remark;  // why not, or what else the undo does
 };
 
-std::string side_effects(const inquiry::UndoPlan& plan, const Change& change) {
+std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
+                         const ObjectKey& target) {
   size_t lost = 0, others = 0;
+  const UndoStep* other = nullptr;
   for (const UndoStep& step : plan.steps) {
     lost += step.lost ? 1 : 0;
     bool acts = step.action == UndoStep::Action::kPatch || step.action == UndoStep::Action::kDelete;
-    others += acts && step.key != change.object ? 1 : 0;
+    if (!acts || step.key == target) continue;
+    ++others;
+    other = &step;
   }
   auto objects = [](size_t n) { return n == 1 ? "one object" : fmt::format("{} objects", n); };
+  if (lost == 1) {
+    const UndoStep& step = *std::ranges::find(plan.steps, true, &UndoStep::lost);
+    return fmt::format("It doesn't restore all of {}: see its plan.",
+                       name_in(step.key, change.object.ns));
+  }
   if (lost > 0) return fmt::format("It names {} that won't return entirely.", objects(lost));
   if (others == 0 || change.type == Change::Type::kDeleted) return "";
+  if (others == 1) {
+    return fmt::format("It also {} {}.",
+                       other->action == UndoStep::Action::kDelete ? "deletes" : "reverts",
+                       name_in(other->key, change.object.ns));
+  }
   return fmt::format("It also reverts {} of the same command.", objects(others));
 }
 
 // `target`: the object that the undo must change or delete.
 Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (change.by_cluster || !reader.status()) return {};
-  auto plan = inquiry::plan_undo(reader.source(), change.revision);
+  auto plan = inquiry::plan_undo(reader.source(), change.revision, inquiry::UndoScope::kNearby);
   Status checked = plan ? inquiry::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
   if (!checked) {
     Code code = checked.error().code;
@@ -125,7 +209,9 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   }
   auto step = std::ranges::find(plan->steps, target, &UndoStep::key);
   if (step == plan->steps.end()) return {};
-  if (step->action != UndoStep::Action::kNothing) return {true, side_effects(*plan, change)};
+  if (step->action != UndoStep::Action::kNothing)
+    return {true, change.by_helm ? std::string(inquiry::kHelmWarning)
+                                 : side_effects(*plan, change, target)};
   if (!step->lost) return {};
   if (step->note.find(" cannot ") == std::string::npos)
     return {false, fmt::format("no undo: {}", step->note)};
@@ -143,7 +229,15 @@ std::string joined(const std::string& first, std::string_view between, const std
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
   WayBack& way = out->way_back;
   way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  if (out->reversal && problem != nullptr) {
+    way.advice = after_reversal(reader, *problem, repair, *out);
+    return;
+  }
   if (!out->cause || repair.undo == Repair::Undo::kNoHelp || !reader.options().way_back) return;
+  if (std::string rollback = helm_rollback(reader, *out->cause); !rollback.empty()) {
+    way.advice = rollback;
+    return;
+  }
   bool removes = repair.undo == Repair::Undo::kRemoves;
   const Change* undone = &*out->cause;
   // Deleting only a claim would leave its Pod waiting.
@@ -153,8 +247,10 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
     Trial second = try_undo(reader, *out->trigger, out->trigger->object);
     if (second.passed) {
       undone = &*out->trigger;
-      trial = {true,
-               joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark)};
+      std::string remark =
+          joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark);
+      if (trial.remark.starts_with("or ")) remark += fmt::format(" Or {}.", trial.remark.substr(3));
+      trial = {true, remark};
     }
   }
   if (!trial.passed) {
@@ -164,8 +260,8 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
   }
   way.undo = undone->revision;
   if (removes) {
-    way.advice = joined(fmt::format("It deletes {}. Or {}.", name_in(whole, whole.ns), way.advice),
-                        " ", trial.remark);
+    way.advice = fmt::format("It deletes {}. {}", name_in(whole, whole.ns),
+                             joined(trial.remark, " ", fmt::format("Or {}.", way.advice)));
     return;
   }
   if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/common/explanation/changes.h"
+#include "services/common/inquiry/points.h"
 
 namespace kubus::explanation {
 namespace {
@@ -20,7 +21,8 @@ constexpr size_t kMaxWitnesses = 3;
 // What one version of a Pod shows.
 struct Sign {
   bool ready = false, succeeded = false, running = false;
-  int ends = 0;  // of containers
+  int ends = 0;            // of containers
+  int64_t started_at = 0;  // of the container that started last
 };
 
 Sign sign_of(const Object& pod) {
@@ -39,6 +41,9 @@ Sign sign_of(const Object& pod) {
     bool has_ended = (container->state() && container->state()->terminated()) ||
                      (container->last_state() && container->last_state()->terminated());
     out.running |= running;
+    if (running)
+      out.started_at =
+          std::max(out.started_at, container->state()->running()->started_at().value_or(0));
     out.ends += container->restart_count().value_or(0) + (!running && has_ended ? 1 : 0);
   }
   return out;
@@ -60,12 +65,25 @@ bool proves_health(int64_t ready_ns, bool crashed, std::optional<int64_t> failur
          kSecond * (crashed ? std::min(kLongRun, 3 * failure) : std::min(kSurvived, failure));
 }
 
+// Returns the last revision before a restart. Minutes may lie between the status before it and the
+// one that reports it.
+uint64_t revision_of_restart(Reader& reader, uint64_t previous, uint64_t report, int64_t seconds) {
+  auto then = inquiry::revision_of(reader, {0, (seconds + 1) * kSecond});
+  return std::clamp(then ? then->value() : report, previous, report - 1);
+}
+
 std::optional<Witness> witness_of(Reader& reader, const Object& pod,
                                   std::optional<int64_t> failure_seconds) {
   std::optional<Witness> out;
   Witness run{pod, creation_of(reader, pod), 0};
-  int64_t ready_since = 0;
-  uint64_t previous = 0;
+  int64_t ready_since = 0, restarted_at = 0;
+  uint64_t previous = 0, reported = 0;
+  auto proven = [&] {
+    Witness one = run;
+    if (restarted_at != 0)
+      one.started = revision_of_restart(reader, run.started, reported, restarted_at);
+    return one;
+  };
   Sign before;
   for (const kit::EventView& event : life_of(reader, pod)) {
     auto version = event.object();
@@ -74,23 +92,85 @@ std::optional<Witness> witness_of(Reader& reader, const Object& pod,
     bool leaves = version->terminating() || event->type() == wire::EventType::Deleted;
     bool crashed = now.ends != before.ends && !leaves;
     if (ready_since != 0 && (!now.ready || crashed || leaves)) {
-      if (proves_health(event->time() - ready_since, crashed, failure_seconds)) out = run;
+      if (proves_health(event->time() - ready_since, crashed, failure_seconds)) out = proven();
       ready_since = 0;
     }
     if (leaves) return out;
-    if (previous == 0 || (now.running && (!before.running || crashed)))
-      run.started = previous != 0 ? previous : event.revision().value();
-    if (now.succeeded) return run;
+    if (previous == 0 || (now.running && (!before.running || crashed))) {
+      reported = event.revision().value();
+      run.started = previous != 0 ? previous : reported;
+      restarted_at = previous != 0 && now.ends > 0 ? now.started_at : 0;
+    }
+    if (now.succeeded) return proven();
     if (now.ready && ready_since == 0) ready_since = event->time();
     before = now;
     previous = event.revision().value();
   }
   bool works =
       ready_since != 0 && proves_health(reader.now_ns() - ready_since, false, failure_seconds);
-  return works ? run : out;
+  return works ? proven() : out;
+}
+
+const core::v1::ContainerStatus* failing_container(const diagnosis::Finding& finding) {
+  const auto* status = finding.pod ? finding.pod.as<core::v1::Pod>()->status() : nullptr;
+  if (status == nullptr) return nullptr;
+  for (const auto* list : {status->init_container_statuses(), status->container_statuses()}) {
+    for (flatbuffers::uoffset_t i = 0; list != nullptr && i < list->size(); ++i) {
+      if (text_of(list->Get(i)->name()) == finding.container) return list->Get(i);
+    }
+  }
+  return nullptr;
+}
+
+// Returns the Pods that a workload had at a revision, if its status then shows that it still has
+// them all. That saves a list of the past.
+std::optional<std::vector<Object>> survivors(Reader& reader, const Object& workload, Revision at) {
+  constexpr size_t kMaxInDoubt = 8;
+  if (workload.kind().group != "apps") return std::nullopt;
+  auto time = inquiry::time_of(reader, at);
+  if (!time || *time == 0) return std::nullopt;
+  int64_t second = *time / kSecond;
+  boost::json::object status = object_in(json_of(reader.get(workload.key(), at)), "status");
+  bool is_new = second <= workload.meta().creation_timestamp().value_or(0) + 1;
+  if (number_in(status, "observedGeneration") == 0 && !is_new) return std::nullopt;
+  std::vector<Object> out;
+  size_t in_doubt = 0;
+  for (const Object& pod : some_pods_of(reader, workload, {})) {
+    int64_t created = pod.meta().creation_timestamp().value_or(0);
+    bool existed = created < second || (created == second && in_doubt++ < kMaxInDoubt &&
+                                        creation_of(reader, pod) <= at.value());
+    if (existed) out.push_back(pod);
+  }
+  int64_t counted = number_in(status, "replicas") + number_in(status, "currentNumberScheduled");
+  return std::ssize(out) >= counted ? std::optional(std::move(out)) : std::nullopt;
 }
 
 }  // namespace
+
+Attempt last_attempt_of(const diagnosis::Finding& finding, int64_t now) {
+  // No status shows when a mount, a pull or a creation was last tried. The pauses between the
+  // tries of the last two double, so one can be as long as all before it.
+  constexpr int64_t kRetrySeconds = 30, kMaxPullPause = 300, kMaxCreatePause = 1000;
+  bool pulls = finding.reason == diagnosis::Reason::kImageUnavailable;
+  int64_t longest = pulls ? kMaxPullPause : finding.pod ? kRetrySeconds : kMaxCreatePause;
+  int64_t pause = std::clamp((now - finding.start) * 2 / 3, kRetrySeconds, longest);
+  Attempt out{.failed = std::max(finding.start, now - pause)};
+  const auto* container = failing_container(finding);
+  if (container == nullptr || pulls || finding.missing) return out;
+  const auto* running = container->state() ? container->state()->running() : nullptr;
+  int64_t runs_since = running ? running->started_at().value_or(0) : 0;
+  bool unready = running && !container->ready().value_or(false) &&
+                 finding.reason == diagnosis::Reason::kProbeFailing;
+  for (const auto* state : {container->state(), container->last_state()}) {
+    const auto* end = state ? state->terminated() : nullptr;
+    if (end == nullptr || (unready && runs_since + kRetrySeconds < now)) continue;
+    int64_t failed = end->finished_at().value_or(out.failed);
+    int64_t started = end->started_at().value_or(0);
+    return {started > 0 ? started : failed, failed, runs_since};
+  }
+  out.started = runs_since;
+  return out;
+}
 
 uint64_t creation_of(Reader& reader, const Object& pod) {
   inquiry::Events life = life_of(reader, pod);
@@ -149,6 +229,7 @@ std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revisio
   std::string ns(workload.ns()), labels;
   if (resource == "pods") return {workload};
   if (at && readiness_of(reader.get(workload.key(), at)).none) return {};
+  if (auto same = at ? survivors(reader, workload, at) : std::nullopt) return *std::move(same);
   if (resource == "cronjobs") {
     // The names of its Jobs end with their time, so the newest come last.
     std::vector<Object> jobs =

@@ -36,6 +36,14 @@ bool changes_only(const wire::Event& event, std::string_view field) {
   });
 }
 
+// The store creates these in the request that creates their namespace.
+bool is_added_with_namespace(const wire::Event& event) {
+  if (event.type() != wire::EventType::Added || !text_of(event.group()).empty()) return false;
+  std::string_view resource = text_of(event.resource()), name = text_of(event.name());
+  return (resource == "serviceaccounts" && name == "default") ||
+         (resource == "configmaps" && name == "kube-root-ca.crt");
+}
+
 }  // namespace
 
 Author author_of(std::string_view actor, std::string_view user) {
@@ -51,7 +59,7 @@ Author author_of(const kit::EventView& event) {
 }
 
 bool by_person(const kit::EventView& event) {
-  return author_of(event) == Author::kPerson;
+  return author_of(event) == Author::kPerson && !is_added_with_namespace(event.event());
 }
 
 std::string author_name(std::string_view actor, std::string_view user) {

@@ -1,5 +1,7 @@
 #include "services/common/undo/plan.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <map>
@@ -7,6 +9,8 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/inquiry/people.h"
+#include "services/common/references/references.h"
 #include "services/common/undo/content.h"
 #include "services/common/undo/owners.h"
 #include "services/common/undo/past.h"
@@ -37,7 +41,7 @@ class Planner {
   Status run() {
     for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_changes,
                        &Planner::add_content, &Planner::add_dependents, &Planner::add_claims,
-                       &Planner::add_rollouts}) {
+                       &Planner::add_rollouts, &Planner::add_missing_needs}) {
       if (Status s = (this->*stage)(); !s) return s;
     }
     for (UndoStep& step : plan_.steps) {
@@ -155,9 +159,36 @@ class Planner {
       if (!after) return lost_or_error(t.key, after.error());
       t.after = *std::move(after);
     }
+    json::value before = t.before, after = t.after;
     auto step = plan_against_present(source_, std::move(t));
+    if (step && step->action == UndoStep::Action::kPatch) note_needs(step->key, before, after);
     if (step && text_of(last->subresource()) == "resize") step->subresource = "resize";
     return step;
+  }
+
+  void note_needs(const ObjectKey& key, const json::value& before, const json::value& after) {
+    if (!before.is_object() || !after.is_object()) return;
+    auto kept = references::references_of(*key.kind, after.get_object());
+    for (references::Reference& one : references::references_of(*key.kind, before.get_object())) {
+      if (std::ranges::count(kept, one.target, &references::Reference::target) == 0)
+        needs_.emplace(std::move(one.target), key);
+    }
+  }
+
+  // A restored field may name an object that another command has deleted since.
+  Status add_missing_needs() {
+    for (const auto& [needed, user] : needs_) {
+      if (index_.contains(needed) || needed.name.empty()) continue;
+      auto now = current_value(source_, needed);
+      if (!now || !now->is_null()) continue;
+      auto then = past_value(source_, needed, start_);
+      if (!then || then->is_null()) continue;
+      plan_.steps.push_back(lost_step(
+          needed,
+          fmt::format("{} needs it, but another command deleted it; `kubus undo {}` brings it back",
+                      typed_name(*user.kind, user.name), typed_name(*needed.kind, needed.name))));
+    }
+    return {};
   }
 
   void add(std::vector<UndoStep> steps) {
@@ -219,6 +250,7 @@ class Planner {
   std::vector<Events> changes_;                 // for each object, in order of its first change
   std::map<ObjectKey, size_t> index_;           // into changes_; has every object with a step
   DeletedObjects deleted_;
+  std::map<ObjectKey, ObjectKey> needs_;  // what the restored fields name, and an object that does
   Events adopted_claims_;
 };
 

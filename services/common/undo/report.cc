@@ -20,7 +20,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t kShownSteps = 12, kShownFields = 6;
+constexpr size_t kShownSteps = 12, kShownFields = 6, kShownKinds = 3;
 constexpr std::string_view kLastAppliedPath =
     "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]";
 
@@ -66,7 +66,9 @@ std::string changes_text(const UndoStep& step, const UndoStyle& style) {
     if (!style.all && i == kShownFields)
       return fmt::format("{}  … and {} more fields (--all)\n", out, changes.size() - i);
     out += step.key.kind->confidential
-               ? fmt::format("  ~ {} (the values are secret)\n", printable(changes[i].path))
+               ? fmt::format(
+                     "  ~ {}{}\n", printable(changes[i].path),
+                     changes[i].path.starts_with("metadata.") ? "" : " (the values are secret)")
                : unified({changes[i]}, style.color);
   }
   return out;
@@ -148,9 +150,12 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style) {
   std::string out = fmt::format("{}{}\n{}", headline(plan, style.now_ns),
                                 writes ? " To undo it:" : "", steps_text(plan, style));
   if (!plan.unchecked.empty() && (writes || style.all)) {
+    bool named = style.all || plan.unchecked.size() <= kShownKinds;
     out += fmt::format("not checked for dependents, since they can't be listed: {}\n",
-                       fmt::join(plan.unchecked, ", "));
+                       named ? fmt::format("{}", fmt::join(plan.unchecked, ", "))
+                             : fmt::format("{} kinds (--all)", plan.unchecked.size()));
   }
+  if (writes && made_by_helm(asked_change(plan))) out += fmt::format("{}\n", kHelmWarning);
   if (!style.all) return writes ? out : out + consequences_text(plan, false);
   out += "changes of the request:\n";
   for (const kit::EventView& e : plan.request) out += event_line(e) + "\n";

@@ -7,6 +7,7 @@
 
 #include "bus/kit/request_group.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/inquiry/points.h"
@@ -18,7 +19,7 @@ namespace {
 constexpr uint64_t kFirstWindow = 16, kMaxWindow = 1000;  // revisions of one read
 constexpr int64_t kMaxPauseNs = 10'000'000'000;           // between two requests of a command
 // Revisions between two changes that the reader may see.
-constexpr uint64_t kMaxGapInRequest = 512, kMaxGapInCommand = 200'000;
+constexpr uint64_t kMaxGapInRequest = 512, kMaxGapInCommand = 200'000, kMaxGapNearby = 1000;
 constexpr uint64_t kMaxSearched = 500'000;  // revisions, for the last change by a person
 
 // Returns the readable events from `first` to `last`, without objects.
@@ -67,8 +68,8 @@ class Walk {
 class Siblings {
  public:
   Siblings(Source& source, kit::EventView own, HistoryRange range, UndoScope scope)
-      : source_(source), own_(std::move(own)), range_(range) {
-    if (scope == UndoScope::kCommand) group_ = kit::group_of(text_of(own_->request_id()));
+      : source_(source), own_(std::move(own)), range_(range), scope_(scope) {
+    if (scope != UndoScope::kRequest) group_ = kit::group_of(text_of(own_->request_id()));
   }
 
   Status collect(bool forward, Events* out) {
@@ -101,7 +102,8 @@ class Siblings {
   // Returns the farthest revision at which the change next to `e` can be.
   uint64_t reach_of(const kit::EventView& e, bool forward) {
     uint64_t at = e.revision().value();
-    uint64_t gap = group_.empty() ? kMaxGapInRequest : kMaxGapInCommand;
+    uint64_t gap = scope_ == UndoScope::kNearby ? kMaxGapNearby : kMaxGapInCommand;
+    if (group_.empty()) gap = kMaxGapInRequest;
     uint64_t end = forward ? std::min(at + gap, range_.newest.value())
                            : std::max(at - std::min(at, gap), range_.oldest.value() + 1);
     if (group_.empty()) return end;
@@ -115,6 +117,7 @@ class Siblings {
   Source& source_;
   kit::EventView own_;
   HistoryRange range_;
+  UndoScope scope_;
   std::string group_;
 };
 
@@ -122,7 +125,25 @@ bool is_change_by_person(const kit::EventView& e) {
   return by_person(e) && !is_record(text_of(e->resource()));
 }
 
+// Each command of Helm ends with a write of its record. Undoing only that blocks the release.
+Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
+  constexpr std::string_view kRecords = "sh.helm.release.v1.";
+  std::string_view name = text_of(e->name());
+  if (!made_by_helm(e) || !name.starts_with(kRecords)) return e.revision().value();
+  name.remove_prefix(kRecords.size());
+  return Error(Code::kBadRequest,
+               fmt::format("the last change is {0}'s Helm command for the release {1}, which undo "
+                           "can't revert as a whole; use `helm rollback {1} -n {2}`, or undo one "
+                           "object with `kubus undo KIND/NAME`",
+                           author_name(e), printable(name.substr(0, name.rfind(".v"))),
+                           text_of(e->namespace_())));
+}
+
 }  // namespace
+
+bool made_by_helm(const kit::EventView& e) {
+  return text_of(e->manager()) == "helm" || text_of(e->source()).find("Helm/") != std::string::npos;
+}
 
 bool deletes(const kit::EventView& e) {
   std::vector<std::string> changed = strings_of(e->changed());
@@ -186,12 +207,18 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
     auto events = walk.next(end);
     if (!events) return events.error();
     auto found = std::ranges::find_if(*events, wanted);
-    if (found != events->end()) return found->revision().value();
+    if (found != events->end()) return unless_record_of_helm(*found);
   }
-  return Error(Code::kNotFound,
-               fmt::format("no person changed anything{}{} since revision {}; name an object or a "
-                           "revision",
-                           ns.empty() ? "" : " in namespace ", ns, end));
+  if (!ns.empty()) {
+    auto seen = read_object(source, {&schema::builtin_kind("", "namespaces"), "", ns});
+    if (!seen && seen.error().code == Code::kForbidden) return seen.error();
+  }
+  return Error(
+      Code::kNotFound,
+      fmt::format(
+          "no person changed anything that you may read{}{} since revision {}; name an object or a "
+          "revision",
+          ns.empty() ? "" : " in namespace ", ns, end));
 }
 
 }  // namespace kubus::inquiry
