@@ -115,7 +115,8 @@ void drop_second_family(const json::object& old, json::object& spec) {
 // Drops the fields that only the former type has, except those that the client changed too.
 void drop_fields_of_former_type(const json::object& old, json::object& spec) {
   ServiceType was = type_of(old), is = type_of(spec);
-  if (was.has_addresses() && !is.has_addresses() && same(old, spec, "clusterIP")) {
+  if (was.has_addresses() && !is.has_addresses() &&
+      (same(old, spec, "clusterIP") || text_in(spec, "clusterIP").empty())) {
     for (const char* key :
          {"clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"})
       spec.erase(key);

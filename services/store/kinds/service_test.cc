@@ -121,6 +121,23 @@ TEST(Service, TypeChangesAllocateAndReleaseValues) {
   EXPECT_EQ(w.allocator.addresses.size(), 1u);
 }
 
+TEST(Service, BecomesAnExternalNameWhenTheClientClearsItsAddresses) {
+  for (bool both : {true, false}) {
+    World w;
+    json::object s = *w.create(service_kind(), service(R"({"ports":[{"port":80}]})"));
+    json::value next(s);
+    json::object& spec = next.at("spec").as_object();
+    spec["type"] = "ExternalName";
+    spec["externalName"] = "a.b";
+    spec.erase("clusterIP");
+    if (both) spec.erase("clusterIPs");
+    Result<json::object> r = w.update(service_kind(), s, next);
+    ASSERT_TRUE(r) << r.error().message;
+    EXPECT_FALSE(has(spec_of(*r), "ipFamilies"));
+    EXPECT_TRUE(w.allocator.addresses.empty());
+  }
+}
+
 TEST(Service, AddressesAndPortsAreExclusive) {
   World w;
   auto cause = [&](std::string_view spec) {
