@@ -45,6 +45,7 @@ map='kind=cm&namespace=shop&name=config'
 began=$(ann "" .newest)
 equal 401 request /history/v1/events -o /dev/null -w '%{http_code}'
 equal 9 ann /openapi.json '.paths | length'
+expect "in the future" ann "/events?since=999999" .message
 
 say "events, live and resumed"
 follow "people=true" -H 'Accept: text/event-stream' >"$work/live" 2>/dev/null &

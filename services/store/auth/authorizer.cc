@@ -95,9 +95,9 @@ class FixedRoles final : public Authorizer {
   Status authorize(const Access& a, const View& view) const override {
     if (is_member(a.actor, view) && may(a, view)) return {};
     if (a.kind != nullptr) return forbidden(user_of(a), attributes_of(a));
-    return Error(Code::kForbidden, "\"" + user_of(a) + "\" cannot " +
-                                       std::string(wire::info(a.verb).name) + " the lane of the " +
-                                       (a.node.empty() ? "cluster" : "node"));
+    return Error(Code::kForbidden,
+                 "\"" + user_of(a) + "\" cannot " + std::string(wire::info(a.verb).name) +
+                     (a.node.empty() ? " the whole cluster" : " the events of a node"));
   }
 
   bool may_impersonate(std::string_view actor) const override { return is(actor, "gateway"); }

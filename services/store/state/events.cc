@@ -231,7 +231,8 @@ Result<EventsPage> View::events_after(const Lane& lane, Revision after, size_t m
     return Error(Code::kExpired, "revision " + std::to_string(after.value()) +
                                      " is ahead of the store, which is at " +
                                      std::to_string(revision_.value()) +
-                                     ": it was restored to an earlier state; list again");
+                                     ": it is in the future, or the cluster was restored to an "
+                                     "earlier state; list again");
   }
   return Reader(*context_, lane, limit_, max_bytes).run(after.value(), head(lane).value());
 }
