@@ -1,9 +1,11 @@
-#include <charconv>
 #include <cstdio>
 #include <list>
 
+#include "cli/objects/resources.h"
+#include "cli/streams/forwarded_ports.h"
 #include "cli/streams/local_ports.h"
 #include "cli/streams/pod_streams.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/bytestream/bridge.h"
 #include "services/common/bytestream/tickets.h"
 
@@ -17,23 +19,31 @@ void declare(Options* options) {
   options->text("address", "ADDRESS", "Local address to listen on", "127.0.0.1");
 }
 
-struct PortPair {
-  uint16_t local = 0, remote = 0;
-};
+Result<boost::json::value> core_object(Session& session, const char* resource,
+                                       const std::string& ns, const std::string& name) {
+  auto object = session.get({&schema::builtin_kind("", resource), ns, name});
+  if (!object) return object.error();
+  return codec::to_value(object->kind(), object->bytes());
+}
 
-// "8080", "8080:80", ":80" (any local port).
-std::optional<PortPair> parse_ports(const std::string& text) {
-  size_t colon = text.find(':');
-  std::string local = text.substr(0, colon);
-  std::string remote = colon == std::string::npos ? local : text.substr(colon + 1);
-  PortPair out;
-  auto read = [](const std::string& s, uint16_t* to) {
-    auto [end, code] = std::from_chars(s.data(), s.data() + s.size(), *to);
-    return code == std::errc() && end == s.data() + s.size();
-  };
-  if ((!local.empty() || colon == std::string::npos) && !read(local, &out.local))
-    return std::nullopt;
-  if (!read(remote, &out.remote) || out.remote == 0) return std::nullopt;
+// `word` is what the user has named, and `pod` the Pod that it stands for.
+Result<std::vector<PortPair>> pairs_of(Session& session, const std::string& word,
+                                       const PodName& pod,
+                                       const std::vector<PortArgument>& arguments) {
+  Result<boost::json::value> service = boost::json::value();
+  if (size_t slash = word.find('/'); slash != std::string::npos) {
+    auto kind = kind_named(word.substr(0, slash), session.kinds());
+    if (kind && *kind == &schema::builtin_kind("", "services"))
+      service = core_object(session, "services", pod.ns, word.substr(slash + 1));
+  }
+  if (!service) return service.error();
+  std::vector<PortPair> out;
+  for (const PortArgument& argument : arguments) {
+    auto pair = resolve_ports(argument, *service,
+                              [&] { return core_object(session, "pods", pod.ns, pod.name); });
+    if (!pair) return pair.error();
+    out.push_back(*pair);
+  }
   return out;
 }
 
@@ -97,20 +107,25 @@ class Forwarding {
 Status run(const Invocation& call) {
   if (call.words.size() < 2)
     return Error(Code::kBadRequest, "name a Pod and ports, as in `kubus port-forward web 8080:80`");
-  std::vector<PortPair> pairs;
+  std::vector<PortArgument> arguments;
   for (size_t i = 1; i < call.words.size(); ++i) {
-    auto pair = parse_ports(call.words[i]);
-    if (!pair)
-      return Error(Code::kBadRequest, "\"" + call.words[i] + "\" must be LOCAL:REMOTE or a port");
-    pairs.push_back(*pair);
+    auto argument = parse_port_argument(call.words[i]);
+    if (!argument) return argument.error();
+    arguments.push_back(*std::move(argument));
   }
   auto session = open_session(call);
   if (!session) return session.error();
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"));
   if (!pod) return pod.error();
+  auto pairs = pairs_of(**session, call.words[0], *pod, arguments);
+  if (!pairs) return pairs.error();
+  // Otherwise only the first connection would show that the Pod or the permission is missing.
+  wire::RequestT check = connect_request(*pod, "portforward", {});
+  check.dry_run = true;
+  if (auto allowed = (*session)->call(std::move(check)); !allowed) return allowed.error();
   auto dialer = open_dialer(**session);
   Forwarding forwarding(**session, *dialer, *pod);
-  for (const PortPair& pair : pairs) {
+  for (const PortPair& pair : *pairs) {
     if (Status s = forwarding.listen(call.options.text("address"), pair); !s) return s;
   }
   (*session)->run_until([] { return false; });
@@ -124,7 +139,11 @@ extern const Verb kVerb{
     .group = VerbGroup::kContainers,
     .summary = "Forward local ports to a Pod",
     .usage = {"port-forward POD|KIND/NAME [LOCAL:]REMOTE… [options]"},
+    .details =
+        "REMOTE is a port's number or name. A port of a Service leads to its targetPort in one of "
+        "its Pods.",
     .examples = {{"kubus port-forward web 8080"},
+                 {"kubus port-forward service/web 9000:http"},
                  {"kubus port-forward deployment/web 9000:80 :8443", ":8443 uses any local port"}},
     .declare = declare,
     .run = run,
