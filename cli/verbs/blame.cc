@@ -94,6 +94,9 @@ extern const Verb kVerb{
     .group = VerbGroup::kHistory,
     .summary = "Show who last set each field of an object",
     .usage = {"blame KIND/NAME [options]"},
+    .details =
+        "Not for Secrets, whose content is in no event: `kubus history secret/NAME` shows who "
+        "changed which keys.",
     .examples = {{"kubus blame deployment/shop"},
                  {"kubus blame deployment/shop --field spec.template --at -1h"}},
     .declare = declare,

@@ -90,7 +90,10 @@ Status run(const Invocation& call) {
   if (!objects) return objects.error();
   if (follow) return watch(**session, call, first, *printer);
   if (objects->empty() && printer->is_table()) {
-    std::string in = all_namespaces ? "" : " in namespace " + call.options.text("namespace");
+    bool in_one = !all_namespaces && std::ranges::any_of(*selections, [](const Selection& s) {
+      return s.kind->namespaced;
+    });
+    std::string in = in_one ? " in namespace " + call.options.text("namespace") : "";
     std::fprintf(stderr, "nothing found%s\n", in.c_str());
   }
   bool single = selections->size() == 1 && first.names.size() == 1;

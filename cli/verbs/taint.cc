@@ -102,12 +102,13 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto keys = selected_keys(**session, for_nodes(call, nodes));
   if (!keys) return keys.error();
+  const char* done = std::ranges::all_of(changes, &TaintChange::remove) ? "untainted" : "tainted";
   for (const ObjectKey& key : *keys) {
     auto changed = change_object(**session, key, [&](const Object& o) {
       return patch_of(o, changes, call.options.flag("overwrite"));
     });
     if (!changed) return changed.error();
-    std::printf("node/%s %s\n", key.name.c_str(), *changed ? "tainted" : "not changed");
+    std::printf("node/%s %s\n", key.name.c_str(), *changed ? done : "not changed");
   }
   return {};
 }

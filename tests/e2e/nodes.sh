@@ -42,7 +42,7 @@ expect "node/n1 annotated" kubus annotate node n1 note=x
 expect "node/n1 tainted" kubus taint n1 dedicated=db:NoSchedule
 expect '"dedicated"' kubus get node n1 -o json
 refuse "--overwrite" kubus taint n1 dedicated=web:NoSchedule
-expect "node/n1 tainted" kubus taint nodes n1 dedicated-
+expect "node/n1 untainted" kubus taint nodes n1 dedicated-
 refuse "there is no taint" kubus taint n1 dedicated-
 refuse "KEY=VALUE" kubus label node n1
 refuse "--for takes" kubus wait node/n1 --for Ready
