@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "cli/command/command_line.h"
+#include "cli/command/remote.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::cli {
@@ -20,6 +21,7 @@ _kubus_bash() {
   word=${words[-1]}
   before=${word%"${word##*[=:]}"}  # bash replaces only what follows = or :
   [[ $COMP_WORDBREAKS == *:* ]] || before=${word%"${word##*=}"}
+  [[ $COMP_WORDBREAKS != *@* || ${word#"$before"} != *@* ]] || before=${word%@*}  # or from @ on
   COMPREPLY=()
   while IFS= read -r found; do
     if [[ $found == /files ]]; then
@@ -86,7 +88,7 @@ Texts choices_of(const Option& option) {
   for (std::string word : split(text.replace(last, sizeof "or" + 1, ","), ',')) {
     word.erase(0, word.find_first_not_of(' '));
     size_t equals = word.find('=');
-    if (word.empty()) continue;
+    if (word.empty() || word == "any other") continue;
     if (!is_literal(word.substr(0, equals))) return {};
     out.push_back(equals == std::string::npos ? word : word.substr(0, equals + 1));
   }
@@ -184,7 +186,7 @@ class Completer {
   // Collects the words and the options that select the cluster. Returns the option whose value is
   // being typed.
   const Option* read(const Options& options, const Texts& before) {
-    static const Texts kScope = {"state", "file", "kubeconfig", "context", "namespace"};
+    static const Texts kScope = {"state", "file", "kubeconfig", "context", "server", "namespace"};
     for (size_t i = 1; i < before.size(); ++i) {
       if (!before[i].starts_with('-')) {
         words_.push_back(before[i]);
@@ -204,6 +206,7 @@ class Completer {
   void offer_values(const Option& o, const std::string& prefix) {
     out_.files |= o.value == "FILE" || o.value == "DIR";
     if (o.name == "namespace" || o.name == "node") offer_names(o.name, prefix);
+    if (o.name == "context") offer_contexts(prefix);
     if (o.value == "KIND") offer_kinds(prefix, "");
     for (const std::string& word :
          o.type == Option::Type::kFlag ? split(o.value, '|') : choices_of(o))
@@ -264,6 +267,13 @@ class Completer {
     }
     if (verb_ != "get" || !suffix.empty()) return;
     for (const char* more : {"all", "componentstatuses"}) offer(prefix + more);
+  }
+
+  void offer_contexts(const std::string& prefix) {
+    auto chosen = options_of(*find_verb("get")).parse(scope_);
+    if (!chosen) return;
+    for (const std::string& name : remote::context_names(kubeconfigs_of(*chosen)))
+      offer(prefix + name);
   }
 
   void offer_names(const std::string& kind_word, const std::string& prefix) {

@@ -1,10 +1,12 @@
 #include "cli/command/completion.h"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include "cli/command/command_line.h"
 #include "cli/command/kubectl.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/os/files.h"
 
 namespace kubus::cli {
 namespace {
@@ -55,8 +57,18 @@ TEST(Completion, FollowsUsageAndOptions) {
       {"drain ", "my-node"},
       {"node remove ", "my-node"},
       {"top pods ", "my-pod"},
+      {"user create ann --role ", "admin cluster-admin edit view"},
       {"status ", ""}};
   for (const auto& [line, expected] : cases) EXPECT_EQ(completed(line), expected) << line;
+}
+
+TEST(Completion, OffersTheContextsOfTheKubeconfig) {
+  std::string file = ::testing::TempDir() + "contexts-" + std::to_string(::getpid());
+  ASSERT_TRUE(write_in_place(file, "contexts: [{name: ann@a}, {name: bob@b}]"));
+  std::string command = "get --kubeconfig " + file;
+  EXPECT_EQ(completed(command + " --context "), "ann@a bob@b");
+  EXPECT_EQ(completed(command + " --context=bob@"), "--context=bob@b");
+  ::unlink(file.c_str());
 }
 
 TEST(CommandLine, OptionsMayPrecedeTheVerb) {

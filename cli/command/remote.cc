@@ -1,6 +1,7 @@
 #include "cli/command/remote.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
@@ -13,6 +14,7 @@
 #include "schemas/lib/schema/registry.h"
 #include "services/common/os/environment.h"
 #include "services/common/os/files.h"
+#include "services/common/remote/first_dial.h"
 #include "services/common/remote/gateway_bus.h"
 
 namespace kubus::cli {
@@ -79,6 +81,27 @@ Result<std::unique_ptr<Remote>> cluster_for(const Verb& verb, const OptionValues
   return std::make_unique<Remote>(Remote{*std::move(context), true, {}});
 }
 
+// Applies --server. For this machine's cluster that needs the administrator's kubeconfig.
+Status choose_server(const Verb& verb, const OptionValues& options,
+                     std::unique_ptr<Remote>* cluster) {
+  if (!options.has("server") || declares_option(verb, "server")) return {};
+  if (verb.reads_history && options.has("file")) return {};
+  if (!options.text("server").starts_with("https://"))
+    return Error(Code::kBadRequest, "--server takes a URL such as https://10.0.0.2:6443");
+  if (!*cluster) {
+    std::string own = layout_of(options.text("state")).kubeconfig();
+    if (!exists(own))
+      return Error(Code::kBadRequest, "--server needs credentials: add --kubeconfig or --context");
+    auto context = remote::read_context({own}, "");
+    if (!context) return context.error();
+    *cluster = std::make_unique<Remote>(Remote{*std::move(context), true, {}});
+  }
+  (*cluster)->given = true;
+  (*cluster)->context.server = options.text("server");
+  (*cluster)->context.other_servers.clear();
+  return {};
+}
+
 // Adds what somebody with a kubeconfig needs to know to the error that there is no local cluster.
 void explain_missing_cluster(const Verb& verb, const OptionValues& options, Error* error) {
   Layout layout = layout_of("");
@@ -108,16 +131,47 @@ Error connection_error(const remote::Context& context, const Error& error) {
     why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
   if (error.code == Code::kUnauthorized)
     why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
+  if (error.code != Code::kUnauthorized && !context.other_servers.empty())
+    why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
   return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
                                             context.server, context.name, why))};
 }
 
-auto gateway_dialer(boost::asio::io_context* loop, const Remote* cluster,
-                    const http::WebSocketTarget& target) {
+Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context) {
+  std::vector<std::string> servers = context.other_servers;
+  servers.insert(servers.begin(), context.server);
+  std::vector<http::WebSocketTarget> out;
+  for (const std::string& server : servers) {
+    context.server = server;
+    auto target = remote::target_of(context);
+    if (!target) return target.error();
+    target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
+    out.push_back(*std::move(target));
+  }
+  return out;
+}
+
+// The bus dials again only after it has lost a connection.
+remote::Dial gateway_dialer(boost::asio::io_context* loop, bus::Clock* clock, const Remote* cluster,
+                            const std::vector<http::WebSocketTarget>& targets) {
+  std::vector<remote::Dial> dials;
+  dials.reserve(targets.size());
+  for (const http::WebSocketTarget& target : targets) {
+    dials.emplace_back([=](http::WebSocketDialed done) {
+      return http::dial_websocket(*loop, target, std::move(done));
+    });
+  }
+  enum class Link : uint8_t { kNew, kUp, kLost };
+  auto link = std::make_shared<Link>(Link::kNew);
   return [=](const http::WebSocketDialed& done) {
-    return http::dial_websocket(*loop, target, [=](Result<std::shared_ptr<http::WebSocket>> s) {
-      if (s) return done(std::move(s));
-      done(connection_error(cluster->context, s.error()));
+    if (*link == Link::kUp) {
+      *link = Link::kLost;
+      std::fputs("Warning: the connection to the cluster was lost; connecting again\n", stderr);
+    }
+    return remote::dial_first(*clock, dials, [=](Result<std::shared_ptr<http::WebSocket>> s) {
+      if (!s) return done(connection_error(cluster->context, s.error()));
+      if (std::exchange(*link, Link::kUp) == Link::kLost) std::fputs("connected again\n", stderr);
+      done(std::move(s));
     });
   };
 }
@@ -129,6 +183,13 @@ void add_cluster_options(const Verb& verb, Options* options) {
   if (!declares_option(verb, "kubeconfig"))
     options->text("kubeconfig", "FILE", "Use the cluster and the user of this kubeconfig");
   options->text("context", "NAME", "Use this context of the kubeconfig");
+  if (!declares_option(verb, "server"))
+    options->text("server", "URL", "Use this address of the API instead of the kubeconfig's");
+}
+
+std::vector<std::string> kubeconfigs_of(const OptionValues& options) {
+  if (options.has("kubeconfig")) return {options.text("kubeconfig")};
+  return environment_kubeconfigs();
 }
 
 Status check_cluster_options(const Verb& verb, const std::vector<std::string>& arguments) {
@@ -136,8 +197,8 @@ Status check_cluster_options(const Verb& verb, const std::vector<std::string>& a
   for (const std::string& argument : arguments) {
     if (argument == "--") break;
     std::string name = argument.substr(0, argument.find('='));
-    if ((name != "--kubeconfig" && name != "--context") || declares_option(verb, name.substr(2)))
-      continue;
+    bool chooses = name == "--kubeconfig" || name == "--context" || name == "--server";
+    if (!chooses || declares_option(verb, name.substr(2))) continue;
     return Error(Code::kBadRequest,
                  fmt::format("`kubus {}` works on the machine where it runs and takes no {}; run "
                              "it on a machine of the cluster",
@@ -150,6 +211,7 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
                       const OptionValues& options, int* exit_code) {
   auto chosen = cluster_for(verb, options);
   if (!chosen) return chosen.error();
+  if (Status s = choose_server(verb, options, &*chosen); !s) return s;
   Remote* cluster = chosen->get();
   Invocation call{options, options.words(), schema::builtin_registry()};
   call.remote = cluster;
@@ -172,9 +234,8 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
 
 Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {
   constexpr std::chrono::seconds kRequestTimeout{30};  // for large pages on slow lines
-  auto target = remote::target_of(cluster->context);
-  if (!target) return target.error();
-  target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
+  auto targets = targets_of(cluster->context);
+  if (!targets) return targets.error();
   remote::GatewayBus* gateway = nullptr;
   auto opened = std::make_shared<Session*>();
   auto failed = [cluster, opened](Error error) {
@@ -184,7 +245,7 @@ Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {
   bus::HostOptions options{.component = "kubus", .log_level = bus::Level::kError, .workers = 1};
   options.create_bus = [&](boost::asio::io_context& loop, bus::Clock& clock) {
     auto created = std::make_unique<remote::GatewayBus>(
-        clock, remote::GatewayBusOptions{gateway_dialer(&loop, cluster, *target), failed});
+        clock, remote::GatewayBusOptions{gateway_dialer(&loop, &clock, cluster, *targets), failed});
     gateway = created.get();
     return created;
   };

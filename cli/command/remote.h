@@ -13,18 +13,21 @@ namespace kubus::cli {
 // A cluster that is reached through its gateway.
 struct Remote {
   remote::Context context;
-  bool given = false;  // by --kubeconfig or --context, not by the environment
+  bool given = false;  // by an option, not by the environment
   // Why the connection has ended for good. It interrupts the verb and replaces its result.
   Status failure;
   bool adds_namespace = false;  // the verb's -n is the context's namespace, and wasn't typed
 };
 
-// Declares --kubeconfig and --context if the verb works from anywhere. A verb may have declared a
-// --kubeconfig of its own, which then doesn't choose the cluster.
+// Declares --kubeconfig, --context and --server if the verb works from anywhere. A verb may have
+// declared a --kubeconfig or --server of its own, which then doesn't choose the cluster.
 void add_cluster_options(const Verb& verb, Options* options);
 
-// Returns kBadRequest if a verb about the machine is given --kubeconfig or --context.
+// Returns kBadRequest if a verb about the machine is given one of these options.
 Status check_cluster_options(const Verb& verb, const std::vector<std::string>& arguments);
+
+// Returns the file of --kubeconfig, else the existing ones of KUBECONFIG or ~/.kube/config.
+std::vector<std::string> kubeconfigs_of(const OptionValues& options);
 
 // Runs the verb with the cluster that its options and the environment choose, and with the
 // context's namespace as if -n were given. `options` are the parsed `arguments`.

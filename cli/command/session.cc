@@ -14,8 +14,8 @@ Result<std::unique_ptr<Session>> open_session(const Invocation& call) {
 Status check_on_machine(const Invocation& call) {
   if (call.remote == nullptr || !call.remote->given) return {};
   return Error(Code::kBadRequest,
-               "this command works on the machine where it runs and takes no --kubeconfig or "
-               "--context; run it on a machine of the cluster");
+               "this command works on the machine where it runs and takes no --kubeconfig, "
+               "--context or --server; run it on a machine of the cluster");
 }
 
 Result<std::unique_ptr<Session>> open_machine_session(const Invocation& call) {

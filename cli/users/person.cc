@@ -26,22 +26,35 @@ namespace json = boost::json;
 
 struct ApiEndpoint {
   std::string cluster, server, authority_pem;
+  std::vector<std::string> other_servers;
 };
 
 // Returns an address that other machines can reach, if the cluster has one.
 Result<ApiEndpoint> endpoint_of(const Invocation& call, Session& session) {
   std::string cluster = session.client().options().cluster.value();
-  if (call.remote)
-    return ApiEndpoint{cluster, call.remote->context.server, call.remote->context.authority_pem};
+  if (call.remote) {
+    const remote::Context& own = call.remote->context;
+    return ApiEndpoint{cluster, own.server, own.authority_pem, own.other_servers};
+  }
   auto config = read_config(session.layout());
   if (!config) return config.error();
   auto plane = read_control_plane(session.layout());
   if (!plane) return plane.error();
   auto authority = read_file(session.layout().pki("ca.crt"));
   if (!authority) return authority.error();
-  std::string address = *plane ? (*plane)->api_address : "";
-  if (address.empty()) address = config->address.empty() ? config->listen : config->address;
-  return ApiEndpoint{cluster, fmt::format("https://{}:{}", address, config->api_port), *authority};
+  auto url = [&](const std::string& address) {
+    return fmt::format("https://{}:{}", address, config->api_port);
+  };
+  if (*plane && !(*plane)->api_address.empty())
+    return ApiEndpoint{cluster, url((*plane)->api_address), *authority, {}};
+  auto list = read_machine_list(session.layout());
+  if (!list) return list.error();
+  std::string own = config->address.empty() ? config->listen : config->address;
+  ApiEndpoint out{cluster, url(own), *authority, {}};
+  for (const auto& machine : list->machines) {
+    if (machine.address != own) out.other_servers.push_back(url(machine.address));
+  }
+  return out;
 }
 
 // Most clusters are called "default", so their CA tells them apart.
@@ -63,7 +76,13 @@ std::string kubeconfig_of(const ApiEndpoint& api, const std::string& user, const
   json::object cluster{{"server", api.server}};
   if (!api.authority_pem.empty())
     cluster["certificate-authority-data"] = codec::base64(as_bytes(api.authority_pem));
-  cluster["extensions"] = named("kubus", "extension", {{"cluster", api.cluster}});
+  json::object extension{{"cluster", api.cluster}};
+  if (!api.other_servers.empty()) {
+    json::array& servers = extension["servers"].emplace_array();
+    servers.emplace_back(api.server);
+    for (const std::string& other : api.other_servers) servers.emplace_back(other);
+  }
+  cluster["extensions"] = named("kubus", "extension", extension);
   json::object context{{"cluster", cluster_name}, {"user", name}};
   if (!ns.empty()) context["namespace"] = ns;
   return codec::to_yaml(json::object{{"apiVersion", "v1"},
@@ -145,7 +164,10 @@ Status create_person(const Invocation& call, const std::string& name) {
   if (!session) return session.error();
   auto api = endpoint_of(call, **session);
   if (!api) return api.error();
-  if (!server.empty()) api->server = server;
+  if (!server.empty()) {
+    api->server = server;
+    api->other_servers.clear();
+  }
   std::string token = token::person_token(name, random_password());
   auto request = person_request(**session, name, token, *roles, *namespaces);
   if (!request) return request.error();

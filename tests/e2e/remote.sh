@@ -50,6 +50,16 @@ expect web- ann describe deployment web
 expect web- ann watch
 refuse 'User "ann" cannot list' ann get pods -n default
 expect Ready ann get nodes --kubeconfig admin.yaml
+equal "nothing found" sh -c "'$bin/kubus' get nodes -l no=such 2>&1"
+refuse "cannot audit the whole cluster" ann audit
+
+say "other addresses of the API"
+sed 's|server: .*|server: https://192.0.2.10:1|' "$home/.kube/config" >"$home/moved.yaml"
+refuse "can't connect" ann get pods --kubeconfig moved.yaml
+expect web- ann get pods --kubeconfig moved.yaml --server https://192.0.2.10:6443
+expect Ready kubus get nodes --server https://192.0.2.10:6443
+sed -i 's|^\( *\)cluster: remote$|\1servers: ["https://192.0.2.10:1", "https://192.0.2.10:6443"]|' "$home/moved.yaml"
+expect web- ann get pods --kubeconfig moved.yaml
 
 say "containers"
 eventually 10 up ann logs deployment/web
@@ -61,7 +71,9 @@ ann exec deployment/web -- sh -c 'exit 7' || rc=$?
 equal 7 echo "$rc"
 eventually 30 web- ann top pods
 refuse "cannot list" ann top nodes
-"${laptop[@]}" port-forward deployment/web 9000:8080 >"$work/forward" 2>&1 &
+echo '{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 81, targetPort: 8080}]}}' |
+  ann apply -f - >/dev/null
+"${laptop[@]}" port-forward service/web 9000:81 >"$work/forward" 2>&1 &
 forward=$!
 fetch() { "${inside[@]}" curl -sS -m 5 http://127.0.0.1:9000/; }
 eventually 10 served fetch
@@ -77,6 +89,7 @@ kubus annotate deployment web -n shop during=outage >/dev/null
 eventually 15 '"during":"outage"' cat "$work/events"
 eventually 15 served fetch
 kill "$forward"
+expect "the connection to the cluster was lost" cat "$work/events"
 expect ann ann history deployment web
 expect web ann replay --from 1 --speed max
 
@@ -90,6 +103,7 @@ expect 'User "ann" cannot watch' cat "$work/events"
 say "streams end with their user"
 kubus user create bob --role view -n shop --kubeconfig "$home/bob.yaml" >/dev/null
 chown 65534 "$home/bob.yaml"
+refuse "cannot create" timeout 20 "${laptop[@]}" port-forward deployment/web :8080 --kubeconfig bob.yaml
 "${laptop[@]}" logs -f deployment/web --kubeconfig bob.yaml >"$work/log" 2>&1 &
 follower=$!
 eventually 10 up cat "$work/log"

@@ -73,6 +73,19 @@ Result<std::string> pem_of(const Context::Entry& entry, const std::string& field
   return std::string(as_text(*bytes));
 }
 
+// Whoever has changed `server`, as for a tunnel, doesn't want the others.
+std::vector<std::string> other_servers_of(const Context& context) {
+  std::vector<std::string> out;
+  for (const boost::json::value& entry : array_in(context.cluster.fields, "extensions")) {
+    if (text_in(entry, "name") != "kubus") continue;
+    for (const boost::json::value& url : array_in(object_in(entry, "extension"), "servers")) {
+      if (url.is_string()) out.emplace_back(url.get_string());
+    }
+  }
+  if (std::erase(out, context.server) == 0) out.clear();
+  return out;
+}
+
 Status set_server(const Context& context, http::WebSocketTarget* out) {
   constexpr std::string_view kScheme = "https://";
   constexpr size_t kPortDigits = 5;
@@ -163,12 +176,21 @@ Result<Context> read_context(const std::vector<std::string>& files, const std::s
   if (!user) return user.error();
   out.user = *std::move(user);
   out.server = string_in(out.cluster.fields, "server");
+  out.other_servers = other_servers_of(out);
   auto authority = pem_of(out.cluster, "certificate-authority");
   if (!authority) return authority.error();
   out.authority_pem = *std::move(authority);
   out.is_kubus = pki::common_name_of(out.authority_pem).starts_with("kubus-") ||
                  std::ranges::any_of(array_in(out.cluster.fields, "extensions"),
                                      [](const auto& e) { return text_in(e, "name") == "kubus"; });
+  return out;
+}
+
+std::vector<std::string> context_names(const std::vector<std::string>& files) {
+  Merged all;
+  for (const std::string& file : files) (void)merge_file(file, &all);
+  std::vector<std::string> out;
+  for (const auto& [name, entry] : all.contexts) out.push_back(printable(name));
   return out;
 }
 

@@ -40,6 +40,13 @@ class KubeconfigTest : public ::testing::Test {
   std::string dir = ::testing::TempDir() + "kubeconfig-" + std::to_string(::getpid()) + "/";
 };
 
+TEST_F(KubeconfigTest, OtherServersCountOnlyIfTheServerIsOneOfThem) {
+  std::string list = "extensions: [{name: kubus, extension: {servers: [a, b, 7]}}], server: ";
+  EXPECT_EQ(context(list + "b", "")->other_servers, std::vector<std::string>{"a"});
+  EXPECT_TRUE(context(list + "tunnel", "")->other_servers.empty());
+  EXPECT_EQ(context_names({dir + "missing", dir + "config"}), std::vector<std::string>{"c"});
+}
+
 TEST_F(KubeconfigTest, TheFirstFileThatDefinesANameWins) {
   std::string a = file("a", "contexts: [{name: x, context: {cluster: k, user: u, namespace: s}}]");
   std::string b = file("b", R"(
