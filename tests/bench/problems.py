@@ -61,6 +61,6 @@ def measure(bench: ModuleType, directory: str, share: int, out: busy.Figures) ->
         out["problem.open_ms.p50"], out["problem.open_ms.p99"] = opened["p50_ms"], opened["p99_ms"]
         incident = crashes(bench, cluster, "incident", 1, INCIDENT_PODS // share, INCIDENT_S // share)
         out["problem.writes_per_incident"] = incident["writes"]
-        crashes(bench, cluster, "default", 1, 3, 0)  # in the namespace of all the Running Pods
-        why.measure(bench, cluster, "why.answer_ms", "default", "default-0", out)
+        why.break_deployment(bench, cluster, "edited")  # in the namespace of all the Running Pods
+        why.measure(bench, cluster, "why.answer_ms", "default", "edited", out)
         why.measure(bench, cluster, "why.answer_ms.large_incident", "incident", "incident-0", out)

@@ -59,7 +59,7 @@ class UserSource : public inquiry::Source {
 class Why : public testing::Test {
  protected:
   Why() {
-    for (const char* user : {"ann", "bob", "carl"})
+    for (const char* user : {"ann", "bob", "carl", "system:evictor"})
       w_.grant(user, "", user, R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
     w_.grant("vic", "default", "vic",
              R"({"apiGroups":["","apps"],"verbs":["get","list","watch"],"resources":
@@ -436,6 +436,19 @@ TEST_F(Why, ShowsALostNodeOnceWithItsWorkloads) {
   EXPECT_THAT(overview(), testing::EndsWith("\n  affects       replicaset/api\n"));
   why("vic");
   EXPECT_THAT(text_, HasSubstr("its node n1 isn't ready"));
+
+  done(w_.as(
+      "system:evictor",
+      kit::merge_patch_request(
+          key("nodes", "n1"),
+          R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable","effect":"NoExecute"}]}})",
+          {})));
+  remove("bob", "pods", "only");
+  refuse_new_pod("new", "1 node(s) had untolerated taint {node.kubernetes.io/unreachable: }");
+  EXPECT_EQ(why().root, key("nodes", "n1")) << text_;
+  EXPECT_THAT(text_, HasSubstr("kubus doctor"));
+  why("vic");
+  EXPECT_THAT(text_, HasSubstr("a node is lost"));
 }
 
 TEST(WhyText, KeepsSentencesWhole) {

@@ -10,6 +10,8 @@
 
 namespace kubus::diagnosis {
 
+// Messages of a PodState that lead to its node.
+inline constexpr const char* kOnLostNode = "its node isn't ready";
 inline constexpr const char* kNotStarted = "its node hasn't started it";
 
 using Verdict = std::optional<Finding>;

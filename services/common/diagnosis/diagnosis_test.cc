@@ -255,6 +255,11 @@ TEST_F(Diagnosis, ReportsLostAndFullNodes) {
   EXPECT_EQ(
       of(put("pods", "p", R"("status":{)" + condition("Ready", "False", "NodeNotReady") + "}")),
       "NodeLost: The Pod is on a lost node");
+  Object set = workload("statefulsets", "db", 1);
+  put("pods", "db-0",
+      R"("spec":{"nodeName":"n"},"status":{)" + condition("Ready", "False", "NodeNotReady") + "}",
+      fmt::format(R"("deletionTimestamp":{},{})", ago(0), part_of(set)));
+  EXPECT_EQ(of(set), "NodeLost: Its Pod is on a lost node. No Pod serves");
 }
 
 TEST_F(Diagnosis, ReportsStuckDeletions) {

@@ -37,7 +37,12 @@ class PodReader {
   PodState read() && {
     std::string_view phase = text_of(get(status_, &PodStatus::phase));
     if (auto deadline = pod_.meta().deletion_timestamp()) {
-      if (moment_.lasted(*deadline, kDeletionSeconds)) read_deletion(*deadline);
+      // An eviction from a lost node can't end, and continues the Pod's problem without a gap.
+      if (on_lost_node() && Elements(pod_.meta().finalizers()).empty()) {
+        report(Reason::kDeletionStuck, unready_since(), kOnLostNode);
+      } else if (moment_.lasted(*deadline, kDeletionSeconds)) {
+        read_deletion(*deadline);
+      }
     } else if (phase == "Failed") {
       read_failure();
     } else if (phase != "Succeeded") {
@@ -109,7 +114,7 @@ class PodReader {
   void read_live() {
     // What its containers last reported is out of date.
     if (on_lost_node()) {
-      report(Reason::kNodeLost, unready_since(), "its node isn't ready");
+      report(Reason::kNodeLost, unready_since(), kOnLostNode);
       return;
     }
     if (text_of(get(spec_, &PodSpec::node_name)).empty()) return read_unbound();

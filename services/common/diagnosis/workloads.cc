@@ -178,7 +178,8 @@ class WorkloadReader {
                       std::string(out->pod.ns()),
                       between(out->message, map ? "ConfigMap \"" : "Secret \"", "\"")};
       out->missing_key = between(out->message, "has no key \"", "\"");
-    } else if (out->reason == Reason::kNodeLost && spec) {
+    } else if (out->message == kOnLostNode && spec) {
+      out->reason = Reason::kNodeLost;
       out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
       out->message = fmt::format("its node {} isn't ready", out->related->name);
     } else if (out->reason == Reason::kProbeFailing) {

@@ -151,7 +151,8 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
   auto descend = [&](const Finding& root) {
     out->root = root.subject;
     out->root_summary = root.impact;
-    if (root.reason == diagnosis::Reason::kNodeLost && finding.reason == root.reason)
+    if (root.reason == diagnosis::Reason::kNodeLost &&
+        finding.reason != diagnosis::Reason::kCannotStart)
       out->since_ns = std::min(out->since_ns, root.start * kSecond);
     follow(reader, root, depth + 1, out);
   };
@@ -164,6 +165,16 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
     find_deletion(reader, finding.pod ? finding.pod.key() : finding.subject, out);
   } else {
     repair = find_cause(reader, problem, out);
+  }
+  // The cluster taints a node because of that node's problem.
+  bool tainted =
+      out->cause && out->cause->by_cluster && out->cause->object.kind->resource == "nodes";
+  if (auto node = tainted && depth < kMaxRoots ? reader.diagnose(out->cause->object, false)
+                                               : std::nullopt) {
+    out->cause = out->trigger = out->reversal = std::nullopt;
+    out->others.clear();
+    out->notes.clear();
+    return descend(*node);
   }
   auto service = !out->cause && depth < kMaxRoots ? failing_service(reader, problem) : std::nullopt;
   if (!service) return find_way_back(reader, &problem, repair, out);

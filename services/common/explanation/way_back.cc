@@ -16,6 +16,8 @@ using diagnosis::Reason;
 using inquiry::UndoStep;
 
 std::string placement_advice(const diagnosis::Finding& finding) {
+  if (mentions(finding.message, "node.kubernetes.io/unreachable"))
+    return "a node is lost: ask an administrator to check it";
   std::vector<std::string> labels;
   boost::json::object pod = json_of(finding.pod);
   const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
