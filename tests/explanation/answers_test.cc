@@ -604,6 +604,8 @@ TEST_F(Why, AnswersAboutThePastAndAboutHealthyObjects) {
   ASSERT_EQ(all->problems.size(), 1U);
   EXPECT_EQ(all->problems[0].cause.value_or(Change()).revision, then.at.value());
   EXPECT_EQ(explain_all(source, "", {}).error().code, Code::kForbidden);
+  UserSource admin(w_, "ann");
+  EXPECT_EQ(explain_all(admin, "typo", {}).error().code, Code::kNotFound);
 }
 
 TEST_F(Why, FindsAChangeBehindAThousandWritesOfTheStatus) {

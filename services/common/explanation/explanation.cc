@@ -397,6 +397,12 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
   if (!options.patient) add_wrong_ports(reader, ns, &out.problems);
   for (const ObjectKey& key : deleted_namespaces(reader, ns))
     out.deletions.push_back(of_deletion(reader, key, false));
+  if (!ns.empty() && out.problems.empty() && out.deletions.empty()) {
+    // A mistyped name must get no all-clear.
+    auto found = inquiry::read_objects(reader, {&schema::builtin_kind("", "namespaces"), "", {ns}},
+                                       "", "", options.at);
+    if (!found && found.error().code == Code::kNotFound) return found.error();
+  }
   if (!reader.status()) return reader.status().error();
   return out;
 }

@@ -85,7 +85,7 @@ struct Overview {
   std::vector<std::string> missing_rights;
 };
 // Explains the problems of a namespace; "": of the whole cluster. kForbidden: the reader may not
-// list its Pods.
+// list its Pods. kNotFound: there is no such namespace.
 Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
                              const Options& options);
 
