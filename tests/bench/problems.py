@@ -63,4 +63,6 @@ def measure(bench: ModuleType, directory: str, share: int, out: busy.Figures) ->
         out["problem.writes_per_incident"] = incident["writes"]
         why.break_deployment(bench, cluster, "edited")  # in the namespace of all the Running Pods
         why.measure(bench, cluster, "why.answer_ms", "default", "edited", out)
+        if not why.offers_undo(bench, cluster, "edited"):
+            raise SystemExit("problems: the measured answer has no undo")
         why.measure(bench, cluster, "why.answer_ms.large_incident", "incident", "incident-0", out)

@@ -9,6 +9,10 @@ import busy
 SECONDS = 7
 
 
+def offers_undo(bench: ModuleType, cluster: Any, deployment: str) -> bool:
+    return "kubus undo" in bench.output(bench.BIN / "kubus", "why", f"deployment/{deployment}", "--state", cluster.state)
+
+
 def break_deployment(bench: ModuleType, cluster: Any, name: str) -> None:
     """Creates a Deployment that works, and lets a person's change crash it. Returns when `why` offers the undo."""
     def kubus(*args: str, **options: str) -> str:
@@ -25,7 +29,7 @@ def break_deployment(bench: ModuleType, cluster: Any, name: str) -> None:
     time.sleep(5)  # a Pod that ran no longer than the crashing ones proves nothing
     apply("80B0", {"kubus.io/fake-exit": "1 after 1s"})
     for _ in range(120):
-        if "kubus undo" in kubus("why", f"deployment/{name}"):
+        if offers_undo(bench, cluster, name):
             return
         time.sleep(0.5)
     raise SystemExit(f"why offers no undo for deployment/{name}")

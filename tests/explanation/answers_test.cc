@@ -451,6 +451,18 @@ TEST_F(Why, ShowsALostNodeOnceWithItsWorkloads) {
   EXPECT_THAT(text_, HasSubstr("a node is lost"));
 }
 
+TEST_F(Why, TakesNoPodForWorkingWhoseCrashWasReportedLate) {
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  std::string began = now();
+  run_pod("new");
+  report("new", true,
+         fmt::format(R"("restartCount":2,"state":{{"running":{{"startedAt":"{0}"}}}},
+    "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{1}","finishedAt":"{1}"}}}})",
+                     now(), began));
+  expect_cause(why(), broke, Certainty::kInferred);
+}
+
 TEST(WhyText, KeepsSentencesWhole) {
   Explanation e;
   e.subject = {&kind("pods"), "default", "web"};

@@ -23,6 +23,7 @@ struct Sign {
   bool ready = false, succeeded = false, running = false;
   int ends = 0;            // of containers
   int64_t started_at = 0;  // of the container that started last
+  int64_t ended_at = 0;    // of the one that ended last
 };
 
 Sign sign_of(const Object& pod) {
@@ -41,6 +42,10 @@ Sign sign_of(const Object& pod) {
     bool has_ended = (container->state() && container->state()->terminated()) ||
                      (container->last_state() && container->last_state()->terminated());
     out.running |= running;
+    for (const auto* state : {container->state(), container->last_state()}) {
+      if (state && state->terminated())
+        out.ended_at = std::max(out.ended_at, state->terminated()->finished_at().value_or(0));
+    }
     if (running)
       out.started_at =
           std::max(out.started_at, container->state()->running()->started_at().value_or(0));
@@ -92,7 +97,10 @@ std::optional<Witness> witness_of(Reader& reader, const Object& pod,
     bool leaves = version->terminating() || event->type() == wire::EventType::Deleted;
     bool crashed = now.ends != before.ends && !leaves;
     if (ready_since != 0 && (!now.ready || crashed || leaves)) {
-      if (proves_health(event->time() - ready_since, crashed, failure_seconds)) out = proven();
+      // A node may report an end late.
+      int64_t until = event->time();
+      if (crashed && now.ended_at != 0) until = std::min(until, (now.ended_at + 1) * kSecond);
+      if (proves_health(until - ready_since, crashed, failure_seconds)) out = proven();
       ready_since = 0;
     }
     if (leaves) return out;
@@ -106,8 +114,11 @@ std::optional<Witness> witness_of(Reader& reader, const Object& pod,
     before = now;
     previous = event.revision().value();
   }
-  bool works =
-      ready_since != 0 && proves_health(reader.now_ns() - ready_since, false, failure_seconds);
+  // After a crash, the diagnosis too waits that much longer before it trusts a run.
+  constexpr int64_t kDistrust = 10 * kSecond;
+  bool restarted = before.ends > 0;
+  int64_t ready_ns = reader.now_ns() - ready_since - (restarted ? kDistrust : 0);
+  bool works = ready_since != 0 && proves_health(ready_ns, false, failure_seconds);
   return works ? proven() : out;
 }
 
