@@ -224,7 +224,7 @@ class Planner {
       auto after = past_value(source_, t.key, e.revision());
       if (after && !returns_with_owner(*t.key.kind, *after)) continue;
       auto before = restorable_value(source_, t.key, Revision(e.revision().value() - 1));
-      if (before) t.before = *std::move(before);
+      if (before) t.before = *before;
       auto step = before ? plan_against_present(source_, t) : lost_or_error(t.key, before.error());
       if (!step) return step.error();
       add({*std::move(step)});
