@@ -59,20 +59,6 @@ TEST_F(InformerTest, IsEmptyUntilTheStoreKnowsItsKind) {
   EXPECT_EQ(told, "+a! +b ");
 }
 
-TEST_F(InformerTest, IsEmptyUntilTheStoreKnowsItsKind) {
-  map("a");
-  schema::KindInfo added = kind("configmaps");
-  added.resource = "novelties";
-  auto informer = make({.kind = &added});
-  EXPECT_TRUE(informer->synced());
-  EXPECT_EQ(told, "");
-  added.resource = "configmaps";
-  c.world.run_for(seconds(60));
-  map("b");
-  c.world.settle();
-  EXPECT_EQ(told, "+a! +b ");
-}
-
 TEST_F(InformerTest, ListsThenFollows) {
   map("a");
   map("b");
