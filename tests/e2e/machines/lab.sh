@@ -110,11 +110,11 @@ stop_load() {
 }
 # pid_on HOST COMPONENT
 pid_on() { KUBUS_STATE=$work/$1 pid_of "$2"; }
-# lab_rests: checks for rest on the first machine that runs a control plane.
+# lab_rests: checks for rest on the first machine that runs a control plane. A removed member may still be stopping.
 lab_rests() {
   local host
   for host in "${hosts[@]}"; do
-    if [[ -e $work/$host/credentials/admin.json ]] && is_running "$work/$host"; then
+    if [[ -e $work/$host/credentials/admin.json && ! -e $work/$host/control-plane/removed ]] && is_running "$work/$host"; then
       on "$host" "$rest" kubus
       return $?
     fi
