@@ -449,6 +449,14 @@ TEST_F(Why, ShowsALostNodeOnceWithItsWorkloads) {
   EXPECT_THAT(text_, HasSubstr("kubus doctor"));
   why("vic");
   EXPECT_THAT(text_, HasSubstr("a node is lost"));
+
+  done(w_.as(
+      "ann",
+      kit::merge_patch_request(
+          key("nodes", "n1"),
+          R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable","effect":"NoSchedule"}]}})",
+          {})));
+  EXPECT_EQ(why().root, key("nodes", "n1")) << text_;
 }
 
 TEST_F(Why, TakesNoPodForWorkingWhoseCrashWasReportedLate) {

@@ -166,11 +166,11 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
   } else {
     repair = find_cause(reader, problem, out);
   }
-  // The cluster taints a node because of that node's problem.
-  bool tainted =
-      out->cause && out->cause->by_cluster && out->cause->object.kind->resource == "nodes";
-  if (auto node = tainted && depth < kMaxRoots ? reader.diagnose(out->cause->object, false)
-                                               : std::nullopt) {
+  // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
+  // a person has changed in it.
+  bool of_node = out->cause && out->cause->object.kind->resource == "nodes" && depth < kMaxRoots;
+  auto node = of_node ? reader.diagnose(out->cause->object, false) : std::nullopt;
+  if (node && (out->cause->by_cluster || node->reason == diagnosis::Reason::kNodeLost)) {
     out->cause = out->trigger = out->reversal = std::nullopt;
     out->others.clear();
     out->notes.clear();
