@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <tuple>
+#include <utility>
 
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
@@ -17,6 +18,8 @@ constexpr std::chrono::milliseconds kTick{100};
 constexpr std::chrono::milliseconds kMaxTick{500};
 // Nodes begin to send heartbeats at the first address: not the fastest should get it.
 constexpr std::chrono::milliseconds kGatherHeartbeats{300};
+// For that time the control plane's node gets no new address while other nodes are unheard.
+constexpr std::chrono::seconds kAwaitOthers{5};
 constexpr std::string_view kServiceName = "kubernetes.io/service-name";
 
 std::set<std::string> ready_nodes(const Object& slice) {
@@ -105,6 +108,7 @@ void Placement::on_heartbeat(const bus::Message& message) {
 void Placement::on_tick_timeout() {
   bus::Instant now = shared_.ports.clock.now();
   if (tick_timer_ && now - last_tick_ > kMaxTick) announcers_.start_listening(now);
+  if (!tick_timer_) first_tick_ = now;
   last_tick_ = now;
   tick_timer_.reset();
   if (addresses_.all().empty()) return;
@@ -157,8 +161,16 @@ void Placement::reconcile(kit::Pass& pass) {
   Object service = find(shared_.services, spec_of(address).service);
   if (!service || service.uid() != spec_of(address).uid) return remove_orphan(address);
   std::string present(spec_of(address).node);
-  std::string node = choose_announcer(announcers_for(address, service), present);
+  std::vector<Announcer> heard = announcers_for(address, service);
+  std::string node = choose_announcer(heard, present);
   if (node.empty() || node == present) return;
+  if (present.empty() && node == own_node_) {
+    auto eligible = std::ranges::count_if(
+        shared_.nodes.all(), [](const auto& one) { return !one.second.label(kExcluded); });
+    bus::Duration left = kAwaitOthers - (shared_.ports.clock.now() - first_tick_);
+    if (std::cmp_less(heard.size(), eligible) && left > bus::Duration())
+      return pass.again_after(left);
+  }
   chosen_[pass.key()] = node;
   announcers_.expect(node, shared_.ports.clock.now());
   shared_.recorder.normal(service, "NodeAssigned",

@@ -50,7 +50,7 @@ class Placement {
   Announcers announcers_;
   std::set<std::string> silent_;               // nodes with addresses
   std::map<std::string, std::string> chosen_;  // nodes by address, until the cache shows them
-  bus::Instant last_tick_;
+  bus::Instant first_tick_, last_tick_;        // the first: since there are addresses
   kit::Reconciler reconciler_;
   std::unique_ptr<bus::Subscription> heartbeats_, states_;
   std::unique_ptr<bus::Timer> tick_timer_;

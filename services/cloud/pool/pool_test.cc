@@ -37,6 +37,23 @@ TEST_F(PoolTest, GivesEachServiceAnAddressAndANode) {
             "service.kubernetes.io/load-balancer-cleanup");
 }
 
+TEST_F(PoolTest, WaitsForALateNodeBeforeItChoosesThatOfTheControlPlane) {
+  Node a(w, "a");
+  w.service("one");
+  w.run(seconds(2));
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/one ");
+  Node b(w, "b");
+  w.run();
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/one b");
+}
+
+TEST_F(PoolTest, ChoosesTheNodeOfTheControlPlaneIfNoOtherSpeaks) {
+  Node a(w, "a");
+  w.service("one");
+  w.run(seconds(6));
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/one a");
+}
+
 TEST_F(PoolTest, ReleasesTheAddressOfADeletedOrChangedService) {
   Node b(w, "b");
   w.service("one");

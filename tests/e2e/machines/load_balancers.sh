@@ -44,7 +44,7 @@ mac() { on "$1" ip -oneline link show eth0 | sed -n 's/.*ether \([^ ]*\).*/\1/p'
 eventually 10 "$address" on a kubus get service web
 eventually 10 "" get
 first=$(announcer)
-[[ $first == [bc] ]] || { say "FAILED: the control plane's machine announces the address although there are others"; exit 1; }
+[[ $first == [bc] ]] || { say "FAILED: the control plane's machine announces the address although there are others: \"$first\""; exit 1; }
 [[ $(neighbour) == "$(mac "$first")" ]] || { say "FAILED: another machine than $first answers for $address"; exit 1; }
 
 say "$first is cut off"
