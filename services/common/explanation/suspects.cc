@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/explanation/changes.h"
 
 namespace kubus::explanation {
