@@ -44,9 +44,10 @@ Result<std::vector<ObjectKey>> targets(const Invocation& call, Session& session)
   return out;
 }
 
-// Returns the uid of the object if it is still terminating, otherwise "".
-Result<std::string> remove(Session& session, const ObjectKey& key, const OptionValues& options,
-                           wire::Propagation how) {
+// Returns the uid of an object that is still terminating, or "" if the answer lacks it; nullopt: it
+// is gone.
+Result<std::optional<std::string>> remove(Session& session, const ObjectKey& key,
+                                          const OptionValues& options, wire::Propagation how) {
   wire::RequestT request;
   auto op = std::make_unique<wire::OperationT>();
   op->verb = wire::Verb::Delete;
@@ -61,10 +62,10 @@ Result<std::string> remove(Session& session, const ObjectKey& key, const OptionV
   request.operations.push_back(std::move(op));
   auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
-  if (answer->outcome().gone()) return std::string();
+  if (answer->outcome().gone()) return std::optional<std::string>();
+  // The answer to a repeated request may have no object.
   auto object = object_in(*answer, *key.kind, answer->outcome().object());
-  if (!object) return object.error();
-  return std::string(object->uid());
+  return std::optional(std::string(object ? object->uid() : ""));
 }
 
 Status run(const Invocation& call) {
@@ -83,11 +84,12 @@ Status run(const Invocation& call) {
     if (!uid) return uid.error();
     std::printf("%s deleted\n", display_name(*key.kind, key.name).c_str());
     std::fflush(stdout);
-    if (!uid->empty() && call.options.flag("wait")) terminating.emplace_back(key, *uid);
+    if (*uid && call.options.flag("wait")) terminating.emplace_back(key, **uid);
   }
   for (const auto& one : terminating) {
-    Status s = await_object(**session, one.first, Deadline(**session, std::nullopt),
-                            [&](const Object& o) { return !o || o.uid() != one.second; });
+    Status s = await_object(
+        **session, one.first, Deadline(**session, std::nullopt),
+        [&](const Object& o) { return !o || (!one.second.empty() && o.uid() != one.second); });
     if (!s) return Error(s.error().code, s.error().message + "; the deletion continues");
   }
   return {};
