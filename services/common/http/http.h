@@ -1,4 +1,4 @@
-// HTTP/1.1 over TLS: complete requests in, complete or streamed answers out.
+// HTTP/1.1 and HTTP/2 over TLS: complete requests in, complete or streamed answers out.
 // Client certificates are requested and checked against the cluster's CA, but not
 // required. Loop thread only.
 #pragma once
@@ -42,7 +42,7 @@ struct HttpRequest {
   std::multimap<std::string, std::string, std::less<>> query;    // decoded
   std::multimap<std::string, std::string, std::less<>> headers;  // names in lower case
   std::string body;
-  bool chunks = true;  // the client understands chunked answers: it speaks HTTP/1.1
+  bool chunks = true;  // the client can recognize the end of a stream: not HTTP/1.0
   Peer peer;
   std::string address;  // the client's, without its port
 
@@ -84,8 +84,9 @@ class WebSocket {
   virtual void close() = 0;
 };
 
-// One request and its answer. Destroying it without a complete answer closes the connection. After
-// the client has gone every call does nothing.
+// One request and its answer. Destroying it without a complete answer closes the connection, or
+// resets its stream of HTTP/2. After the client has gone every call does nothing. What a turn of
+// the loop writes to a connection is sent together after that turn.
 class Exchange {
  public:
   virtual ~Exchange() = default;
@@ -100,12 +101,12 @@ class Exchange {
   // while, and can use the connection again.
   virtual void limit_pauses() = 0;
   virtual void write(Payload chunk) = 0;    // not copied
-  virtual size_t queued_bytes() const = 0;  // written, but not received by the client
+  virtual size_t queued_bytes() const = 0;  // written, but not sent yet
   // Called whenever queued_bytes() has fallen below kRoomBytes.
   virtual void on_room(std::function<void()> f) = 0;
   virtual void finish() = 0;
   // Accepts the requested upgrade, which ends the exchange. `protocol`: the chosen subprotocol, or
-  // "".
+  // "". Upgrades need a request with the header Upgrade, which only HTTP/1.1 has.
   virtual std::shared_ptr<WebSocket> upgrade(std::string_view protocol) = 0;
   // Accepts an upgrade to another protocol with "101" and the headers, which ends the exchange. The
   // result carries the connection's bytes without frames.
@@ -121,6 +122,7 @@ struct HttpOptions {
   size_t max_header_bytes = 1 << 20;  // the request line included
   size_t max_body_bytes = 3 << 20;
   size_t max_connections = 4096;
+  uint32_t max_streams = 0;  // at a time on a connection of HTTP/2; 0: only HTTP/1.1 is served
   // A client that takes nothing of a complete answer for this long is disconnected. See also
   // Exchange::limit_pauses().
   std::chrono::milliseconds max_write_pause = std::chrono::minutes(2);
