@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	maxRetries = 50
+	retryPause = 100 * time.Millisecond
+	timeout    = 5 * time.Minute // of a request or watch
+	maxLine    = 4 << 20
+)
+
+// A client uses HTTP/2 if the server offers it, as client-go does. It is safe for concurrent use.
+type client struct {
+	server      string
+	http        *http.Client
+	httpVersion int
+}
+
+func connect(server, caFile, certFile, keyFile string) (*client, error) {
+	if u, err := url.Parse(server); err != nil || u.Scheme != "https" || u.Hostname() != "127.0.0.1" {
+		return nil, fmt.Errorf("-server %q: expected https://127.0.0.1:PORT", server)
+	}
+	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, err
+	}
+	ca, err := os.ReadFile(caFile)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca) {
+		return nil, fmt.Errorf("%s has no certificate", caFile)
+	}
+	c := &client{server: server, http: &http.Client{Transport: &http.Transport{
+		ForceAttemptHTTP2:     true,
+		MaxIdleConnsPerHost:   256,
+		DisableCompression:    true,
+		ResponseHeaderTimeout: timeout,
+		TLSClientConfig:       &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: roots},
+	}}}
+	response, err := c.http.Get(server + "/version")
+	if err != nil {
+		return nil, err
+	}
+	c.httpVersion = response.ProtoMajor
+	return c, response.Body.Close()
+}
+
+type request struct {
+	method, path, contentType, body string
+	accepted                        []int // statuses
+}
+
+func get(path string) request {
+	return request{http.MethodGet, path, "", "", []int{http.StatusOK}}
+}
+
+func create(path, body string) request {
+	return request{http.MethodPost, path, "application/json", body, []int{http.StatusCreated}}
+}
+
+func apply(path, body string) request {
+	return request{http.MethodPatch, path + "?fieldManager=peer", "application/apply-patch+yaml", body,
+		[]int{http.StatusOK, http.StatusCreated}}
+}
+
+// call replaces the content of answer by the response's body. It retries while the server is busy.
+// Callers reuse the buffer, because the client shares the processors with the server.
+func (c *client) call(r request, answer *bytes.Buffer) error {
+	for try := 0; ; try++ {
+		status, err := c.send(r, answer)
+		switch {
+		case err != nil:
+			return err
+		case slices.Contains(r.accepted, status):
+			return nil
+		case status != http.StatusTooManyRequests || try == maxRetries:
+			return fmt.Errorf("%s %s: %d %.300s", r.method, r.path, status, answer.Bytes())
+		}
+		time.Sleep(retryPause)
+	}
+}
+
+func (c *client) send(r request, answer *bytes.Buffer) (status int, err error) {
+	message, err := http.NewRequest(r.method, c.server+r.path, strings.NewReader(r.body))
+	if err != nil {
+		return 0, err
+	}
+	if r.contentType != "" {
+		message.Header.Set("Content-Type", r.contentType)
+	}
+	response, err := c.http.Do(message)
+	if err != nil {
+		return 0, err
+	}
+	answer.Reset()
+	_, err = answer.ReadFrom(response.Body)
+	return response.StatusCode, errors.Join(err, response.Body.Close())
+}
+
+// newNamespace creates a namespace that admits Pods, and returns its name.
+func (c *client) newNamespace() (string, error) {
+	name := fmt.Sprint("n", time.Now().UnixNano())
+	var answer bytes.Buffer
+	if err := c.call(create("/api/v1/namespaces", `{"metadata":{"name":"`+name+`"}}`), &answer); err != nil {
+		return "", err
+	}
+	account := create("/api/v1/namespaces/"+name+"/serviceaccounts", `{"metadata":{"name":"default"}}`)
+	account.accepted = append(account.accepted, http.StatusConflict) // a controller creates it too
+	return name, c.call(account, &answer)
+}
+
+// watch starts a watch, and passes each event to onEvent until that reports the last one. The
+// channel then receives nil, or else the reason why the watch ended before.
+func (c *client) watch(path, query string, onEvent func([]byte) (last bool, err error)) (<-chan error, error) {
+	response, err := c.http.Get(fmt.Sprintf("%s%s?watch=1&timeoutSeconds=%.0f%s", c.server, path, timeout.Seconds(), query))
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		return nil, errors.Join(fmt.Errorf("watch of %s: %s", path, response.Status), response.Body.Close())
+	}
+	follow := func() error {
+		lines := bufio.NewScanner(response.Body)
+		lines.Buffer(make([]byte, 64<<10), maxLine)
+		for lines.Scan() {
+			if last, err := onEvent(lines.Bytes()); last || err != nil {
+				return err
+			}
+		}
+		return errors.Join(fmt.Errorf("the watch of %s ended before its last event", path), lines.Err())
+	}
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(follow(), response.Body.Close()) }()
+	return done, nil
+}
