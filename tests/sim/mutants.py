@@ -30,7 +30,7 @@ MUTANTS = [
      "if (event->type() == wire::EventType::Deleted) return erase(key, &event);",
      "if (event->type() == wire::EventType::Deleted) return;"),
     ("omits events from a watch", "services/gateway/watch/hub.cc", "mixed", 10,
-     "  position_ = event.revision();\n  if (object) {", "  position_ = event.revision();\n  if (position_.value() % 7 == 0) return notify();\n  if (object) {"),
+     "  position_ = event.revision();\n", "  position_ = event.revision();\n  if (position_.value() % 7 == 0) return;\n"),
     ("lets a Pod's phase return to Pending", "agents/kubelet/pods/status.cc", "node-loss", 10,
      "if (phase == \"Pending\" && ran_before) phase = \"Running\";", "if (false && ran_before) phase = \"Running\";"),
     ("caches sources that no Pod uses", "agents/kubelet/pods/reference_cache.cc", "sources", 3,

@@ -1,7 +1,10 @@
 #include "services/gateway/watch/hub.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
+#include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 
@@ -10,6 +13,11 @@ namespace {
 
 constexpr size_t kRingBytes = 16 << 20;
 constexpr size_t kRingEvents = 10'000;
+// After an event for many watchers, further ones are collected for a moment. Each watcher then gets
+// several in one write, which costs the gateway and the client little more than one.
+constexpr size_t kManyWatchers = 32;
+constexpr bus::Duration kPausePerWatcher = std::chrono::microseconds(10);
+constexpr bus::Duration kMaxDeliveryPause = std::chrono::milliseconds(10);
 
 wire::RequestT content_request(const schema::KindInfo& kind, const wire::Event& event) {
   wire::RequestT request;
@@ -50,19 +58,32 @@ Object object_in(const kit::Answer& answer, const schema::KindInfo& kind) {
 
 }  // namespace
 
-Payload SharedEvent::frame(std::string_view type, const Format& format, int64_t now) {
-  auto key = std::make_pair(std::string(type), format);
-  auto found = frames_.find(key);
-  if (found != frames_.end()) return found->second;
-  Payload frame = text_chunk("{\"type\":\"" + key.first + "\",\"object\":" +
-                             write_frame_object(object_, format, false, now) + "}\n");
-  frames_.emplace(std::move(key), frame);
-  return frame;
+Payload watch_frame(std::string_view type, std::string_view object) {
+  return text_chunk(fmt::format("{{\"type\":\"{}\",\"object\":{}}}\n", type, object));
+}
+
+std::string_view name_of(WatchEventType type) {
+  if (type == WatchEventType::kModified) return "MODIFIED";
+  return type == WatchEventType::kAdded ? "ADDED" : "DELETED";
+}
+
+Payload SharedEvent::frame(WatchEventType type, const Format& format, const bus::Clock& clock) {
+  for (const Frame& frame : frames_) {
+    if (frame.type == type && frame.format == format) return frame.bytes;
+  }
+  std::string object = write_frame_object(object_, format, false, kit::age_reference(clock));
+  frames_.push_back({type, format, watch_frame(name_of(type), object)});
+  return frames_.back().bytes;
 }
 
 WatchChannel::WatchChannel(bus::Ports ports, kit::Client& client, const schema::KindInfo& kind,
                            Revision after)
-    : client_(client), kind_(kind), base_(after), position_(after) {
+    : clock_(ports.clock),
+      client_(client),
+      kind_(kind),
+      base_(after),
+      position_(after),
+      delivered_(after) {
   bus::LaneId lane{kind.group, kind.resource, "", "", ""};
   feed_ = std::make_unique<kit::Feed>(
       ports, client, lane, after, [this](const kit::EventView& e) { on_event(e); },
@@ -77,29 +98,17 @@ void WatchChannel::on_expired() {
     if (alive.expired()) return;
     if (!answer) return on_expired();
     ++restarts_;
-    ring_.clear();
-    ring_bytes_ = 0;
     waiting_.clear();
-    base_ = position_ = Revision(answer->outcome().revision());
-    feed_->restart(base_);
-    notify();
+    Revision newest(answer->outcome().revision());
+    feed_->restart(newest);
+    skip_to(newest);
   });
 }
 
 std::shared_ptr<SharedEvent> WatchChannel::next(Revision revision) const {
-  auto after =
-      std::upper_bound(ring_.begin(), ring_.end(), revision,
-                       [](Revision r, const auto& e) { return r < e->event().revision(); });
+  auto after = std::upper_bound(ring_.begin(), ring_.end(), revision,
+                                [](Revision r, const auto& e) { return r < e->revision(); });
   return after == ring_.end() ? nullptr : *after;
-}
-
-std::shared_ptr<void> WatchChannel::listen(Listener listener) {
-  auto entry = std::make_shared<Listener>(std::move(listener));
-  listeners_.insert(entry);
-  std::weak_ptr<bool> alive = alive_;
-  return std::shared_ptr<void>(nullptr, [this, alive, entry](void*) {
-    if (!alive.expired()) listeners_.erase(entry);
-  });
 }
 
 void WatchChannel::on_event(const kit::EventView& event) {
@@ -124,27 +133,50 @@ void WatchChannel::fetch_next_confidential() {
 }
 
 void WatchChannel::append(const kit::EventView& event, Object object) {
+  // Watchers before this event can't receive it and must list again.
+  if (!object) return skip_to(event.revision());
   position_ = event.revision();
-  if (object) {
-    ring_bytes_ += event.payload().size();
-    ring_.push_back(std::make_shared<SharedEvent>(event, std::move(object)));
-  } else {  // watchers before this event can't receive it and must list again
-    ring_.clear();
-    ring_bytes_ = 0;
-    base_ = position_;
-  }
+  ring_bytes_ += event.payload().size();
+  ring_.push_back(std::make_shared<SharedEvent>(event, std::move(object)));
+  undelivered_.push_back(ring_.back());
   while (ring_.size() > kRingEvents || ring_bytes_ > kRingBytes) {
-    base_ = ring_.front()->event().revision();
+    base_ = ring_.front()->revision();
     ring_bytes_ -= ring_.front()->event().payload().size();
     ring_.pop_front();
   }
-  notify();
+  if (!pause_) deliver();
 }
 
-void WatchChannel::notify() {
-  auto listeners = listeners_;  // a listener may end itself or another
-  for (const auto& l : listeners) {
-    if (listeners_.count(l)) (*l)();
+void WatchChannel::deliver() {
+  pause_.reset();
+  size_t most_watchers = 0;
+  for (const auto& event : undelivered_) {
+    const wire::Event& wire_event = event->event().event();
+    size_t watchers = 0;
+    for (const WatchIndex::Group* group : index_.candidates(wire_event, event->object())) {
+      auto type = group->filter.type_of(wire_event, event->object());
+      if (!type) continue;
+      for (WatchListener* listener : group->listeners) listener->on_event(*event, *type);
+      watchers += group->listeners.size();
+    }
+    most_watchers = std::max(most_watchers, watchers);
+    delivered_ = event->revision();
+  }
+  undelivered_.clear();
+  if (most_watchers < kManyWatchers) return;
+  bus::Duration pause = kPausePerWatcher * static_cast<int64_t>(most_watchers);
+  pause_ = clock_.after(std::min(pause, kMaxDeliveryPause), [this] { deliver(); });
+}
+
+// Empties the ring, which then begins after the revision.
+void WatchChannel::skip_to(Revision revision) {
+  deliver();
+  ring_.clear();
+  ring_bytes_ = 0;
+  base_ = position_ = revision;
+  Revision delivered = std::exchange(delivered_, revision);
+  for (const auto& [identity, group] : index_.groups()) {
+    for (WatchListener* listener : group.listeners) listener->on_gap(delivered);
   }
 }
 
@@ -154,13 +186,10 @@ WatchChannel& Hub::channel(const schema::KindInfo& kind, Revision after) {
   return *slot;
 }
 
-void Hub::drop(const Watch* watch) {
-  auto found = std::find_if(kept_.begin(), kept_.end(),
-                            [watch](const auto& kept) { return kept.get() == watch; });
-  if (found == kept_.end()) return;
-  dropped_.push_back(std::move(*found));
-  kept_.erase(found);
-  drop_timer_ = ports_.clock.after({}, [this] { dropped_.clear(); });
+void Hub::drop(Place place) {
+  if (dropped_.empty())
+    drop_timer_ = ports_.clock.after({}, [this] { std::exchange(dropped_, {}); });
+  dropped_.splice(dropped_.end(), kept_, place);
 }
 
 void Hub::end_watches() {

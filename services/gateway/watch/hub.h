@@ -3,10 +3,9 @@
 #pragma once
 
 #include <deque>
-#include <functional>
+#include <list>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -14,8 +13,13 @@
 #include "bus/kit/feed.h"
 #include "bus/ports/ports.h"
 #include "services/gateway/api/format.h"
+#include "services/gateway/watch/index.h"
 
 namespace kubus::gateway {
+
+// Returns `{"type":…,"object":…}` and a newline.
+Payload watch_frame(std::string_view type, std::string_view object);
+std::string_view name_of(WatchEventType type);
 
 // An event with its object and the frames already encoded.
 class SharedEvent {
@@ -24,52 +28,78 @@ class SharedEvent {
       : event_(std::move(event)), object_(std::move(object)) {}
   const kit::EventView& event() const { return event_; }
   const Object& object() const { return object_; }
-  // Returns `{"type":…,"object":…}` and a newline. Encoded once per type and format, which includes
-  // the kind's version.
-  Payload frame(std::string_view type, const Format& format, int64_t now_unix_seconds);
+  Revision revision() const { return revision_; }
+  // Returns the frame. Encoded once per type and format, which includes the kind's version.
+  Payload frame(WatchEventType type, const Format& format, const bus::Clock& clock);
 
  private:
+  struct Frame {
+    WatchEventType type;
+    Format format;
+    Payload bytes;
+  };
+
   kit::EventView event_;
   Object object_;
-  std::map<std::pair<std::string, Format>, Payload, std::less<>> frames_;
+  Revision revision_ = event_.revision();
+  std::vector<Frame> frames_;
+};
+
+// Follows a channel. Its functions must not add or remove listeners.
+class WatchListener {
+ public:
+  // Called only for events that concern the listener's filter.
+  virtual void on_event(SharedEvent& event, WatchEventType type) = 0;
+  // The events after `delivered`, up to the channel's new base, won't be delivered.
+  virtual void on_gap(Revision delivered) = 0;
+
+ protected:
+  ~WatchListener() = default;
 };
 
 // The events of one kind. Loop thread only.
 class WatchChannel {
  public:
-  using Listener = std::function<void()>;
-
   WatchChannel(bus::Ports ports, kit::Client& client, const schema::KindInfo& kind, Revision after);
 
   // The ring holds every event of the kind after this revision, up to position().
   Revision base() const { return base_; }
   Revision position() const { return position_; }
+  // The listeners have received their events up to this revision.
+  Revision delivered() const { return delivered_; }
   // How often the ring restarted because the events after its position were compacted.
   uint64_t restarts() const { return restarts_; }
   // The first event in the ring after `revision`; nullptr if there is none yet. Precondition:
   // revision >= base().
   std::shared_ptr<SharedEvent> next(Revision revision) const;
 
-  // Told after the ring grew or its base moved. Ends with the returned token.
-  std::shared_ptr<void> listen(Listener listener);
+  // Passes on the events after delivered() until the returned token is destroyed. The channel must
+  // outlive the token.
+  std::shared_ptr<void> listen(const WatchFilter& filter, WatchListener* listener) {
+    return index_.add(filter, listener);
+  }
 
  private:
   void on_event(const kit::EventView& event);
   void on_expired();
   void fetch_next_confidential();
   void append(const kit::EventView& event, Object object);
-  void notify();
+  void deliver();
+  void skip_to(Revision revision);
 
+  bus::Clock& clock_;
   kit::Client& client_;
   const schema::KindInfo& kind_;
-  Revision base_, position_;
+  Revision base_, position_, delivered_;
   uint64_t restarts_ = 0;
   std::deque<std::shared_ptr<SharedEvent>> ring_;
   size_t ring_bytes_ = 0;
   std::deque<kit::EventView>
       waiting_;  // events of a confidential kind, until their content is fetched
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::set<std::shared_ptr<Listener>> listeners_;
+  WatchIndex index_;
+  std::vector<std::shared_ptr<SharedEvent>> undelivered_;
+  std::unique_ptr<bus::Timer> pause_;  // set while events are collected
   std::unique_ptr<kit::Feed> feed_;
 };
 
@@ -83,20 +113,22 @@ class Watch {
 
 class Hub {
  public:
+  using Place = std::list<std::shared_ptr<Watch>>::iterator;
+
   Hub(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
   // Returns the kind's channel. The first call starts it after revision `after`.
   WatchChannel& channel(const schema::KindInfo& kind, Revision after);
   // Owns a watcher until it is dropped. drop() destroys it in a later turn of the event loop, since
   // the watcher may be the caller.
-  void keep(std::shared_ptr<Watch> watch) { kept_.push_back(std::move(watch)); }
-  void drop(const Watch* watch);
+  Place keep(std::shared_ptr<Watch> watch) { return kept_.insert(kept_.end(), std::move(watch)); }
+  void drop(Place place);
   void end_watches();
 
  private:
   bus::Ports ports_;
   kit::Client& client_;
   std::map<const schema::KindInfo*, std::unique_ptr<WatchChannel>> channels_;
-  std::vector<std::shared_ptr<Watch>> kept_, dropped_;
+  std::list<std::shared_ptr<Watch>> kept_, dropped_;
   std::unique_ptr<bus::Timer> drop_timer_;
 };
 

@@ -6,7 +6,6 @@
 #include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
-#include "schemas/lib/selectors/selectors.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
 
@@ -16,77 +15,12 @@ namespace {
 constexpr auto kBookmarkEvery = std::chrono::seconds(60);
 constexpr int kMaxSeconds = 3600;
 
-std::optional<std::string_view> label_in(
-    const flatbuffers::Vector<flatbuffers::Offset<wire::Label>>* list, std::string_view key) {
-  if (!list) return std::nullopt;
-  for (const wire::Label* l : *list) {
-    if (l->key() && std::string_view(l->key()->c_str(), l->key()->size()) == key) {
-      return l->value() ? std::string_view(l->value()->c_str(), l->value()->size())
-                        : std::string_view();
-    }
-  }
-  return std::nullopt;
-}
-
-// The client's selectors, applied to an object before and after an event.
-class Filter {
- public:
-  static Result<Filter> of(const HttpRequest& request, const ResourcePath& path) {
-    auto labels = selectors::LabelSelector::parse(request.query_value("labelSelector"));
-    if (!labels) return labels.error();
-    auto fields = field_selector(request, path);
-    if (!fields) return fields.error();
-    Filter f;
-    f.labels_ = *std::move(labels);
-    f.fields_ = *std::move(fields);
-    f.ns_ = path.ns;
-    f.name_ = path.name;
-    for (const auto& term : f.fields_.terms()) {
-      if (term.equal && term.path == "metadata.name" && f.name_.empty()) f.name_ = term.value;
-    }
-    return f;
-  }
-
-  std::string fields() const { return fields_.str(); }
-  // The only object that matches; "" : there may be several.
-  const std::string& name() const { return name_; }
-  bool in_scope(const Object& o) const {
-    return (ns_.empty() || o.ns() == ns_) && (name_.empty() || o.name() == name_);
-  }
-  bool now(const Object& o) const {
-    std::string text;
-    return labels_.matches([&](std::string_view key) { return o.label(key); }) &&
-           fields_.matches([&](std::string_view path) { return field(o, path, &text); });
-  }
-  bool before(const Object& o, const wire::Event& e) const {
-    const wire::Before* b = e.before();
-    if (!b) return now(o);
-    std::string text;
-    return labels_.matches([&](std::string_view key) {
-      return b->labels_changed() ? label_in(b->labels(), key) : o.label(key);
-    }) && fields_.matches([&](std::string_view path) {
-      auto old = label_in(b->fields(), path);
-      return old ? old : field(o, path, &text);
-    });
-  }
-
- private:
-  static std::optional<std::string_view> field(const Object& o, std::string_view path,
-                                               std::string* text) {
-    auto value = o.field(path);
-    if (!value) return std::nullopt;
-    *text = *std::move(value);
-    return std::string_view(*text);
-  }
-  selectors::LabelSelector labels_;
-  selectors::FieldSelector fields_;
-  std::string ns_, name_;
-};
-
-class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
+class Watcher final : public Watch,
+                      public WatchListener,
+                      public std::enable_shared_from_this<Watcher> {
  public:
   Watcher(bus::Ports ports, kit::Client& client, Hub& hub, std::shared_ptr<Exchange> exchange,
-          ResourcePath path, Format format, Filter filter)
+          ResourcePath path, Format format, WatchFilter filter)
       : ports_(ports),
         client_(client),
         hub_(hub),
@@ -99,13 +33,10 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     const HttpRequest& r = exchange_->request();
     bookmarks_ = r.query_flag("allowWatchBookmarks");
     send_initial_end_ = r.query_flag("sendInitialEvents");
+    place_ = hub_.keep(shared_from_this());
     exchange_->on_gone([weak = weak_from_this()] {
       if (auto self = weak.lock()) self->end();
     });
-    exchange_->on_room([weak = weak_from_this()] {
-      if (auto self = weak.lock()) self->on_room();
-    });
-    hub_.keep(shared_from_this());
     arm_timers();
     bool list_first = !from || send_initial_end_;
     if (list_first) return list("");
@@ -114,8 +45,20 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
   }
 
   void time_out() override {
+    if (over_) return;
     begin_stream();
     finish();
+  }
+
+  void on_event(SharedEvent& event, WatchEventType type) override {
+    if (!live_ || event.revision() <= position_) return;
+    write_event(event, type);
+    disconnect_if_slow();
+  }
+
+  void on_gap(Revision delivered) override {
+    if (std::exchange(live_, false)) position_ = std::max(position_, delivered);
+    pump();
   }
 
  private:
@@ -148,7 +91,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     wire::RequestT r = request(wire::Verb::List);
     const HttpRequest& http = exchange_->request();
     r.operations[0]->label_selector = http.query_value("labelSelector");
-    r.operations[0]->field_selector = filter_.fields();
+    r.operations[0]->field_selector = filter_.fields().str();
     r.operations[0]->continue_token = token;
     if (!path_.name.empty()) {
       std::string& fields = r.operations[0]->field_selector;
@@ -180,6 +123,9 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
   void continue_with_room(std::function<void()> next) {
     if (exchange_->queued_bytes() < kRoomBytes) return next();
     waiting_ = std::move(next);
+    exchange_->on_room([weak = weak_from_this()] {
+      if (auto self = weak.lock()) self->on_room();
+    });
   }
 
   void on_room() {
@@ -207,9 +153,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     channel_ = &channel;
     if (!listening_) {
       restarts_ = channel.restarts();
-      listening_ = channel.listen([weak = weak_from_this()] {
-        if (auto self = weak.lock()) self->pump();
-      });
+      listening_ = channel.listen(filter_, this);
     }
     bool live = position_ >= channel.base();
     if (live || path_.kind->confidential) return live ? pump() : fail_confidential();
@@ -229,7 +173,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
       if (!object) return fail_pruned(event->revision());
       SharedEvent shared(*event, *object);
       deliver(shared);
-      position_ = event->revision();
+      if (over_) return;
     }
     if (!outcome.events() || outcome.events()->size() == 0)
       position_ = std::max(position_, channel_->base());
@@ -249,6 +193,7 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
                                    std::to_string(revision.value()) + " were pruned; list again"));
   }
 
+  // Delivers the events of the ring. The channel then passes on further ones.
   void pump() {
     if (over_ || !channel_ || catching_up_) return;
     // A watcher ahead of the store has seen revisions that were reverted.
@@ -260,28 +205,31 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     if (position_ < channel_->base()) return authorize_and_catch_up();
     while (auto event = channel_->next(position_)) {
       deliver(*event);
-      position_ = event->event().revision();
-      if (exchange_->queued_bytes() > kSlowestClientBytes) return disconnect();
+      disconnect_if_slow();
+      if (over_) return;
     }
+    live_ = true;
+  }
+
+  // The revision up to which the client has received its events.
+  Revision position() const {
+    return live_ ? std::max(position_, channel_->delivered()) : position_;
   }
 
   void deliver(SharedEvent& event) {
-    const Object& o = event.object();
-    if (!filter_.in_scope(o)) return;
-    auto type = event.event()->type();
-    bool was = type != wire::EventType::Added && filter_.before(o, event.event().event());
-    bool is = type != wire::EventType::Deleted && filter_.now(o);
-    if (type == wire::EventType::Deleted) was = filter_.before(o, event.event().event());
-    if (!was && !is) return;
-    const char* shown = was && is ? "MODIFIED" : is ? "ADDED" : "DELETED";
-    int64_t now = kit::age_reference(ports_.clock);
-    if (take_columns()) return write_frame(shown, write_frame_object(o, format_, true, now));
-    exchange_->write(event.frame(shown, format_, now));
+    if (auto type = filter_.type_of(event.event().event(), event.object()))
+      write_event(event, *type);
+    position_ = event.revision();
   }
 
-  void write_frame(const char* type, const std::string& object) {
-    exchange_->write(
-        text_chunk("{\"type\":\"" + std::string(type) + "\",\"object\":" + object + "}\n"));
+  void write_event(SharedEvent& event, WatchEventType type) {
+    if (!take_columns()) return exchange_->write(event.frame(type, format_, ports_.clock));
+    write_frame(name_of(type), write_frame_object(event.object(), format_, true,
+                                                  kit::age_reference(ports_.clock)));
+  }
+
+  void write_frame(std::string_view type, std::string_view object) {
+    exchange_->write(watch_frame(type, object));
   }
 
   // Only the first event of a Table watch has column definitions.
@@ -306,8 +254,8 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     bookmark_timer_ = ports_.clock.after(kBookmarkEvery, [this] { on_bookmark_timeout(); });
   }
   void on_bookmark_timeout() {
-    if (listening_) write_frame("BOOKMARK", write_bookmark(position_, false, format_));
     arm_bookmark();
+    if (listening_) write_frame("BOOKMARK", write_bookmark(position(), false, format_));
   }
 
   void fail(const Error& error) {
@@ -323,17 +271,19 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
     end();
   }
   // The end of a finished answer would wait for the slow client too.
-  void disconnect() {
-    exchange_.reset();
+  void disconnect_if_slow() {
+    if (exchange_->queued_bytes() <= kSlowestClientBytes) return;
     end();
+    exchange_.reset();
   }
+  // The channel may be the caller, so this remains its listener until the hub destroys it.
   void end() {
-    over_ = true;
+    if (std::exchange(over_, true)) return;
+    live_ = false;
     waiting_ = nullptr;
-    listening_.reset();
     end_timer_.reset();
     bookmark_timer_.reset();
-    hub_.drop(this);
+    hub_.drop(place_);
   }
 
   bus::Ports ports_;
@@ -342,22 +292,23 @@ class Watcher : public Watch, public std::enable_shared_from_this<Watcher> {
   std::shared_ptr<Exchange> exchange_;
   ResourcePath path_;
   Format format_;
-  Filter filter_;
+  WatchFilter filter_;
+  Hub::Place place_;
   WatchChannel* channel_ = nullptr;
-  Revision position_;
+  Revision position_;              // not updated while live_: see position()
   uint64_t restarts_ = 0;          // of the channel, when last checked
   std::function<void()> waiting_;  // requests the next page
   std::shared_ptr<void> listening_;
   std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_;
   bool bookmarks_ = false, send_initial_end_ = false, streaming_ = false, columns_sent_ = false,
-       catching_up_ = false, over_ = false;
+       catching_up_ = false, live_ = false, over_ = false;
 };
 
 }  // namespace
 
 void start_watch(bus::Ports ports, kit::Client& client, Hub& hub,
                  std::shared_ptr<Exchange> exchange, ResourcePath path, Format format) {
-  auto filter = Filter::of(exchange->request(), path);
+  auto filter = WatchFilter::of(exchange->request(), path);
   if (!filter) return answer_error(*exchange, filter.error(), path);
   auto from = revision_of(exchange->request());
   if (!from) return answer_error(*exchange, from.error(), path);
