@@ -1,0 +1,8 @@
+export type { AdmissionHandler, AdmissionRequest, AdmissionResponse, PatchOperation } from './admission.js';
+export { type Cluster, type ConnectOptions, connect, type WriteOptions, type WriteResult } from './cluster.js';
+export type { Input } from './codec.js';
+export { KubusError } from './errors.js';
+export type { FeedEvent } from './event.js';
+export type { Feed, FollowOptions } from './feed.js';
+export type * as api from './generated/api.js';
+export type { AnyObject, KindName, ListOptions, ObjectOf } from './kinds.js';
