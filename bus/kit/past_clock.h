@@ -2,11 +2,12 @@
 // of objects are counted to the replayed time.
 #pragma once
 
-#include <charconv>
 #include <memory>
 #include <string>
 
+#include "bus/kit/reports.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::kit {
 
@@ -30,13 +31,15 @@ class PastClock final : public bus::Clock {
   // Sets the replayed time, and sends it to the clocks that follow the replay.
   void publish(const bus::Subjects& replay, int64_t seconds) {
     past_seconds_ = seconds;
-    real_.bus.publish(subject_of(replay), as_bytes(std::to_string(seconds)));
+    real_.bus.publish(
+        subject_of(replay),
+        encode_report(Report::kReplayClock, boost::json::object{{"unixSeconds", seconds}}));
   }
   void follow(const bus::Subjects& replay) {
     subscription_ = real_.bus.subscribe(
         bus::Pattern::given(subject_of(replay).str()), [this](const bus::Message& message) {
-          std::string_view text = as_text(message.payload.view());
-          std::from_chars(text.data(), text.data() + text.size(), past_seconds_);
+          if (auto clock = decode_report(Report::kReplayClock, message.payload.view()))
+            past_seconds_ = number_in(*clock, "unixSeconds");
         });
   }
 

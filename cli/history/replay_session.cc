@@ -31,15 +31,15 @@ class KeyForwarder {
 
  private:
   void send(const std::string& words) {
-    ports_.bus.publish(bus::Subjects::replay_control(name_), as_bytes(words), &reply_);
+    ports_.bus.publish(bus::Subjects::replay_control(name_), replay::encode_command(words),
+                       &reply_);
   }
 
   void on_answer(const bus::Message& message) {
-    std::string text(as_text(message.payload.view()));
-    auto state = replay::parse_state(text);
+    auto state = replay::parse_state(as_text(message.payload.view()));
     char key = std::exchange(key_, '\0');
     if (key == '\0' || !state) {
-      std::fprintf(stderr, "%s\n", text.c_str());
+      std::fprintf(stderr, "%s\n", replay::state_json(state).c_str());
     } else if (auto command = command_of_key(key, *state)) {
       send(command->str());
     }

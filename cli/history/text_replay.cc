@@ -75,7 +75,7 @@ Status replay_text(Session& session, const TextReplayOptions& options) {
     auto command = command_of_key(key, player.state());
     if (!command) return;
     control.obey(*command, [](const Result<replay::PlayState>& state) {
-      std::string text = state ? replay::state_json(*state) : replay::error_json(state.error());
+      std::string text = replay::state_json(state);
       std::fprintf(stderr, "%s\n", text.c_str());
     });
   });
@@ -103,19 +103,15 @@ Result<std::string> send_command(Session& session, const std::string& name,
   bool late = false;
   auto sent = ports.bus.watch_state([&](bus::BusState state) {
     if (state != bus::BusState::kConnected) return;
-    ports.bus.publish(bus::Subjects::replay_control(name), as_bytes(command), &reply);
+    ports.bus.publish(bus::Subjects::replay_control(name), replay::encode_command(command), &reply);
   });
   auto timer = ports.clock.after(kAnswerTimeout, [&] { late = true; });
   if (!session.run_until([&] { return late || !text.empty(); }))
     return Error(Code::kTimeout, "interrupted");
   if (text.empty()) return Error(Code::kNotFound, "no replay called " + name + " answers");
-  boost::system::error_code failed;
-  auto value = boost::json::parse(text, failed);
-  const auto* error =
-      !failed && value.is_object() ? value.as_object().if_contains("error") : nullptr;
-  if (error != nullptr && error->is_string())
-    return Error(Code::kBadRequest, std::string(error->as_string()));
-  return text;
+  auto state = replay::parse_state(text);
+  if (!state) return state.error();
+  return replay::state_json(state);
 }
 
 }  // namespace kubus::cli

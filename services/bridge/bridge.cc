@@ -2,6 +2,8 @@
 
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
+
 namespace kubus::bridge {
 
 Bridge::Bridge(bus::Ports ports, kit::ClientOptions client, Positions& positions)
@@ -27,12 +29,16 @@ Status Bridge::start(std::vector<Leg> legs) {
 void Bridge::answer_stats(const bus::Message& message) {
   for (const char* actor : {"gateway", "admin"}) {
     if (!subjects().reply_belongs_to(message.reply, actor)) continue;
-    ports_.bus.publish(bus::Subject::received(message.reply), as_bytes(stats_text()));
+    bool as_json = kit::expects_json(message.payload.view());
+    boost::json::object answer = statistics();
+    if (!as_json) answer = {{"routes", answer}};
+    ports_.bus.publish(bus::Subject::received(message.reply),
+                       kit::encode_answer(kit::Report::kBridgeStatistics, answer, as_json));
     return;
   }
 }
 
-std::string Bridge::stats_text() const {
+boost::json::object Bridge::statistics() const {
   boost::json::object out;
   for (const auto& route : routes_) {
     const RouteStats& s = route->stats();
@@ -47,7 +53,7 @@ std::string Bridge::stats_text() const {
                                   {"pauses", s.pauses},
                                   {"trouble", route->trouble()}};
   }
-  return boost::json::serialize(out);
+  return out;
 }
 
 }  // namespace kubus::bridge

@@ -2,6 +2,7 @@
 // through the sinks. Loop thread only.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,7 +26,7 @@ class Bridge {
   const bus::Subjects& subjects() const { return client_.subjects(); }
   const std::vector<std::unique_ptr<Route>>& routes() const { return routes_; }
   // One JSON object of figures, a member for each route.
-  std::string stats_text() const;
+  boost::json::object statistics() const;
 
  private:
   void answer_stats(const bus::Message& message);

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "bus/kit/reports.h"
 #include "bus/member_subjects.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -196,13 +197,14 @@ void Store::close(std::function<void(Status)> done) {
 void Store::answer_stats(const bus::Message& message) {
   for (const char* actor : {"gateway", "admin"}) {
     if (!subjects_.reply_belongs_to(message.reply, actor)) continue;
-    std::string text = stats_text();
-    ports_.bus.publish(bus::Subject::received(message.reply), as_bytes(text));
+    bool as_json = kit::expects_json(message.payload.view());
+    ports_.bus.publish(bus::Subject::received(message.reply),
+                       kit::encode_answer(kit::Report::kStoreStatistics, statistics(), as_json));
     return;
   }
 }
 
-std::string Store::stats_text() const {
+boost::json::object Store::statistics() const {
   const ExecutorStats& e = executor_->stats();
   const IntakeStats& i = intake_->stats();
   StateStats s = state_->stats();
@@ -252,7 +254,7 @@ std::string Store::stats_text() const {
   }
   out["values_kept"] = std::move(kinds);
   out["braked"] = as_json(executor_->brake().reports(ports_.clock.now()));
-  return boost::json::serialize(out);
+  return out;
 }
 
 }  // namespace kubus::store

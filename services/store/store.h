@@ -2,6 +2,7 @@
 // it memory and the simulator. Loop thread only.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <memory>
 #include <string>
 
@@ -61,8 +62,8 @@ class Store {
   State& state() { return *state_; }
   const ExecutorStats& stats() const { return executor_->stats(); }
   const IntakeStats& intake_stats() const { return intake_->stats(); }
-  // Figures as a JSON object.
-  std::string stats_text() const;
+  // As in the table StoreStatistics.
+  boost::json::object statistics() const;
 
  private:
   Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> state,

@@ -12,6 +12,7 @@
 #include "agents/kubelet/pods/model.h"
 #include "agents/kubelet/reclaim/gauges.h"
 #include "agents/kubelet/units.h"
+#include "bus/kit/reports.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -74,7 +75,7 @@ UsageSample read_node_usage(int64_t now) {
   return out;
 }
 
-std::string usage_text(const std::vector<UsageSample>& past, const UsageSample& now) {
+json::object usage_report(const std::vector<UsageSample>& past, const UsageSample& now) {
   struct Pod {
     int64_t window = 0;
     json::array containers;
@@ -101,8 +102,7 @@ std::string usage_text(const std::vector<UsageSample>& past, const UsageSample& 
   json::object node{{"cpuMilli", milli(before.node_cpu_ns, now.node_cpu_ns, now.at - before.at)},
                     {"memoryBytes", now.node_memory_bytes},
                     {"windowMs", (now.at - before.at) / kMillisecond}};
-  return json::serialize(json::object{
-      {"atMs", now.at / kMillisecond}, {"node", std::move(node)}, {"pods", std::move(list)}});
+  return {{"atMs", now.at / kMillisecond}, {"node", std::move(node)}, {"pods", std::move(list)}};
 }
 
 void drop_unneeded(int64_t now, std::vector<UsageSample>* past) {
@@ -125,7 +125,7 @@ void UsageReporter::on_request(const bus::Message& message) {
                subjects.reply_belongs_to(message.reply, "controllers") ||
                subjects.reply_belongs_to(message.reply, "admin");
   if (!known || waiting_.size() >= kMaxWaiting) return;
-  waiting_.push_back(message.reply);
+  waiting_[message.reply] = kit::expects_json(message.payload.view());
   if (!looking_ && !timer_) look();
 }
 
@@ -145,7 +145,7 @@ void UsageReporter::on_look(UsageSample sample, Result<std::vector<Usage>> conta
   if (!containers) ports_.log.warn("usage of containers: " + containers.error().message);
   drop_unneeded(sample.at, &past_);
   if (!past_.empty() && sample.at - past_.front().at >= kShortest) {
-    answer(usage_text(past_, sample));
+    answer(usage_report(past_, sample));
   } else if (!waiting_.empty()) {
     timer_ = ports_.clock.after(kRetry, [this] { look(); });
   }
@@ -153,9 +153,10 @@ void UsageReporter::on_look(UsageSample sample, Result<std::vector<Usage>> conta
     past_.push_back(std::move(sample));
 }
 
-void UsageReporter::answer(const std::string& text) {
-  for (const std::string& to : std::exchange(waiting_, {}))
-    ports_.bus.publish(bus::Subject::received(to), as_bytes(text));
+void UsageReporter::answer(const json::value& usage) {
+  for (const auto& [to, as_json] : std::exchange(waiting_, {}))
+    ports_.bus.publish(bus::Subject::received(to),
+                       kit::encode_answer(kit::Report::kUsage, usage, as_json));
 }
 
 }  // namespace kubus::kubelet

@@ -3,6 +3,7 @@
 // Loop thread only.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <map>
 #include <memory>
 #include <string>
@@ -27,7 +28,7 @@ UsageSample read_node_usage(int64_t now);
 // {"atMs","node":{"cpuMilli","memoryBytes","windowMs"},"pods":[{"namespace","name","windowMs",
 // "containers":[{"name","cpuMilli","memoryBytes"}]}]}. `past` has one or more earlier measurements,
 // the oldest first. A container that none of them has lacks cpuMilli. Pure.
-std::string usage_text(const std::vector<UsageSample>& past, const UsageSample& now);
+boost::json::object usage_report(const std::vector<UsageSample>& past, const UsageSample& now);
 
 // Drops the measurements that later ones needn't be compared with. Pure.
 void drop_unneeded(int64_t now, std::vector<UsageSample>* past);
@@ -43,14 +44,14 @@ class UsageReporter {
   void on_request(const bus::Message& message);
   void look();
   void on_look(UsageSample sample, Result<std::vector<Usage>> containers);
-  void answer(const std::string& text);
+  void answer(const boost::json::value& usage);
 
   bus::Ports ports_;
   kit::Client& client_;
   Runtime& runtime_;
   Labels labels_;
   std::vector<UsageSample> past_;
-  std::vector<std::string> waiting_;  // reply subjects
+  std::map<std::string, bool> waiting_;  // reply subjects, and whether each expects JSON
   bool looking_ = false;
   std::unique_ptr<bus::Timer> timer_;
   std::unique_ptr<bus::Subscription> subscription_;

@@ -2,14 +2,22 @@
 
 #include <gtest/gtest.h>
 
+#include <boost/json/serialize.hpp>
+
 #include "agents/kubelet/pods/model.h"
 #include "agents/kubelet/units.h"
+#include "bus/kit/reports.h"
 
 namespace kubus::kubelet {
 namespace {
 
 Usage usage(const std::string& id, const std::string& name, int64_t at, uint64_t cpu) {
   return {id, {{kPodNamespace, "shop"}, {kPodName, "web"}, {kContainerName, name}}, at, cpu, 1000};
+}
+
+std::string received(const std::vector<UsageSample>& past, const UsageSample& now) {
+  Buffer message = kit::encode_report(kit::Report::kUsage, usage_report(past, now));
+  return boost::json::serialize(*kit::decode_report(kit::Report::kUsage, message));
 }
 
 TEST(Usage, IsTheDifferenceOfTwoMeasurements) {
@@ -19,7 +27,7 @@ TEST(Usage, IsTheDifferenceOfTwoMeasurements) {
   b.containers = {usage("x", "c", 12 * kSecond, 600'000'000),
                   usage("y", "new", 12 * kSecond, 900'000'000)};
   EXPECT_EQ(
-      usage_text({a}, b),
+      received({a}, b),
       R"({"atMs":12000,"node":{"cpuMilli":1500,"memoryBytes":9,"windowMs":2000},"pods":[)"
       R"({"namespace":"shop","name":"web","windowMs":2000,"containers":[)"
       R"({"name":"c","memoryBytes":1000,"cpuMilli":250},{"name":"new","memoryBytes":1000}]}]})")
@@ -30,7 +38,7 @@ TEST(Usage, NewContainersAreComparedWithTheirFirstMeasurement) {
   UsageSample a{.at = 10 * kSecond}, b{.at = 15 * kSecond}, c{.at = 20 * kSecond};
   b.containers = {usage("x", "c", 15 * kSecond, 0)};
   c.containers = {usage("x", "c", 20 * kSecond, 5'000'000'000)};
-  EXPECT_NE(usage_text({a, b}, c).find(R"("cpuMilli":1000)"), std::string::npos);
+  EXPECT_NE(received({a, b}, c).find(R"("cpuMilli":1000)"), std::string::npos);
 }
 
 TEST(Usage, IsAveragedOverTenSecondsIfItIsRequestedOften) {
@@ -46,7 +54,7 @@ TEST(Usage, IsAveragedOverTenSecondsIfItIsRequestedOften) {
 
 TEST(Usage, NothingIsNegative) {
   UsageSample a{.at = 10, .node_cpu_ns = 50}, b{.at = 10, .node_cpu_ns = 20};
-  EXPECT_EQ(usage_text({a}, b),
+  EXPECT_EQ(received({a}, b),
             R"({"atMs":0,"node":{"cpuMilli":0,"memoryBytes":0,"windowMs":0},"pods":[]})");
 }
 

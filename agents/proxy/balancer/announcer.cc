@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
 #include "schemas/addresses/v1/loadbalancer_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -82,9 +83,10 @@ void Announcer::on_timeout() {
 
 void Announcer::send_heartbeat(bus::Duration next) {
   auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(next).count();
-  std::string text = boost::json::serialize(
-      boost::json::object{{"nextMs", ms}, {"networks", segment_.networks()}});
-  ports_.bus.publish(client_.subjects().heartbeat("balancer", options_.node), as_bytes(text));
+  ports_.bus.publish(
+      client_.subjects().heartbeat("balancer", options_.node),
+      kit::encode_report(kit::Report::kBalancerHeartbeat,
+                         boost::json::object{{"nextMs", ms}, {"networks", segment_.networks()}}));
 }
 
 void Announcer::announce() {

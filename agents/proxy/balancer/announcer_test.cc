@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "bus/kit/reports.h"
 #include "bus/kit/testing/cluster.h"
 
 namespace kubus::proxy {
@@ -76,7 +77,9 @@ TEST_F(AnnouncerTest, SendsHeartbeatsOnlyWhileThereAreAddresses) {
   auto listening = c_.host("cloud").ports().bus.subscribe(
       bus::Subjects(c_.client_options("").cluster).heartbeats("balancer"), [&](bus::Message m) {
         ++heartbeats;
-        last = as_text(m.payload.view());
+        EXPECT_NE(m.payload.view()[0], '{');
+        last = boost::json::serialize(
+            *kit::decode_report(kit::Report::kBalancerHeartbeat, m.payload.view()));
       });
   start();
   EXPECT_EQ(heartbeats, 0);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
+
 namespace kubus::cloud {
 namespace {
 
@@ -22,9 +24,8 @@ std::vector<ip::Range> networks_in(std::string_view text) {
 }  // namespace
 
 bool Announcers::heard(const std::string& name, std::string_view heartbeat, bus::Instant now) {
-  boost::system::error_code code;
-  boost::json::value v = boost::json::parse(heartbeat, code);
-  const auto* o = code ? nullptr : v.if_object();
+  auto report = kit::decode_report(kit::Report::kBalancerHeartbeat, as_bytes(heartbeat));
+  const auto* o = report ? report->if_object() : nullptr;
   const auto* next = o ? o->if_contains("nextMs") : nullptr;
   const auto* networks = o ? o->if_contains("networks") : nullptr;
   if (!next || !next->is_int64() || !networks || !networks->is_string()) return false;

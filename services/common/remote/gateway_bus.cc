@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <map>
 
+#include "bus/kit/reports.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -60,7 +61,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
         subscribers_, [&](const auto& entry) { return entry.second.pattern == reply->str(); });
     if (to == subscribers_.end()) return false;
     if (subjects_->stats_of("kubelet").matches(subject.str()))
-      return request_usage(to->first, subject.str(), as_text(payload));
+      return request_usage(to->first, subject.str(), payload);
     if (!subjects_->all_api().matches(subject.str()) || congested()) return false;
     to->second.awaits_replies = true;
     send(FrameType::kRequest, 0, as_text(payload));
@@ -219,9 +220,11 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
     if (subscriber->follows) send(FrameType::kFollow, number, subscriber->pattern);
   }
 
-  bool request_usage(uint32_t number, std::string_view subject, std::string_view scope) {
+  bool request_usage(uint32_t number, std::string_view subject, ByteView request) {
     auto node = bus::unescape_token(subject.substr(subject.rfind('.') + 1));
-    if (!node) return false;
+    auto query = kit::decode_report(kit::Report::kQuery, request);
+    if (!node || !query) return false;
+    std::string scope = string_in(*query, "scope");
     send(FrameType::kUsage, number,
          boost::json::serialize(boost::json::object{{"node", *node}, {"scope", scope}}));
     return true;

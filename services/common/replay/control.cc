@@ -1,10 +1,11 @@
 #include "services/common/replay/control.h"
 
 #include <boost/json/object.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <charconv>
 
+#include "bus/kit/reports.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::replay {
@@ -32,6 +33,20 @@ Error not_understood(std::string_view text) {
                "the commands are state, pause, resume, step [N], seek REVISION or TIME, and speed "
                "N, max or step; not \"" +
                    std::string(text.substr(0, kMaxBytes)) + "\"");
+}
+
+boost::json::object report_of(const Result<PlayState>& state) {
+  if (!state) return {{"error", state.error().message}};
+  const PlayState& s = *state;
+  boost::json::object out{{"position", s.position.value()}};
+  if (s.time_ns != 0) out["time"] = codec::format_micro_time(s.time_ns / kNanosPerMicro);
+  out["from"] = s.from.value();
+  out["to"] = s.to.value();
+  out["speed"] = s.speed.str();
+  out["paused"] = s.paused;
+  out["ended"] = s.ended;
+  out["played"] = s.played;
+  return out;
 }
 
 }  // namespace
@@ -96,11 +111,14 @@ std::string Command::str() const {
   return "";
 }
 
-Result<PlayState> parse_state(std::string_view json) {
-  boost::system::error_code failed;
-  auto value = boost::json::parse(boost::json::string_view(json.data(), json.size()), failed);
-  const auto* o = failed ? nullptr : value.if_object();
-  if (o == nullptr) return Error(Code::kInternal, "the replay's answer isn't a JSON object");
+Buffer encode_command(const std::string& words) {
+  return kit::encode_report(kit::Report::kReplayCommand, boost::json::object{{"words", words}});
+}
+
+Result<PlayState> parse_state(std::string_view message) {
+  auto value = kit::decode_report(kit::Report::kReplayState, as_bytes(message));
+  if (!value) return Error(Code::kInternal, "the replay's answer can't be read");
+  const auto* o = value->if_object();
   auto text = [&](const char* name) {
     const auto* v = o->if_contains(name);
     return v && v->is_string() ? std::string(v->get_string()) : std::string();
@@ -128,20 +146,8 @@ Result<PlayState> parse_state(std::string_view json) {
   return out;
 }
 
-std::string state_json(const PlayState& s) {
-  boost::json::object out{{"position", s.position.value()}};
-  if (s.time_ns != 0) out["time"] = codec::format_micro_time(s.time_ns / kNanosPerMicro);
-  out["from"] = s.from.value();
-  out["to"] = s.to.value();
-  out["speed"] = s.speed.str();
-  out["paused"] = s.paused;
-  out["ended"] = s.ended;
-  out["played"] = s.played;
-  return boost::json::serialize(out);
-}
-
-std::string error_json(const Error& error) {
-  return boost::json::serialize(boost::json::object{{"error", error.message}});
+std::string state_json(const Result<PlayState>& state) {
+  return boost::json::serialize(report_of(state));
 }
 
 Control::Control(bus::Ports ports, ClusterName home, std::string_view name, Player& player,
@@ -189,17 +195,16 @@ void Control::obey(const Command& command, std::function<void(Result<PlayState>)
 void Control::on_message(const bus::Message& message) {
   if (!home_.reply_belongs_to(message.reply, "admin")) return;
   if (message.payload.size() > kMaxBytes) return;
-  auto command = Command::parse(as_text(message.payload.view()));
-  if (!command) return answer(message.reply, command.error());
-  std::weak_ptr<bool> alive = alive_;
-  obey(*command, [this, alive, to = message.reply](const Result<PlayState>& state) {
-    if (!alive.expired()) answer(to, state);
-  });
-}
-
-void Control::answer(const std::string& to, const Result<PlayState>& state) {
-  std::string text = state ? state_json(*state) : error_json(state.error());
-  ports_.bus.publish(bus::Subject::received(to), as_bytes(text));
+  auto request = kit::decode_report(kit::Report::kReplayCommand, message.payload.view());
+  auto answer = [this, alive = std::weak_ptr(alive_), to = message.reply,
+                 as_json = !request](const Result<PlayState>& state) {
+    if (alive.expired()) return;
+    ports_.bus.publish(bus::Subject::received(to),
+                       kit::encode_answer(kit::Report::kReplayState, report_of(state), as_json));
+  };
+  auto command =
+      Command::parse(request ? text_in(*request, "words") : as_text(message.payload.view()));
+  command ? obey(*command, answer) : answer(command.error());
 }
 
 }  // namespace kubus::replay

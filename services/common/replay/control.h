@@ -25,13 +25,12 @@ struct Command {
   std::string str() const;  // what parse() reads
 };
 
-// One JSON object: position, time, from, to, speed, paused, ended, played.
-std::string state_json(const PlayState& state);
-// Parses the output of state_json(). Returns the error in an error_json(), and kInternal for
-// anything else.
-Result<PlayState> parse_state(std::string_view json);
-// {"error": "…"}
-std::string error_json(const Error& error);
+// The request on a replay's control subject.
+Buffer encode_command(const std::string& words);
+// One JSON object: position, time, from, to, speed, paused, ended, played; or error.
+std::string state_json(const Result<PlayState>& state);
+// Reads a replay's answer. Returns the error in it, or kInternal if it is malformed.
+Result<PlayState> parse_state(std::string_view message);
 
 class Control {
  public:
@@ -45,7 +44,6 @@ class Control {
 
  private:
   void on_message(const bus::Message& message);
-  void answer(const std::string& to, const Result<PlayState>& state);
 
   bus::Ports ports_;
   bus::Subjects home_;

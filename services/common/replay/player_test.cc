@@ -234,7 +234,7 @@ TEST(Command, StateCanBeParsed) {
   EXPECT_EQ(again->speed.times, 4);
   EXPECT_TRUE(again->paused);
   EXPECT_FALSE(again->ended);
-  EXPECT_EQ(parse_state(error_json(Error(Code::kBadRequest, "no"))).error().message, "no");
+  EXPECT_EQ(parse_state(state_json(Error(Code::kBadRequest, "no"))).error().message, "no");
   EXPECT_FALSE(parse_state("[1"));
 }
 
@@ -268,6 +268,20 @@ TEST_F(ControlTest, ExecutesCommandsAndReturnsTheState) {
   EXPECT_EQ(ask("speed max").at("speed"), "max");
   EXPECT_EQ(ask("resume").at("paused"), false);
   EXPECT_EQ(ask("state").at("ended"), true);
+}
+
+TEST_F(ControlTest, AnswersAFlatBufferWithOne) {
+  play(0, 100, "step");
+  Control control(ports, ClusterName("test"), "night", *player, source);
+  std::string answer;
+  bus::Subject reply = home.reply(Actor("admin"), "flat");
+  auto waiting = admin.bus.subscribe(bus::Pattern::given(reply.str()), [&](const bus::Message& m) {
+    answer = as_text(m.payload.view());
+  });
+  admin.bus.publish(bus::Subjects::replay_control("night"), encode_command("seek 50"), &reply);
+  world.run_for(milliseconds(20));
+  EXPECT_FALSE(answer.starts_with('{'));
+  EXPECT_EQ(boost::json::parse(state_json(parse_state(answer))), ask("state"));
 }
 
 TEST_F(ControlTest, IgnoresOtherSenders) {

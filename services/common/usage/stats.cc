@@ -1,6 +1,6 @@
 #include "services/common/usage/stats.h"
 
-#include <boost/json/parse.hpp>
+#include "bus/kit/reports.h"
 
 namespace kubus::usage {
 
@@ -8,7 +8,9 @@ namespace json = boost::json;
 
 StatsRequest::StatsRequest(bus::Ports ports, const kit::Client& client, To to,
                            bus::Duration patience, std::function<void(Stats)> done)
-    : ports_(ports), done_(std::move(done)) {
+    : ports_(ports),
+      done_(std::move(done)),
+      report_(to.component == "kubelet" ? kit::Report::kUsage : kit::Report::kStoreStatistics) {
   for (const std::string& name : to.instances) {
     bus::Subject reply =
         client.subjects().reply(client.options().actor, "stats-" + ports.random.uuid());
@@ -21,20 +23,17 @@ StatsRequest::StatsRequest(bus::Ports ports, const kit::Client& client, To to,
   if (awaited_.empty()) awaited_.insert(to.instances.begin(), to.instances.end());
   if (awaited_.empty()) patience = bus::Duration(0);
   timer_ = ports.clock.after(patience, [this] { finish(); });
-  subscriptions_.push_back(ports.bus.watch_state([this, scope = to.scope](bus::BusState state) {
+  Buffer query = kit::encode_report(kit::Report::kQuery, json::object{{"scope", to.scope}});
+  subscriptions_.push_back(ports.bus.watch_state([this, query](bus::BusState state) {
     if (state != bus::BusState::kConnected) return;
-    for (const auto& [subject, reply] : requests_)
-      ports_.bus.publish(subject, as_bytes(scope), &reply);
+    for (const auto& [subject, reply] : requests_) ports_.bus.publish(subject, query, &reply);
   }));
 }
 
 // The server sends an empty reply if nobody has subscribed to the subject.
 void StatsRequest::on_answer(const std::string& instance, const bus::Message& message) {
-  boost::system::error_code failed;
-  std::string_view text(reinterpret_cast<const char*>(message.payload.data()),
-                        message.payload.size());
-  json::value value = json::parse(text, failed);
-  if (!failed && value.is_object()) answers_[instance] = std::move(value);
+  if (auto value = kit::decode_report(report_, message.payload.view()))
+    answers_[instance] = *std::move(value);
   if (awaited_.erase(instance) != 0 && awaited_.empty())
     timer_ = ports_.clock.after(bus::Duration(0), [this] { finish(); });
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "bus/kit/client.h"
+#include "bus/kit/reports.h"
 #include "bus/ports/ports.h"
 
 namespace kubus::usage {
@@ -22,7 +23,7 @@ using Stats = std::map<std::string, boost::json::value>;
 class StatsRequest {
  public:
   struct To {
-    std::string component;
+    std::string component;  // "kubelet" or "store"
     std::vector<std::string> instances;
     std::set<std::string> unreliable = {};  // not waited for if there are others
     // What a gateway authorizes and returns to a remote CLI: "nodes", "pods" or "pods/NAMESPACE".
@@ -40,6 +41,7 @@ class StatsRequest {
 
   bus::Ports ports_;
   std::function<void(Stats)> done_;
+  kit::Report report_;
   Stats answers_;
   std::set<std::string> awaited_;
   std::vector<std::pair<bus::Subject, bus::Subject>> requests_;  // subjects and reply subjects

@@ -3,6 +3,7 @@
 
 #include <boost/json/parse.hpp>
 
+#include "bus/kit/reports.h"
 #include "services/store/testing/store_fixture.h"
 
 namespace kubus::store::testing {
@@ -33,7 +34,10 @@ class BrakeTest : public ::testing::Test {
     return passed;
   }
   boost::json::array braked() {
-    return boost::json::parse(w.store().stats_text()).at("braked").as_array();
+    Buffer message = kit::encode_report(kit::Report::kStoreStatistics, w.store().statistics());
+    boost::json::value received = *kit::decode_report(kit::Report::kStoreStatistics, message);
+    EXPECT_EQ(received, boost::json::value(w.store().statistics()));
+    return received.at("braked").as_array();
   }
 
   static std::string workload_spec(int replicas) {

@@ -1,0 +1,33 @@
+// The tables of schemas/bus/reports.fbs as JSON values. Earlier releases send these values as JSON
+// texts, and expect them so. Pure.
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <optional>
+
+#include "schemas/lib/base/bytes.h"
+
+namespace kubus::kit {
+
+enum class Report : uint8_t {
+  kQuery,
+  kUsage,
+  kStoreStatistics,
+  kBridgeStatistics,
+  kBalancerHeartbeat,
+  kReplayCommand,
+  kReplayState,
+  kReplayClock
+};
+
+// Drops fields that the table lacks. Empty if a value doesn't fit its field.
+Buffer encode_report(Report report, const boost::json::value& value);
+// Reads the table, or a JSON object. nullopt: the message is neither.
+std::optional<boost::json::value> decode_report(Report report, ByteView message);
+// Whether a request on a subject of statistics comes from a program that expects JSON.
+bool expects_json(ByteView request);
+// Encodes the answer in the form that its requester expects.
+Buffer encode_answer(Report report, const boost::json::value& value, bool as_json);
+
+}  // namespace kubus::kit
