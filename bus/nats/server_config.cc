@@ -191,17 +191,37 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
          "      }\n    }\n";
 }
 
+// Each account needs a link of its own.
 std::string link_text(const ServerConfig& c) {
-  constexpr const char* kUser = "link";
   if (c.accepts) {
+    std::string password = ", password: " + in_quotes(c.accepts->password);
+    std::string users = c.stream ? "users: [ { user: link" + password + " }, { user: stream-link" +
+                                       password + ", account: STREAM } ]"
+                                 : "user: link" + password;
     return "leafnodes { listen: \"127.0.0.1:" + std::to_string(c.accepts->port) +
-           "\", authorization { user: " + kUser + ", password: " + in_quotes(c.accepts->password) +
-           " }, no_advertise: true }\n";
+           "\", authorization { " + users + " }, no_advertise: true }\n";
   }
   if (!c.connects) return "";
-  std::string url = std::string("nats-leaf://") + kUser + ":" + c.connects->password +
-                    "@127.0.0.1:" + std::to_string(c.connects->port);
-  return "leafnodes { remotes: [ { url: " + in_quotes(url) + " } ], reconnect: 1 }\n";
+  auto url = [&](const std::string& user) {
+    return in_quotes("nats-leaf://" + user + ":" + c.connects->password +
+                     "@127.0.0.1:" + std::to_string(c.connects->port));
+  };
+  std::string remotes = "{ url: " + url("link") + " }";
+  if (c.stream && c.stream->store_dir.empty())
+    remotes += ", { url: " + url("stream-link") + ", account: STREAM }";
+  return "leafnodes { remotes: [ " + remotes + " ], reconnect: 1 }\n";
+}
+
+std::string stream_text(const ServerConfig& c) {
+  bool here = !c.stream->store_dir.empty();
+  std::string out;
+  if (here) out += "jetstream { store_dir: " + in_quotes(c.stream->store_dir) + " }\n";
+  // Lets JetStream's API cross the link.
+  if (c.accepts || !here) out += "default_js_domain: { STREAM: \"\" }\n";
+  out += here ? "accounts {\n  STREAM { jetstream: enabled, users: [\n"
+              : "accounts {\n  STREAM { users: [\n";
+  for (const BusUser& user : c.stream->users) out += user_block(c, user);
+  return out + "  ] }\n}\n";
 }
 
 std::string tls_text(const std::string& cert, const std::string& key, const std::string& ca) {
@@ -264,11 +284,7 @@ std::string render_server_config(const ServerConfig& c) {
   out += "authorization {\n  users: [\n";
   for (const BusUser& user : c.users) out += user_block(c, user);
   out += "  ]\n}\n";
-  if (!c.stream) return out;
-  out += "jetstream { store_dir: " + in_quotes(c.stream->store_dir) + " }\n";
-  out += "accounts {\n  STREAM { jetstream: enabled, users: [\n";
-  for (const BusUser& user : c.stream->users) out += user_block(c, user);
-  return out + "  ] }\n}\n";
+  return c.stream ? out + stream_text(c) : out;
 }
 
 }  // namespace kubus::bus

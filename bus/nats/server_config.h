@@ -35,9 +35,9 @@ BusUser user_of(const ActorInfo& actor, const std::string& node = "");
 std::vector<BusUser> node_users(const std::string& node, bool ingress);
 
 // The optional event stream: JetStream, in an account from which no subject of the cluster can be
-// reached.
+// reached. A server with routes must not have it: JetStream would replicate itself over them.
 struct StreamConfig {
-  std::string store_dir;
+  std::string store_dir;  // "": the server at the other end of the link has the stream
   std::vector<BusUser> users;
 };
 

@@ -1,6 +1,8 @@
+#include <fmt/format.h>
 #include <signal.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <limits>
 #include <optional>
 
@@ -15,6 +17,7 @@ namespace kubus::cli::verb_stream {
 namespace {
 
 constexpr auto kTimeout = std::chrono::seconds(20);
+constexpr auto kTimeoutOfOthers = std::chrono::seconds(3);
 constexpr auto kPollEvery = std::chrono::milliseconds(50);
 
 void declare(Options* options) {
@@ -25,24 +28,36 @@ void declare(Options* options) {
   options->flag("delete", "disable: also delete the events and durable consumers");
 }
 
-// A connection to the NATS account of the stream, with all permissions.
+// A connection to the NATS account of the stream on one machine, with all permissions.
 struct StreamAccount {
+  std::string machine;  // "": the control plane has only this one
   std::unique_ptr<bus::NatsBus> connection;
   std::unique_ptr<bus::JetStream> log;
 };
 
-Result<StreamAccount> open_account(Session& session) {
+Result<std::vector<StreamAccount>> open_accounts(Session& session) {
   auto credentials = bus::read_credentials(session.layout().credentials("stream-admin"));
   if (!credentials)
     return Error(Code::kUnavailable,
                  "this cluster has no stream; `kubus stream enable` creates it");
-  StreamAccount out;
+  std::vector<StreamAccount> out;
   auto ports = session.host().ports();
-  out.connection = session.host().connect(*credentials);
-  out.log = std::make_unique<bus::JetStream>(
-      *out.connection, ports.clock, ports.random,
-      bus::JetStreamOptions{.cluster = ClusterName(credentials->cluster),
-                            .actor = Actor(credentials->actor)});
+  auto add = [&](const std::string& machine) {
+    auto connection = session.host().connect(*credentials);
+    auto log = std::make_unique<bus::JetStream>(
+        *connection, ports.clock, ports.random,
+        bus::JetStreamOptions{.cluster = ClusterName(credentials->cluster),
+                              .actor = Actor(credentials->actor)});
+    out.push_back({machine, std::move(connection), std::move(log)});
+  };
+  auto list = machine::read_machine_list(session.layout());
+  if (!list) return list.error();
+  for (const machine::PlaneMachine& each : list->machines) {
+    credentials->servers = {each.nodes_url()};
+    credentials->file.clear();
+    add(each.name);
+  }
+  if (out.empty()) add("");
   return out;
 }
 
@@ -51,7 +66,8 @@ Result<bus::LogPlace> state_of(Session& session, StreamAccount& account, bus::Du
   auto& clock = session.host().ports().clock;
   bus::Instant deadline = clock.now() + timeout;
   for (;;) {
-    Result<bus::LogPlace> place = Error(Code::kUnavailable, "the bus server has no stream");
+    Result<bus::LogPlace> place =
+        Error(Code::kUnavailable, "the bus server doesn't answer, or has no stream");
     if (account.connection->connected()) {
       place = session.await<bus::LogPlace>([&](auto done) { account.log->look(done); });
     }
@@ -67,30 +83,40 @@ Result<uint64_t> newest_revision(Session& session) {
   return answer->outcome().revision();
 }
 
-Status print_state(Session& session, bus::Duration timeout) {
-  auto account = open_account(session);
-  if (!account) return account.error();
-  auto place = state_of(session, *account, timeout);
-  if (!place) return place.error();
-  auto head = newest_revision(session);
-  if (!head) return head.error();
-  std::printf("stream %s: ",
-              bus::EventStreamSubjects(session.client().options().cluster).stream().c_str());
-  if (place->first > place->last) {
-    std::printf("empty");
-  } else {
-    std::printf("revisions %llu to %llu%s", static_cast<unsigned long long>(place->first),
-                static_cast<unsigned long long>(place->last), place->whole ? "" : ", with gaps");
-  }
+std::string text_of_copy(const bus::LogPlace& place, uint64_t head) {
   constexpr double kMega = 1e6;
-  std::printf("; the cluster is at revision %llu; %.1f MB, %llu durable consumers\n",
-              static_cast<unsigned long long>(*head), static_cast<double>(place->bytes) / kMega,
-              static_cast<unsigned long long>(place->readers));
-  return {};
+  std::string held = place.first > place.last
+                         ? "empty"
+                         : fmt::format("revisions {} to {}{}", place.first, place.last,
+                                       place.whole ? "" : ", with gaps");
+  return fmt::format("{}; the cluster is at revision {}; {:.1f} MB, {} durable consumers", held,
+                     head, static_cast<double>(place.bytes) / kMega, place.readers);
 }
 
-// Writes the config and makes the supervisor read it, if one runs.
-Status apply(const Layout& layout, const ClusterConfig& config) {
+// Prints a line for each machine. Fails if none has the stream.
+Status print_state(Session& session, bus::Duration timeout_of_others) {
+  auto accounts = open_accounts(session);
+  if (!accounts) return accounts.error();
+  std::string name = bus::EventStreamSubjects(session.client().options().cluster).stream();
+  bool found = false;
+  for (StreamAccount& account : *accounts) {
+    auto place = state_of(session, account, account.machine.empty() ? kTimeout : timeout_of_others);
+    if (!place && account.machine.empty()) return place.error();
+    auto head = newest_revision(session);
+    if (!head) return head.error();
+    found = found || place;
+    std::printf("stream %s%s%s: %s\n", name.c_str(), account.machine.empty() ? "" : " on ",
+                account.machine.c_str(),
+                (place ? text_of_copy(*place, *head) : place.error().message).c_str());
+  }
+  return found ? Status() : Error(Code::kUnavailable, "no machine serves the stream");
+}
+
+// Writes the config and makes the supervisor read it, if one runs. Other machines of the control
+// plane adopt the change.
+Status apply(const Layout& layout, ClusterConfig config) {
+  auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  config.stream_changed = std::max(config.stream_changed + 1, static_cast<uint64_t>(now));
   if (Status s = write_config(layout, config); !s) return s;
   if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
   return {};
@@ -107,19 +133,30 @@ Status remove(Session& session, StreamAccount& account) {
 Status rebuild(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
-  auto account = open_account(**session);
-  if (!account) return account.error();
-  if (auto place = state_of(**session, *account, kTimeout); !place) return place.error();
-  if (Status s = remove(**session, *account); !s) return s;
-  if (auto place = state_of(**session, *account, kTimeout); !place) return place.error();
+  auto accounts = open_accounts(**session);
+  if (!accounts) return accounts.error();
+  auto await_all = [&](const std::string& problem) -> Status {
+    for (StreamAccount& account : *accounts) {
+      auto place = state_of(**session, account, kTimeout);
+      if (place) continue;
+      std::string where = account.machine.empty() ? "" : account.machine + ": ";
+      return Error(place.error().code,
+                   fmt::format("{}: {}{}", problem, where, place.error().message));
+    }
+    return {};
+  };
+  if (Status s = await_all("nothing was deleted"); !s) return s;
+  for (StreamAccount& account : *accounts) {
+    if (Status s = remove(**session, account); !s) return s;
+  }
+  if (Status s = await_all("the stream isn't rebuilt yet"); !s) return s;
   std::printf("rebuilt the stream from the history; its durable consumers are deleted\n");
   return {};
 }
 
 Status enable(const Invocation& call, const Layout& layout, ClusterConfig config) {
-  if (is_replicated(layout))
-    return Error(Code::kBadRequest, "a control plane on several machines can't have the stream");
   config.stream = true;
+  config.stream_deleted = false;
   if (call.options.has("max-bytes"))
     config.stream_max_bytes = static_cast<uint64_t>(call.options.number("max-bytes"));
   if (Status s = apply(layout, config); !s) return s;
@@ -139,22 +176,13 @@ Status enable(const Invocation& call, const Layout& layout, ClusterConfig config
 }
 
 Status disable(const Invocation& call, const Layout& layout, ClusterConfig config) {
-  if (!config.stream) return Error(Code::kBadRequest, "this cluster has no stream");
-  if (call.options.flag("delete")) {
-    auto session = open_session(call);
-    if (!session) return session.error();
-    auto account = open_account(**session);
-    if (!account) return account.error();
-    if (auto place = state_of(**session, *account, kTimeout);
-        !place && place.error().code != Code::kNotFound)
-      return place.error();
-    // Disables it first; otherwise kubus-stream would create it again.
-    config.stream = false;
-    if (Status s = write_config(layout, config); !s) return s;
-    if (Status s = remove(**session, *account); !s) return s;
-  }
+  config.stream_deleted = call.options.flag("delete");
+  if (!config.stream && !(config.stream_deleted && exists(layout.jetstream())))
+    return Error(Code::kBadRequest, "this cluster has no stream");
   config.stream = false;
   if (Status s = apply(layout, config); !s) return s;
+  if (std::error_code ignored; config.stream_deleted)
+    std::filesystem::remove_all(layout.jetstream(), ignored);
   std::printf("disabled the stream\n");
   return {};
 }
@@ -174,7 +202,7 @@ Status run(const Invocation& call) {
   if (what == "rebuild") return rebuild(call);
   auto session = open_session(call);
   if (!session) return session.error();
-  return print_state(**session, kTimeout);
+  return print_state(**session, kTimeoutOfOthers);
 }
 
 }  // namespace
@@ -185,7 +213,9 @@ extern const Verb kVerb{
     .summary = "Keep all events in a JetStream stream, for durable NATS consumers",
     .usage = {"stream enable [--max-bytes N]", "stream status", "stream rebuild",
               "stream disable [--delete]"},
-    .details = "`rebuild` creates the stream again from the history and deletes its consumers.",
+    .details =
+        "`rebuild` creates the stream again from the history and deletes its consumers. Each "
+        "machine of the control plane keeps a copy; these commands act on all.",
     .examples = {{"kubus stream enable --max-bytes 1000000000"},
                  {"kubus user create shipper --may stream:pods --out shipper.json"},
                  {"kubus stream status"}},

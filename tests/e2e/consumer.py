@@ -6,6 +6,7 @@ usage: consumer.py CREDENTIALS STOP    prints "SEQUENCE REVISION" for each new m
 import json
 import os
 import socket
+import ssl
 import struct
 import sys
 import time
@@ -26,13 +27,19 @@ class Consumer:
         self.stream = credentials["stream"]
         self.mine = self.stream["consumers"][0]
         self.inbox = self.stream["inboxPrefix"]
-        self.last, self.repeats = 0, 0
+        self.last, self.repeats, self.attempts = 0, 0, 0
 
     def connect(self):
-        server = urlparse(self.credentials["servers"][0])
+        servers = self.credentials["servers"]
+        server = urlparse(servers[self.attempts % len(servers)])
+        self.attempts += 1
         self.connection = socket.create_connection((server.hostname, server.port), timeout=5)
         self.reader = self.connection.makefile("rb")
         self.reader.readline()
+        if server.scheme == "tls":
+            trust = ssl.create_default_context(cadata=self.credentials["caCertificate"])
+            self.connection = trust.wrap_socket(self.connection, server_hostname=server.hostname)
+            self.reader = self.connection.makefile("rb")
         options = {"user": self.stream["user"], "pass": self.credentials["password"], "verbose": False}
         self.send(b"CONNECT " + json.dumps(options).encode() + f"\r\nSUB {self.inbox}.> 1\r\n".encode())
 

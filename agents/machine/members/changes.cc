@@ -36,7 +36,6 @@ Status check_replicable(const ClusterConfig& config, const Layout& layout) {
     return Error(Code::kBadRequest, "a control plane on several machines " + why);
   };
   if (config.hollow > 0) return refuse("can't have simulated nodes");
-  if (config.stream) return refuse("can't have the event stream; run `kubus stream disable`");
   if (!exists(layout.pki("ca.key"))) return refuse("needs " + layout.pki("ca.key"));
   return {};
 }

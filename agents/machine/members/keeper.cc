@@ -43,6 +43,7 @@ MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeep
 
 void MemberKeeper::on_tick_timeout() {
   tick_ = ports_.clock.after(kTick, [this] { on_tick_timeout(); });
+  share_stream_setting();
   report();
   if (++ticks_ % 2 == 0 && leads()) publish_list();
   // The last process may have ended between a change of a file and its signal.
@@ -88,6 +89,25 @@ void MemberKeeper::report() {
   auto keys = read_keys(options_.layout);
   options_.status.keys = keys ? key_ids(*keys) : std::vector<uint64_t>();
   ports_.bus.publish(bus::machine_status(subjects_), encode(options_.status));
+}
+
+// After a failed write, the next tick tries again.
+void MemberKeeper::share_stream_setting() {
+  auto config = read_config(options_.layout);
+  if (!config) return;
+  StreamSetting latest = options_.status.stream = {
+      config->stream_changed, config->stream, config->stream_max_bytes, config->stream_deleted};
+  for (const PlaneMachine& machine : options_.machines.machines) {
+    if (const MachineStatus* status = roster_.machine(machine.name))
+      latest = std::max(latest, status->stream);
+  }
+  if (latest == options_.status.stream) return;
+  config->stream_changed = latest.changed;
+  config->stream = latest.enabled;
+  config->stream_max_bytes = latest.max_bytes;
+  config->stream_deleted = latest.deleted;
+  if (edges_.disk.write(options_.layout.config(), config_files(*config)["config.json"], 0644))
+    edges_.on_written();
 }
 
 void MemberKeeper::publish_list() {

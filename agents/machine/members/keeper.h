@@ -1,6 +1,7 @@
 // Does what a machine of a replicated control plane needs beside its store: reports the machine,
-// keeps the list of machines and the keys of Secrets on disk, holds the API's address while its
-// store leads, and notices that it is no longer a member. Loop thread only.
+// keeps the list of machines, the keys of Secrets and the setting of the event stream on disk,
+// holds the API's address while its store leads, and notices that it is no longer a member. Loop
+// thread only.
 #pragma once
 
 #include <functional>
@@ -50,6 +51,7 @@ class MemberKeeper {
   bool leads() const;
   Buffer proof_of(uint64_t epoch) const;
   void report();
+  void share_stream_setting();
   void publish_list();
   void keep(const MachineList& list);
   void check_membership();

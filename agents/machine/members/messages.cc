@@ -35,6 +35,11 @@ PlaneMachine machine_of(const wire::PlaneMachine* m) {
   return {string_of(m->name()), string_of(m->address()), m->nodes_port(), m->route_port()};
 }
 
+StreamSetting stream_of(const wire::StreamSetting* s) {
+  if (s == nullptr) return {};
+  return {s->changed(), s->enabled(), s->max_bytes(), s->deleted()};
+}
+
 flatbuffers::Offset<wire::PlaneMachine> add_machine(FlatBufferBuilder& b, const PlaneMachine& m) {
   return wire::CreatePlaneMachineDirect(b, m.name.c_str(), m.address.c_str(), m.nodes_port,
                                         m.route_port);
@@ -70,7 +75,7 @@ std::optional<MemberStatus> decode_member_status(ByteView bytes) {
 std::optional<MachineStatus> decode_machine_status(ByteView bytes) {
   return decode<wire::MachineStatus>(bytes, [](const wire::MachineStatus& s) {
     return MachineStatus{machine_of(s.machine()), string_of(s.release()), string_of(s.programs()),
-                         string_of(s.settings()), ids_of(s.keys())};
+                         string_of(s.settings()), ids_of(s.keys()),       stream_of(s.stream())};
   });
 }
 
@@ -99,9 +104,11 @@ std::optional<KeyFile> decode_key_file(ByteView bytes) {
 Buffer encode(const MachineStatus& s) {
   FlatBufferBuilder b;
   auto machine = add_machine(b, s.machine);
+  auto stream = wire::CreateStreamSetting(b, s.stream.changed, s.stream.enabled, s.stream.max_bytes,
+                                          s.stream.deleted);
   return finish(
       b, wire::CreateMachineStatusDirect(b, machine, s.release.c_str(), s.programs.c_str(), &s.keys,
-                                         s.settings.c_str()));
+                                         s.settings.c_str(), stream));
 }
 
 Buffer encode(const MachineList& list, const Buffer& proof) {

@@ -30,10 +30,20 @@ struct MemberStatus {
   const ListedMember* find(const std::string& member) const;
 };
 
+struct StreamSetting {
+  uint64_t changed = 0;
+  bool enabled = false;
+  uint64_t max_bytes = 0;
+  bool deleted = false;
+  friend auto operator<=>(const StreamSetting&,
+                          const StreamSetting&) = default;  // later is greater
+};
+
 struct MachineStatus {
   PlaneMachine machine;
   std::string release, programs, settings;
   std::vector<uint64_t> keys;
+  StreamSetting stream = {};
 };
 
 struct KeyFile {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <boost/json.hpp>
+#include <filesystem>
 
 #include "agents/machine/setup/memory_limit.h"
 #include "agents/machine/setup/queue_server.h"
@@ -12,7 +13,9 @@
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/nats/server_config.h"
+#include "schemas/lib/base/hex.h"
 #include "services/common/os/files.h"
+#include "services/common/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {
@@ -58,10 +61,45 @@ Status set_password(const ClusterConfig& config, const Layout& layout, bus::BusU
   return {};
 }
 
+// In a replicated control plane these passwords are equal on all machines, so that `kubus stream`
+// reaches each copy.
+Status set_stream_password(const ClusterConfig& config, const Layout& layout, bus::BusUser* user) {
+  auto plane = read_control_plane(layout);
+  if (!plane) return plane.error();
+  if (!*plane) return set_password(config, layout, user);
+  user->password =
+      to_hex(secrets::sha256(as_bytes(user->actor), as_bytes((*plane)->peer_password)));
+  boost::json::object file{
+      {"cluster", config.name},
+      {"actor", user->actor},
+      {"servers", boost::json::array{boost::json::value(own_machine(config, **plane).nodes_url())}},
+      {"user", user->actor},
+      {"password", user->password},
+      {"ca", layout.pki("ca.crt")}};
+  return write_file(layout.credentials(user->actor), boost::json::serialize(file) + "\n",
+                    kSecretMode);
+}
+
+Result<bus::StreamConfig> stream_of(const ClusterConfig& config, const Layout& layout,
+                                    const std::vector<KnownUser>& outside) {
+  bus::StreamConfig out{.store_dir = layout.jetstream(),
+                        .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
+                                  {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};
+  for (bus::BusUser& user : out.users) {
+    if (Status s = set_stream_password(config, layout, &user); !s) return s.error();
+  }
+  for (const KnownUser& user : outside) {
+    auto reader = stream_user(user);
+    if (reader && !user.password_hash.empty()) out.users.push_back(*std::move(reader));
+  }
+  return out;
+}
+
 // The server for other machines, which speaks TLS only.
 Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
                           const std::optional<ControlPlane>& plane,
-                          const std::string& link_password) {
+                          const std::string& link_password,
+                          std::optional<bus::StreamConfig> stream) {
   bus::ServerConfig server{.cluster = ClusterName(config.name),
                            .name = plane ? "nodes-" + plane->member : "nodes",
                            .listen = config.address,
@@ -69,6 +107,7 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
                            .cert_file = layout.pki("node.crt"),
                            .key_file = layout.pki("node.key"),
                            .ca_file = layout.pki("ca.crt")};
+  server.stream = std::move(stream);
   server.connects = {config.link_port, link_password};
   // A server without users would accept everyone.
   server.users = {{.actor = "nobody", .password = link_password, .role = bus::Role::kReader}};
@@ -121,12 +160,15 @@ Status add_other_servers(const ClusterConfig& config, const Layout& layout,
   if (!password) return password.error();
   server->name = *plane ? "main-" + (*plane)->member : "main";
   server->accepts = {config.link_port, *password};
+  std::optional<bus::StreamConfig> stream = server->stream;
+  if (stream && !*plane) stream->store_dir.clear();
   if (*plane) {
+    server->stream.reset();
     auto routes = routes_of(own_machine(config, **plane), layout);
     if (!routes) return routes.error();
     server->routes = *std::move(routes);
   }
-  return write_nodes_config(config, layout, *plane, *password);
+  return write_nodes_config(config, layout, *plane, *password, std::move(stream));
 }
 
 }  // namespace
@@ -168,18 +210,14 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   }
   auto outside = read_known_users(layout);
   if (!outside) return outside.error();
-  if (config.stream) {
+  if (config.stream || is_replicated(layout))
     users.push_back(bus::user_of(*bus::find_actor("stream")));
-    server.stream = {.store_dir = layout.jetstream(),
-                     .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
-                               {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};
-    for (bus::BusUser& user : server.stream->users) {
-      if (Status s = set_password(config, layout, &user); !s) return s;
-    }
-    for (const KnownUser& user : *outside) {
-      auto reader = stream_user(user);
-      if (reader && !user.password_hash.empty()) server.stream->users.push_back(*std::move(reader));
-    }
+  if (config.stream) {
+    auto stream = stream_of(config, layout, *outside);
+    if (!stream) return stream.error();
+    server.stream = *std::move(stream);
+  } else if (std::error_code ignored; config.stream_deleted) {
+    std::filesystem::remove_all(layout.jetstream(), ignored);
   }
   for (bus::BusUser& user : users) {
     user.serves_metrics = user.role != bus::Role::kReplay;

@@ -314,6 +314,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   if (c.nodes_port != 0) {
     // A server takes a link only at its start: the changed environment restarts it.
     out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
+    if (c.stream && !replicated) out.back().environment["KUBUS_STREAM"] = "here";
   }
   if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
     out.push_back({.name = "nats-nodes",
@@ -321,6 +322,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                    .reload_signal = SIGHUP,
                    .niceness = kFirst,
                    .batched = true});
+    if (c.stream) out.back().environment["KUBUS_STREAM"] = replicated ? "here" : "linked";
   }
   if (replicated) {
     out.push_back(keeper("member", layout));

@@ -296,6 +296,8 @@ std::vector<Setting> control_plane() { return {
    "Keep a JetStream stream of all events for durable consumers; see `kubus stream`"},
   {"stream-max-bytes", "streamMaxBytes", field<&C::stream_max_bytes>(), kMachine, kWithStreamVerb,
    "N", "Maximum size of that stream, which then drops its oldest events; 0: no limit"},
+  {"", "streamDeleted", field<&C::stream_deleted>()},
+  {"", "streamChanged", field<&C::stream_changed>()},
   {"keep-hours", "keepHours", field<&C::keep_hours>(), kCluster, kWithRestart, "N",
    "Hours of history to keep (default 24)"},
   {"keep-revisions", "keepRevisions", field<&C::keep_revisions>(), kCluster, kWithRestart, "N",
