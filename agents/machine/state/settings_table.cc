@@ -178,8 +178,9 @@ Status accept_plain_registries(C* c) {
   return {};
 }
 
+template <auto kMember>
 Status accept_range(C* c) {
-  std::string& text = c->load_balancer_range;
+  std::string& text = c->*kMember;
   if (text == "off") text.clear();
   return unless(!text.empty() && !ip::parse_range_list(text),
                 "takes FIRST-LAST or a CIDR, such as 10.0.0.200-10.0.0.220, not \"" + text + "\"");
@@ -274,10 +275,15 @@ std::vector<Setting> control_plane() { return {
   {"load-balancer-range", "loadBalancerRange", field<&C::load_balancer_range>(), kCluster,
    kWithRestart, "RANGE",
    "Addresses of the local network for Services of type LoadBalancer, as FIRST-LAST or a CIDR; "
-   "several are separated by commas. off: none", 0, 0, {}, accept_range},
+   "several are separated by commas. off: none", 0, 0, {}, accept_range<&C::load_balancer_range>},
   {"cloud-provider", "cloudProvider", field<&C::cloud_provider>(), kCluster, kWithRestart, "NAME",
    "Name of the program on the bus that knows the machines of this cluster and creates load "
    "balancers and volumes. off: none", 0, 0, {}, accept_provider},
+  {"allow-subscription-addresses", "allowSubscriptionAddresses", field<&C::subscription_addresses>(),
+   kCluster, kWithRestart, "RANGE",
+   "Loopback, link-local and machines' addresses to which Subscriptions may send, as FIRST-LAST or "
+   "a CIDR; several are separated by commas. off: none", 0, 0, {},
+   accept_range<&C::subscription_addresses>},
   {"hollow", "hollow", field<&C::hollow>(), kMachine, kNever, "N",
    "Number of simulated nodes, hollow-0, hollow-1, …, for scale tests. This machine then runs no "
    "Pods unless --node names it", 0, kMaxHollow},
