@@ -33,7 +33,14 @@ Result<Credentials> read_credentials(const std::string& path) {
                 .cert_file = string_in(o, "cert"),
                 .key_file = string_in(o, "key"),
                 .file = path};
-  for (const json::value& s : array_in(o, "servers")) {
+  // The file of an outside user is complete in itself, so that it works on any machine.
+  bool portable = !array_in(o, "tlsServers").empty();
+  if (portable) {
+    c.ca_file = string_in(o, "caCertificate");
+    if (c.ca_file.empty())
+      return Error(Code::kBadRequest, path + ": tlsServers need caCertificate");
+  }
+  for (const json::value& s : array_in(o, portable ? "tlsServers" : "servers")) {
     if (s.is_string()) c.servers.emplace_back(s.as_string());
   }
   if (c.cluster.empty() || c.actor.empty() || c.servers.empty()) {

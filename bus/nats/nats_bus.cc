@@ -263,7 +263,10 @@ natsStatus NatsBus::Impl::make_options(natsOptions** out) const {
   set(natsOptions_SetErrorHandler(*out, on_nats_error<Link>, link_number));
   if (!options.ca_file.empty()) {
     set(natsOptions_SetSecure(*out, true));
-    set(natsOptions_LoadCATrustedCertificates(*out, options.ca_file.c_str()));
+    // A path, or the certificate itself.
+    set(options.ca_file.starts_with("-----BEGIN ")
+            ? natsOptions_SetCATrustedCertificates(*out, options.ca_file.c_str())
+            : natsOptions_LoadCATrustedCertificates(*out, options.ca_file.c_str()));
   }
   if (!options.cert_file.empty()) {
     set(natsOptions_LoadCertificatesChain(*out, options.cert_file.c_str(),

@@ -50,6 +50,11 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
   for (const LaneId& lane : user.lanes) {
     p->subscribe.push_back(s.events_of(lane).str());
     p->subscribe.push_back(s.heads_of(lane).str());
+    // The right for a resource includes its lanes in single namespaces.
+    if (lane.form() == LaneId::Form::kResource) {
+      p->subscribe.push_back(s.prefix() + "head.namespace." + escape_token(lane.group) + "." +
+                             escape_token(lane.resource) + ".*");
+    }
   }
   add_replays(s, user, p);
   for (const std::string& name : user.admissions) p->subscribe.push_back(s.admission(name).str());

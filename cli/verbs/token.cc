@@ -1,5 +1,3 @@
-#include <signal.h>
-
 #include <boost/json.hpp>
 #include <cstdio>
 
@@ -8,8 +6,8 @@
 #include "agents/machine/members/changes.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/state/control_plane.h"
-#include "agents/machine/supervisor/supervisor.h"
 #include "bus/kit/requests.h"
+#include "cli/cluster/other_machines.h"
 #include "cli/command/session.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/scalars.h"
@@ -21,10 +19,6 @@ namespace kubus::cli::verb_token {
 namespace {
 
 namespace json = boost::json;
-
-constexpr uint16_t kNodesPort = 4223;
-constexpr auto kPatience = std::chrono::seconds(20);
-constexpr auto kPollEvery = std::chrono::milliseconds(20);
 
 void declare(Options* options) {
   options->text("ttl", "DURATION", "create: how long machines can join with it", "24h");
@@ -40,38 +34,17 @@ const schema::KindInfo& secrets() {
   return schema::builtin_kind("", "secrets");
 }
 
-// Starts the bus server for other machines, if this cluster has none yet.
-Status accept_others(Session& session, ClusterConfig* config) {
-  const Layout& layout = session.layout();
-  if (config->nodes_port == 0) {
-    Claims claims;
-    if (Status s = accept_machines(kNodesPort, config, &claims); !s) return s;
-    if (Status s = write_config(layout, *config); !s) return s;
-    if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
-  }
-  auto& clock = session.host().ports().clock;
-  bus::Instant deadline = clock.now() + kPatience;
-  while (!listens(config->address, config->nodes_port)) {
-    if (clock.now() >= deadline)
-      return Error(Code::kTimeout, "the bus server for other machines doesn't answer; see " +
-                                       layout.logs() + "/nats-nodes.log");
-    if (!session.run_for(kPollEvery)) return Error(Code::kTimeout, "interrupted");
-  }
-  return {};
-}
-
 Status accept_members(Session& session, ClusterConfig* config, const std::string& api_address) {
   if (config->nodes_port == 0) {
     Claims claims;
-    if (Status s = accept_machines(kNodesPort, config, &claims); !s) return s;
+    if (Status s = accept_machines(kUsualNodesPort, config, &claims); !s) return s;
   }
   return replicate(session, *config, api_address);
 }
 
 // What a machine needs to know about the cluster.
 std::string facts_of(const ClusterConfig& c, const MachineList& plane) {
-  std::vector<std::string> servers = plane.nodes_urls();
-  if (servers.empty()) servers = {"tls://" + c.address + ":" + std::to_string(c.nodes_port)};
+  std::vector<std::string> servers = tls_servers(c, plane);
   return json::serialize(json::object{{"name", c.name},
                                       {"bus", json::array(servers.begin(), servers.end())},
                                       {"podCIDR", c.pod_cidr},

@@ -8,6 +8,7 @@
 #include "agents/machine/bus_users/credentials.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/kit/requests.h"
+#include "cli/cluster/other_machines.h"
 #include "cli/command/session.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
@@ -34,9 +35,10 @@ void declare(Options* options) {
   options
       ->list("may", "RIGHT",
              "watch:RESOURCE[.GROUP][/NAMESPACE[/NAME]], also get:, history:, write: and stream:; "
-             "admission:NAME, provider:NAME; * stands for all kinds")
+             "admission:NAME, provider:NAME, subscription:NAMESPACE; * stands for all kinds")
       .take_several();
   options->text("out", "FILE", "New file for a program's credentials (default: standard output)");
+  options->flag("local", "The program runs on this machine only: open no port for other machines");
 }
 
 const schema::KindInfo& users() {
@@ -71,14 +73,7 @@ Status send_user(Session& session, const std::string& name, const std::vector<st
 }
 
 // Waits until the bus server accepts the user.
-bool await_login(Session& session, const json::object& credentials) {
-  bus::Credentials c{.cluster = std::string(credentials.at("cluster").as_string()),
-                     .actor = std::string(credentials.at("actor").as_string()),
-                     .servers = {std::string(credentials.at("servers").at(0).as_string())},
-                     .user = std::string(credentials.at("user").as_string()),
-                     .password = std::string(credentials.at("password").as_string())};
-  auto admin = bus::read_credentials(session.layout().credentials("admin"));
-  if (admin) c.ca_file = admin->ca_file;
+bool await_login(const bus::Credentials& c) {
   bus::Host host(
       {.component = "kubus", .credentials = c, .log_level = bus::Level::kError, .workers = 1});
   bool connected = false;
@@ -89,6 +84,41 @@ bool await_login(Session& session, const json::object& credentials) {
   auto limit = host.ports().clock.after(kLoginTimeout, [&] { host.stop(); });
   host.run();
   return connected;
+}
+
+// Waits for this machine's servers: the plain one, and the one with TLS if the file names any.
+bool await_logins(const Layout& layout, const ClusterConfig& config,
+                  const json::object& credentials) {
+  bus::Credentials c{.cluster = std::string(credentials.at("cluster").as_string()),
+                     .actor = std::string(credentials.at("actor").as_string()),
+                     .servers = {std::string(credentials.at("servers").at(0).as_string())},
+                     .user = std::string(credentials.at("user").as_string()),
+                     .password = std::string(credentials.at("password").as_string())};
+  bus::Credentials secure = c;
+  secure.servers = tls_servers(config, {});
+  secure.ca_file = layout.pki("ca.crt");
+  return (!credentials.contains("tlsServers") || await_login(secure)) && await_login(c);
+}
+
+// Returns the servers for programs on other machines, and starts this machine's if necessary. None
+// if no other machine can reach the cluster.
+Result<std::vector<std::string>> open_to_programs(Session& session, ClusterConfig* config) {
+  bool was_closed = config->nodes_port == 0;
+  if (Status s = accept_others(session, config); !s) {
+    if (s.error().code != Code::kBadRequest) return s.error();
+    fmt::print(stderr,
+               "Warning: these credentials work on this machine only: {}, then create the user "
+               "again\n",
+               s.error().message);
+    return std::vector<std::string>();
+  }
+  if (was_closed) {
+    fmt::print(stderr, "the bus now accepts other machines at {}:{}, with TLS\n", config->address,
+               config->nodes_port);
+  }
+  auto plane = read_machine_list(session.layout());
+  if (!plane) return plane.error();
+  return tls_servers(*config, *plane);
 }
 
 Status create_program(const Invocation& call, const std::string& name) {
@@ -111,6 +141,12 @@ Status create_program(const Invocation& call, const std::string& name) {
   auto hash = bcrypt_hash(password);
   if (!hash) return hash.error();
   json::object credentials = credentials_of(*config, name, password, *may, ca ? *ca : "");
+  if (!call.options.flag("local")) {
+    auto servers = open_to_programs(**session, &*config);
+    if (!servers) return servers.error();
+    if (!servers->empty())
+      credentials["tlsServers"] = json::array(servers->begin(), servers->end());
+  }
   std::string text = json::serialize(credentials) + "\n";
   // Writes the file first: the password exists nowhere else.
   if (!out.empty()) {
@@ -126,7 +162,7 @@ Status create_program(const Invocation& call, const std::string& name) {
     std::printf("user %s created; %s is the only copy of its credentials\n", name.c_str(),
                 out.c_str());
   }
-  if (!await_login(**session, credentials))
+  if (!await_logins((*session)->layout(), *config, credentials))
     std::fprintf(stderr, "the bus server doesn't accept the user yet; see %s/users.log\n",
                  (*session)->layout().logs().c_str());
   return {};
@@ -138,10 +174,12 @@ Status create(const Invocation& call) {
                  "usage: kubus user create NAME --role ROLE, or NAME --may RIGHT…");
   }
   auto given = [&](const char* option) { return call.options.given(option); };
-  if ((given("role") || given("kubeconfig") || given("server")) && (given("may") || given("out"))) {
-    return Error(Code::kBadRequest,
-                 "--role, --kubeconfig and --server are for a person, --may and --out for a "
-                 "program on the bus");
+  if ((given("role") || given("kubeconfig") || given("server")) &&
+      (given("may") || given("out") || given("local"))) {
+    return Error(
+        Code::kBadRequest,
+        "--role, --kubeconfig and --server are for a person, --may, --out and --local for a "
+        "program on the bus");
   }
   return given("role") ? create_person(call, call.words[1]) : create_program(call, call.words[1]);
 }
@@ -208,10 +246,13 @@ extern const Verb kVerb{
     .group = VerbGroup::kIntegration,
     .summary = "Give people and programs access to the cluster",
     .usage = {"user create NAME --role ROLE [-n NAMESPACE] [--kubeconfig FILE]",
-              "user create NAME --may RIGHT… [--out FILE]", "user list", "user delete NAME…"},
+              "user create NAME --may RIGHT… [--out FILE] [--local]", "user list",
+              "user delete NAME…"},
     .details =
         "With `--role`, the user is a person with a token for `kubus` and `kubectl`. With "
-        "`--may`, it is a program on the bus. `delete` ends either at once, with its open "
+        "`--may`, it is a program on the bus, whose credentials work from any machine, with TLS: "
+        "the first such user opens the port for other machines. `delete` ends either at once, with "
+        "its open "
         "connections, and removes a person from all role bindings.",
     .examples = {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
                  {"kubus user create bob --role view -A --kubeconfig bob.yaml"},

@@ -1,0 +1,23 @@
+// Opens a running cluster's bus to other machines: to nodes, and to programs with credentials.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "agents/machine/state/control_plane.h"
+#include "cli/command/session.h"
+
+namespace kubus::cli {
+
+inline constexpr uint16_t kUsualNodesPort = 4223;
+
+// Starts the bus server for other machines if the cluster has none yet, which restarts the main
+// one, and waits until it listens. kBadRequest: no other machine can reach the cluster's address.
+Status accept_others(Session& session, machine::ClusterConfig* config);
+
+// Returns the URLs of that server on each machine of the control plane.
+std::vector<std::string> tls_servers(const machine::ClusterConfig& config,
+                                     const machine::MachineList& plane);
+
+}  // namespace kubus::cli
