@@ -8,6 +8,7 @@ endforeach()
 add_test(NAME tidy_clang COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/clang_tidy ${CMAKE_BINARY_DIR})
 set_tests_properties(tidy_clang PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1500)
 add_test(NAME released_schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/released/run)
+add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate --check)
 
 add_subdirectory(access)
 add_subdirectory(bench)
@@ -81,6 +82,7 @@ e2e_test(e2e_nfs ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nfs.sh SKIP)
 e2e_test(e2e_windows ${CMAKE_CURRENT_SOURCE_DIR}/e2e/windows.sh)
 e2e_test(e2e_bridge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/bridge.sh)
 e2e_test(e2e_examples ${CMAKE_CURRENT_SOURCE_DIR}/e2e/examples.sh SKIP)
+e2e_test(e2e_client_faults ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_faults.sh SKIP)
 e2e_test(e2e_secrets_at_rest ${CMAKE_CURRENT_SOURCE_DIR}/e2e/secrets_at_rest.sh)
 e2e_test(e2e_audit_and_purge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_and_purge.sh)
 e2e_test(e2e_neighbours ${CMAKE_CURRENT_SOURCE_DIR}/e2e/neighbours.sh SKIP)
@@ -108,7 +110,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
+  e2e_client_faults e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

@@ -21,11 +21,9 @@ trap stop_all EXIT
 # Installs packages and bindings in parallel. An unreachable registry isn't a failure.
 cp -r "$examples"/{node,python,go} "$work/"
 rm -rf "$work"/*/{node_modules,gen,.venv,bin}
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
 prepare_node() { cd "$work/node" && npm ci --silent --no-audit --no-fund --prefer-offline && node bindings.js; }
 prepare_python() {
-  [[ -x $cache/venv/bin/python ]] || python3 -m venv "$cache/venv"
-  "$cache/venv/bin/pip" install -q --disable-pip-version-check -r "$work/python/requirements.txt"
+  "$here/client_drivers/python/install" "$work/installed"
 }
 prepare_go() { cd "$work/go" && ./bindings && go build -o bin/ ./...; }
 for language in node python go; do
@@ -41,7 +39,7 @@ kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 credentials=$KUBUS_STATE/credentials/admin.json
 # These functions exec the program, so they must run in a subshell or in the background.
 in_node() { cd "$work/node" && exec node "$@"; }
-in_python() { cd "$work/python" && exec "$cache/venv/bin/python" "$@"; }
+in_python() { cd "$work/python" && exec "$work/installed/venv/bin/python" "$@"; }
 follow_node() { in_node subscribe.js "$@"; }
 follow_python() { in_python subscribe.py "$@"; }
 follow_go() { exec "$work/go/bin/subscribe" "$@"; }
@@ -82,6 +80,13 @@ for language in node python go; do
     >"$work/$language.out" 2>>"$work/$language.err"
   once "$work/$language.out" a-6 a-7
 done
+
+say "the Python library's calls and types"
+(in_python -P "$here/client_python.py" "$bin/kubus" "$credentials" "$work")
+if command -v mypy >/dev/null; then
+  (cd "$here/../../bus/clients/python" && mypy --strict --cache-dir /dev/null --python-executable "$work/installed/venv/bin/python" \
+    kubus "$examples"/python/{admission,controller,subscribe}.py)
+fi
 
 say "a controller"
 checksum() { kubus get configmap "$1" -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["metadata"].get("annotations", {}).get("example.org/checksum", "none"))'; }

@@ -4,9 +4,7 @@
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 examples=$(cd "$(dirname "$0")/../../compose/examples/python" && pwd)
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
-{ [[ -x $cache/venv/bin/python ]] || python3 -m venv "$cache/venv"; } >"$work/pip.log" 2>&1 &&
-  "$cache/venv/bin/pip" install -q --disable-pip-version-check -r "$examples/requirements.txt" >>"$work/pip.log" 2>&1 ||
+"$(dirname "$0")/client_drivers/python/install" "$work/installed" >"$work/pip.log" 2>&1 ||
   { say "skipped: packages cannot be had"; tail -n 3 "$work/pip.log"; exit 77; }
 
 kubus up --api-port 0 --bus-port 0 --cloud-provider metal >/dev/null
@@ -15,12 +13,12 @@ node_json() { kubus get node "$node" -o json; }
 expect node.cloudprovider.kubernetes.io/uninitialized node_json
 
 say "the provider describes the machine"
-kubus user create metal --may provider:metal --out "$work/metal.json" >/dev/null
+kubus user create metal --local --may provider:metal --out "$work/metal.json" >/dev/null
 machines() { printf '%s' "$1" >"$work/machines.json"; }
 this="\"$node\": {\"region\": \"europe\", \"zone\": \"rack-1\", \"instanceType\": \"small\", \"externalIP\": \"198.51.100.7\"}"
 machines "{$this}"
 mkdir "$work/shared"
-serve() { exec "$cache/venv/bin/python" "$examples/provider.py" --credentials "$work/metal.json" --inventory "$work/machines.json" --address 127.0.0.9 --volumes "$work/shared"; }
+serve() { exec "$work/installed/venv/bin/python" "$examples/provider.py" --credentials "$work/metal.json" --inventory "$work/machines.json" --address 127.0.0.9 --volumes "$work/shared"; }
 serve >"$work/provider.log" 2>&1 &
 provider=$!
 eventually 30 "metal://$node" node_json

@@ -19,7 +19,7 @@ import pathlib
 import shutil
 import sys
 
-import nats
+import kubus
 
 CONNECT_WITHIN_S = 2
 
@@ -71,12 +71,10 @@ class Provider:
             self.operations |= {"create-volume": self.create_volume, "delete-volume": self.delete_volume}
 
     async def answer(self, operation, request):
-        if operation not in self.operations:
-            return {"unsupported": True}
-        try:
-            return await self.operations[operation](request)
-        except Exception as problem:  # the cluster reports it and asks again
-            return {"error": str(problem)}
+        """The cluster reports an exception, and asks again."""
+        answer = await self.operations[operation](request) if operation in self.operations else {"unsupported": True}
+        print(f"{operation}: {answer}", flush=True)
+        return answer
 
     async def instance(self, request):
         name = request["node"]["metadata"]["name"]
@@ -140,19 +138,11 @@ async def main():
     with open(options.credentials, encoding="utf-8") as file:
         credentials = json.load(file)
     provider = Provider(options.inventory, options.address, options.volumes)
-    connection = await nats.connect(servers=credentials["servers"], user=credentials["user"],
-                                    password=credentials["password"], max_reconnect_attempts=-1)
-
-    async def on_request(message):
-        operation = message.subject.rsplit(".", 1)[1]
-        answer = await provider.answer(operation, json.loads(message.data))
-        await message.respond(json.dumps(answer).encode())
-        print(f"{operation}: {answer}", flush=True)
-
-    for granted in credentials["providers"]:
-        await connection.subscribe(granted["subject"], cb=on_request)
-    print("ready", file=sys.stderr, flush=True)
-    await asyncio.Event().wait()
+    async with kubus.connect(options.credentials) as cluster:
+        for granted in credentials["providers"]:
+            await cluster.provide(granted["name"], provider.answer)
+        print("ready", file=sys.stderr, flush=True)
+        await cluster.wait()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,15 @@
+"""Follows, reads and changes a Kubus cluster over its bus.
+
+    async with kubus.connect("dashboard.json") as cluster:
+        async for event in cluster.follow("pods", namespace="shop", position="state/pods"):
+            print(event.revision, event.actor, event.name, event.changed)
+"""
+from . import kinds
+from .admission import AdmissionRequest, Verdict, allow, refuse
+from .cluster import Cluster, Listing, Written, connect
+from .errors import Error
+from .feed import Event, Feed
+from .schema import Object
+
+__all__ = ["AdmissionRequest", "Cluster", "Error", "Event", "Feed", "Listing", "Object", "Verdict", "Written", "allow", "connect",
+           "kinds", "refuse"]

@@ -1,0 +1,165 @@
+"""All that a program can do with a cluster."""
+import asyncio
+import json
+import os
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar, overload
+
+from nats.aio.msg import Msg
+
+from . import admission
+from .bus import Bus, Listener, log
+from .credentials import Credentials, tokens
+from .errors import Error
+from .feed import Event, Feed
+from .schema import Kind, Object, kind_named, kind_of
+from .store import Store
+
+T = TypeVar("T")
+FilePath = str | os.PathLike[str]
+# What made the program write, for `kubus why`: events or their revisions. The last four count.
+Cause = Event[Any] | int | Sequence[Event[Any] | int] | None
+
+_CONNECT_WITHIN_S, _MAX_CAUSES, _MAX_ANSWERING = 10, 4, 64
+
+
+@dataclass(frozen=True)
+class Listing(Generic[T]):
+    items: list[T]
+    revision: int  # to follow with `after`
+
+
+@dataclass(frozen=True)
+class Written:
+    object: Object | None  # None if the kind is unknown
+    revision: int
+    warnings: list[str]
+
+
+class Cluster:
+    """A kind is named as in "pods" or "deployments.apps", or by its type, as in kinds.Pod. Failures raise Error."""
+
+    def __init__(self, store: Store) -> None:
+        self._store, self._bus = store, store.bus
+
+    @overload
+    def follow(self, kind: str, *, namespace: str = "", name: str = "", position: FilePath | None = None,
+               after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[Object]: ...
+    @overload
+    def follow(self, kind: type[T], *, namespace: str = "", name: str = "", position: FilePath | None = None,
+               after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[T]: ...
+    def follow(self, kind: str | type, *, namespace: str = "", name: str = "", position: FilePath | None = None,
+               after: int | None = None, existing: bool = True, synced: bool = False) -> Feed[Any]:
+        """Follows the objects of a kind: all, those of a namespace, or one. "*" follows all kinds, and lists none.
+
+        position: a file that keeps the position across restarts
+        after: the revision to start after, if there is no such file yet
+        existing: whether the objects are listed when there is no position, and after a Reset
+        synced: whether an event Synced follows the list
+        """
+        found = Kind("", "", namespaced=False) if kind == "*" else kind_named(kind)
+        if kind == "*" and (namespace or name):
+            raise Error("BadRequest", "* has neither namespace nor name")
+        if name or found.namespaced is False:
+            namespace = found.namespace(namespace)
+        return Feed(self._store, found, namespace, name, position=position, after=after, existing=existing and kind != "*", synced=synced)
+
+    @overload
+    async def get(self, kind: str, name: str, *, namespace: str = "") -> Object: ...
+    @overload
+    async def get(self, kind: type[T], name: str, *, namespace: str = "") -> T: ...
+    async def get(self, kind: str | type, name: str, *, namespace: str = "") -> Any:
+        found = kind_named(kind)
+        return await self._store.get(found, found.namespace(namespace), name)
+
+    @overload
+    async def list(self, kind: str, *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[Object]: ...
+    @overload
+    async def list(self, kind: type[T], *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[T]: ...
+    async def list(self, kind: str | type, *, namespace: str = "", labels: str = "", fields: str = "") -> Listing[Any]:
+        """Lists one namespace or all, at one revision. `labels` and `fields` are selectors, such as "app=web"."""
+        pages = [page async for page in self._store.pages(kind_named(kind), namespace=namespace, labelSelector=labels, fieldSelector=fields)]
+        return Listing([item for items, _ in pages for item in items], pages[-1][1])
+
+    async def create(self, value: Mapping[str, Any], *, cause: Cause = None) -> Written:
+        kind, meta = kind_of(value), value.get("metadata", {})
+        return await self._write("Create", kind, meta.get("namespace", ""), meta.get("name", ""), cause, object=kind.encode(value))
+
+    async def apply(self, value: Mapping[str, Any], *, manager: str, force: bool = False, cause: Cause = None) -> Written:
+        """Creates the object or sets the given fields, by server-side apply. `force` takes fields from other managers."""
+        kind, meta = kind_of(value), value.get("metadata", {})
+        return await self._write("Apply", kind, meta.get("namespace", ""), meta.get("name", ""), cause,
+                                 patch=json.dumps(value).encode(), fieldManager=manager, force=force)
+
+    async def patch(self, kind: str | type, name: str, patch: Mapping[str, Any] | Sequence[Mapping[str, Any]], *, namespace: str = "",
+                    subresource: str = "", uid: str = "", manager: str = "", cause: Cause = None) -> Written:
+        """Takes a merge patch, or a JSON patch as a list. Conflict: the object hasn't that `uid`, or the patch's resourceVersion."""
+        return await self._write("Patch", kind_named(kind), namespace, name, cause, patch=json.dumps(patch).encode(),
+                                 patchType="Merge" if isinstance(patch, Mapping) else "Json", subresource=subresource,
+                                 preconditionUid=uid, fieldManager=manager)
+
+    async def delete(self, kind: str | type, name: str, *, namespace: str = "", uid: str = "", cause: Cause = None) -> Written:
+        return await self._write("Delete", kind_named(kind), namespace, name, cause, preconditionUid=uid, propagation="Background")
+
+    async def admit(self, name: str, judge: admission.Judge) -> None:
+        """From now on answers the requests to the AdmissionSubscriber of that name. Of several programs, the first answer counts."""
+        await self._serve(tokens("admission", name), lambda message: admission.answer(judge, message.data))
+
+    async def provide(self, name: str, handler: Callable[[str, Object], Awaitable[Object]]) -> None:
+        """From now on answers the requests to the cloud provider of that name with `handler(operation, request)`."""
+        async def answer(message: Msg) -> bytes:
+            try:
+                return json.dumps(await handler(message.subject.rpartition(".")[2], json.loads(message.data))).encode()
+            except Exception as problem:  # the cluster reports it and asks again
+                log.exception("the provider failed")
+                return json.dumps({"error": str(problem) or repr(problem)}).encode()
+
+        await self._serve(tokens("provider", name) + ".*", answer)
+
+    async def wait(self) -> None:
+        """Waits until the connection is closed. Unauthorized: the user was deleted."""
+        await self._bus.ended.wait()
+        if self._bus.failure and self._bus.failure.reason != "Closed":
+            raise self._bus.failure
+
+    async def _write(self, verb: str, kind: Kind, namespace: str, name: str, cause: Cause, **operation: Any) -> Written:
+        given = [] if cause is None else [cause] if isinstance(cause, Event | int) else cause
+        causes = [one if isinstance(one, int) else one.revision for one in given]
+        outcome = await self._store.ask(verb, kind, causes=causes[-_MAX_CAUSES:], namespace=kind.namespace(namespace), name=name, **operation)
+        # Other subresources answer with kinds of their own.
+        content = kind.decode(outcome.get("object")) if operation.get("subresource", "") in ("", "status") else None
+        return Written(content, outcome["revision"], outcome.get("warnings", []))
+
+    async def _serve(self, subject: str, answer: Callable[[Msg], Awaitable[bytes]]) -> None:
+        """Joins no queue group: for some seconds, the bus would pass requests to members behind a dead machine."""
+        free = asyncio.Semaphore(_MAX_ANSWERING)
+
+        async def respond(message: Msg) -> None:
+            try:
+                await self._bus.publish(message.reply, await answer(message))
+            finally:
+                free.release()
+
+        async def on_message(message: Msg) -> None:
+            await free.acquire()
+            self._bus.spawn(respond(message))
+
+        await self._bus.serve(Listener(f"{self._bus.credentials.prefix}.{subject}", on_message))
+
+
+@asynccontextmanager
+async def connect(credentials: FilePath, *, timeout: float = 30) -> AsyncIterator[Cluster]:
+    """Connects with a file of `kubus user create`, and again whenever the connection is lost.
+
+    `timeout`: seconds after which reads and writes give up. Feeds never do.
+    """
+    bus = Bus(Credentials(credentials))
+    store = Store(bus, timeout)
+    try:
+        await store.start()
+        await bus.open(min(timeout, _CONNECT_WITHIN_S))
+        yield Cluster(store)
+    finally:
+        await bus.close()
