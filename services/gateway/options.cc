@@ -34,7 +34,11 @@ void declare_options(Options* options) {
 }
 
 Result<GatewayOptions> read_options(const OptionValues& given) {
+  constexpr size_t kMaxConnections = 32768;
+  constexpr uint32_t kMaxStreams = 1000;
   GatewayOptions out;
+  out.http.max_connections = kMaxConnections;
+  out.http.max_streams = kMaxStreams;
   out.http.certificate_file = given.text("cert");
   out.http.key_file = given.text("key");
   out.http.client_ca_file = given.text("client-ca");

@@ -38,11 +38,12 @@ api() {
 say "curl"
 head -c 900000 /dev/zero | tr '\0' x >"$work/large"
 printf '{"metadata":{"name":"large"},"data":{"a":"%s"}}' "$(<"$work/large")" >"$work/map"
-expect "100 Continue" api /api/v1/namespaces/default/configmaps -v -o /dev/null -H 'Expect: 100-continue' -H 'Content-Type: application/json' -d "@$work/map"
+expect "100 Continue" api /api/v1/namespaces/default/configmaps --http1.1 -v -o /dev/null -H 'Expect: 100-continue' -H 'Content-Type: application/json' -d "@$work/map"
 expect '"kind":"ConfigMap"' api /api/v1/namespaces/default/configmaps/large
+expect "2 409" api /api/v1/namespaces/default/configmaps -o /dev/null -w '%{http_version} %{http_code}' -H 'Content-Type: application/json' -d "@$work/map"
 # curl 7.88 sends at most 64 KiB of headers.
 printf 'X-Large: %s\n' "$(head -c 60000 "$work/large")" >"$work/header"
-expect '"kind":"Pod"' api /api/v1/namespaces/default/pods/tool -H "@$work/header"
+expect '"kind":"Pod"' api /api/v1/namespaces/default/pods/tool --http1.1 -H "@$work/header"
 expect 400 api '/api/v1/pods?watch=1&resourceVersion=1&fieldSelector=spec.color=red' -o /dev/null -w '%{http_code}'
 expect '"issuer":"https://kubernetes.default.svc.cluster.local"' api /.well-known/openid-configuration
 expect '"alg":"ES256"' api /openid/v1/jwks

@@ -45,7 +45,7 @@ post() {
   curl -s -i --cacert "$work/certificate-authority.pem" --cert "$work/client-certificate.pem" --key "$work/client-key.pem" \
     -H 'Content-Type: application/json' -d "$1" "$(sed -n 's/.*server: *//p' "$KUBUS_STATE/kubeconfig")/api/v1/namespaces/default/pods?dryRun=All"
 }
-expect "Warning: 299 - \"$hides" post "$(pod again "$twice")"
+expect "warning: 299 - \"$hides" post "$(pod again "$twice")"
 expect '"details":{"name":"wrong"' post "$(pod wrong '"imagePullPolicy":"Maybe"')"
 
 say "ps shows what each component is"

@@ -59,7 +59,9 @@ Result<std::string> add_libraries(const std::string& archive, const std::string&
   std::vector<std::string> tar{"tar", "-rhf", archive, "--transform=s|.*/|./bin/kubus-libraries/|"};
   std::istringstream words(*needed);
   for (std::string word; words >> word;) {
-    if (word.find("/libcctz.") != std::string::npos) tar.push_back(word);
+    for (const char* library : {"/libcctz.", "/libnghttp2."}) {
+      if (word.find(library) != std::string::npos) tar.push_back(word);
+    }
   }
   return output_of_program(tar);
 }

@@ -3,14 +3,9 @@
 #include <boost/beast/http/error.hpp>
 
 #include "schemas/lib/base/strings.h"
+#include "services/common/http/answer.h"
 
 namespace kubus::http {
-namespace {
-
-// Each costs far more than its bytes.
-constexpr size_t kMaxHeaders = 1000;
-
-}  // namespace
 
 RequestParser::RequestParser(size_t max_header_bytes, size_t max_body_bytes) {
   header_limit(static_cast<uint32_t>(max_header_bytes));

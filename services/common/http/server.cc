@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
+#include <deque>
 #include <vector>
 
 #include "services/common/http/connection.h"
@@ -87,6 +88,26 @@ void keep_alive(Socket& socket) {
   socket.set_option(Interval(kSeconds), ignored);
 }
 
+// Returns the connections in a list that stays valid while some of them end.
+std::vector<std::shared_ptr<Connection>> owned(const Connections& server) {
+  std::vector<std::shared_ptr<Connection>> all;
+  all.reserve(server.all.size());
+  for (Connection* c : server.all) all.push_back(c->shared_from_this());
+  return all;
+}
+
+// Selects HTTP/2 if the client offers it.
+int select_protocol(SSL*, const unsigned char** out, unsigned char* size,
+                    const unsigned char* offered, unsigned offered_size, void*) {
+  static constexpr unsigned char kServed[] = "\x02h2\x08http/1.1";
+  unsigned char* selected = nullptr;
+  if (SSL_select_next_proto(&selected, size, kServed, sizeof kServed - 1, offered, offered_size) !=
+      OPENSSL_NPN_NEGOTIATED)
+    return SSL_TLSEXT_ERR_NOACK;
+  *out = selected;
+  return SSL_TLSEXT_ERR_OK;
+}
+
 }  // namespace
 
 void HttpServer::Impl::accept(Acceptor& acceptor) {
@@ -99,8 +120,7 @@ void HttpServer::Impl::accept(Acceptor& acceptor) {
 }
 
 void HttpServer::Impl::serve(Socket socket) {
-  if (shared->all.size() >= shared->options.max_connections && !Connection::evict_one(*shared))
-    return;
+  if (!Connection::make_room(*shared)) return;
   error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
   keep_alive(socket);
@@ -121,12 +141,7 @@ void HttpServer::Impl::accept_later(Acceptor& acceptor, error_code why) {
 // Ends the connections of clients that are too slow. Continues while there are connections.
 void HttpServer::Impl::check_deadlines() {
   auto now = Connection::Clock::now();
-  std::vector<std::shared_ptr<Connection>> late;
-  for (Connection* c : shared->all) {
-    if (c->is_late(now)) late.push_back(c->shared_from_this());
-  }
-  for (const auto& connection : late) connection->drop();
-  late.clear();
+  for (const auto& connection : owned(*shared)) connection->check(now);
   checking = !shared->all.empty();
   if (!checking) return;
   check.expires_after(
@@ -166,6 +181,8 @@ Status HttpServer::Impl::set_tls() {
   // Sessions would carry a peer's identity past its certificate's end.
   SSL_CTX_set_session_cache_mode(fresh.native_handle(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(fresh.native_handle(), 0);
+  if (options.max_streams > 0)
+    SSL_CTX_set_alpn_select_cb(fresh.native_handle(), select_protocol, nullptr);
   fresh.set_verify_mode(asio::ssl::verify_peer, code);
   shared->tls = std::move(fresh);
   return {};
@@ -242,10 +259,7 @@ void HttpServer::close(std::function<void()> done) {
   error_code ignored;
   for (Acceptor& acceptor : impl_->acceptors) acceptor.close(ignored);
   impl_->shared->closing = true;
-  std::vector<std::shared_ptr<Connection>> all;
-  for (Connection* c : impl_->shared->all) all.push_back(c->shared_from_this());
-  for (const auto& connection : all) connection->close();
-  all.clear();
+  for (const auto& connection : owned(*impl_->shared)) connection->close();
   impl_->wait_until_answered(Connection::Clock::now() + kMaxClose, std::move(done));
 }
 

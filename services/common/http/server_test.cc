@@ -1,147 +1,19 @@
-// The server on a loopback port, with clients that send and read what real ones do.
-#include <gtest/gtest.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
-#include <openssl/x509.h>
+// HTTP/1.1, with clients that send and read what real ones do.
+#include "services/common/http/testing/server.h"
 
-#include <boost/asio.hpp>
-#include <boost/asio/ssl.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/beast/ssl.hpp>
 #include <boost/beast/websocket.hpp>
 #include <boost/beast/websocket/ssl.hpp>
 #include <deque>
-#include <filesystem>
 #include <fstream>
-#include <future>
-#include <thread>
-
-#include "services/common/http/http.h"
 
 namespace kubus::http {
 namespace {
 
-namespace asio = boost::asio;
 namespace beast = boost::beast;
 namespace websocket = beast::websocket;
-using asio::ip::tcp;
-
-// A folder with a key and a certificate signed with it.
-class Identity {
- public:
-  Identity() : folder_(std::filesystem::temp_directory_path() / "kubus-server-XXXXXX") {
-    std::string path = folder_.string();
-    EXPECT_NE(mkdtemp(path.data()), nullptr);
-    folder_ = path;
-    renew();
-  }
-  ~Identity() { std::filesystem::remove_all(folder_); }
-  // Replaces the files with those of a new key, as `kubus up` does.
-  void renew() {
-    EVP_PKEY* key = EVP_EC_gen("P-256");
-    X509* x = X509_new();
-    X509_gmtime_adj(X509_getm_notBefore(x), 0);
-    X509_gmtime_adj(X509_getm_notAfter(x), 3600);
-    X509_set_pubkey(x, key);
-    X509_NAME* name = X509_get_subject_name(x);
-    const auto* text = reinterpret_cast<const unsigned char*>("localhost");
-    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, text, -1, -1, 0);
-    X509_set_issuer_name(x, name);
-    X509_sign(x, key, EVP_sha256());
-    FILE* file = std::fopen((certificate() + ".new").c_str(), "w");
-    PEM_write_X509(file, x);
-    std::fclose(file);
-    file = std::fopen((this->key() + ".new").c_str(), "w");
-    PEM_write_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr);
-    std::fclose(file);
-    for (const std::string& path : {certificate(), this->key()})
-      std::filesystem::rename(path + ".new", path);
-    X509_free(x);
-    EVP_PKEY_free(key);
-  }
-  std::string certificate() const { return folder_ / "tls.crt"; }
-  std::string key() const { return folder_ / "tls.key"; }
-
- private:
-  std::filesystem::path folder_;
-};
-
-struct Silent : bus::Log {
-  void write(bus::Level, std::string_view) override {}
-};
-
-// A client that the test controls step by step.
-class Client {
- public:
-  explicit Client(uint16_t port) : stream_(loop_, tls_) {
-    stream_.next_layer().connect({asio::ip::address_v4::loopback(), port});
-    stream_.handshake(asio::ssl::stream_base::client);
-  }
-  void write(std::string_view bytes) { asio::write(stream_, asio::buffer(bytes)); }
-  std::string read_until(std::string_view end) {
-    std::string out;
-    size_t n = asio::read_until(stream_, asio::dynamic_buffer(rest_), std::string(end));
-    out = rest_.substr(0, n);
-    rest_.erase(0, n);
-    return out;
-  }
-  std::string read_all() {
-    boost::system::error_code ended;
-    asio::read(stream_, asio::dynamic_buffer(rest_), ended);
-    return std::exchange(rest_, "");
-  }
-  // A digest of the server's key.
-  std::string server_key() {
-    unsigned char digest[EVP_MAX_MD_SIZE];
-    unsigned size = 0;
-    X509* certificate = SSL_get0_peer_certificate(stream_.native_handle());
-    X509_pubkey_digest(certificate, EVP_sha256(), digest, &size);
-    return {digest, digest + size};
-  }
-  void pause(std::chrono::milliseconds time) { asio::steady_timer(loop_, time).wait(); }
-
- private:
-  asio::io_context loop_;
-  asio::ssl::context tls_{asio::ssl::context::tls_client};
-  asio::ssl::stream<tcp::socket> stream_;
-  std::string rest_;
-};
-
-struct ServerTest : testing::Test {
-  ~ServerTest() override {
-    asio::post(loop, [this] {
-      server.reset();
-      loop.stop();
-    });
-    if (thread.joinable()) thread.join();
-  }
-  void serve(HttpServer::Handler handler, HttpOptions options = {}) {
-    options.certificate_file = options.client_ca_file = identity.certificate();
-    options.key_file = identity.key();
-    server = std::make_unique<HttpServer>(loop, log, options, std::move(handler));
-    Status started = server->start();
-    ASSERT_TRUE(started) << started.error().message;
-    thread = std::thread([this] {
-      auto work = asio::make_work_guard(loop);
-      loop.run();
-    });
-  }
-
-  Identity identity;
-  Silent log;
-  asio::io_context loop;
-  std::unique_ptr<HttpServer> server;
-  std::thread thread;
-};
-
-void answer_sizes(const std::shared_ptr<Exchange>& e) {
-  const HttpRequest& r = e->request();
-  e->respond(200, "text/plain",
-             std::to_string(r.query_value("q").size()) + " " +
-                 std::to_string(r.header("x-large").size()) + " " + std::to_string(r.body.size()),
-             {});
-}
 
 TEST_F(ServerTest, AnotherProtocolGetsTheBytesOfTheConnection) {
   std::shared_ptr<WebSocket> socket;
@@ -258,6 +130,29 @@ TEST_F(ServerTest, AStreamCanLeaveTheConnectionOpen) {
     client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
     EXPECT_NE(client.read_until("0\r\n\r\n").find("3\r\nabc\r\n"), std::string::npos);
   }
+}
+
+TEST_F(ServerTest, TheWritesOfATurnAreOneRecordAndOneChunk) {
+  serve([](std::shared_ptr<Exchange> e) {
+    e->start_stream(200, "", {});
+    for (const char* text : {"ab", "cd", "ef"}) e->write(text_chunk(text));
+  });
+  Client client(server->port(), "\x02h2\x08http/1.1");
+  EXPECT_EQ(client.protocol(), "") << "HTTP/2 is served only on request";
+  client.write("GET / HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(client.read_record().ends_with("chunked\r\n\r\n6\r\nabcdef\r\n"));
+  EXPECT_EQ(client.read_all(), "") << "it was dropped, so it has no last chunk";
+}
+
+TEST_F(ServerTest, RequestsMayBeSentAhead) {
+  serve(answer_sizes);
+  Client client(server->port());
+  client.write(
+      "GET /?q=a HTTP/1.1\r\n\r\nPUT /?q=ab HTTP/1.1\r\nContent-Length: 3\r\n\r\nxyzGET /?q");
+  client.read_until("1 0 0");
+  client.read_until("2 0 3");
+  client.write("=abc HTTP/1.1\r\nConnection: close\r\n\r\n");
+  EXPECT_TRUE(client.read_all().ends_with("3 0 0"));
 }
 
 TEST_F(ServerTest, AStreamToAnOldClientHasNoChunks) {

@@ -1,6 +1,7 @@
 #include "services/common/http/websocket.h"
 
 #include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/core/flat_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/beast/websocket.hpp>
 #include <boost/beast/websocket/ssl.hpp>
@@ -179,7 +180,7 @@ class Impl : public std::enable_shared_from_this<Impl> {
     if (h && h->gone) h->gone();
   }
 
-  websocket::stream<TlsStream> stream_;
+  websocket::stream<beast::flat_stream<TlsStream>> stream_;  // a frame is one TLS record
   std::shared_ptr<void> keep_;
   http::request<http::empty_body> request_;
   beast::flat_buffer buffer_;
