@@ -47,7 +47,7 @@ ports: [{port: $port}]
 YAML
 eventually 20 127.0.0.9 kubus get service web
 get() { curl -sS -m 3 http://127.0.0.9:8090/requirements.txt; }
-eventually 10 nats-py get
+eventually 10 clients/python get
 
 say "the provider is restarted"
 kill "$provider"
@@ -56,7 +56,7 @@ eventually_gone 5 get
 serve >>"$work/provider.log" 2>&1 &
 provider=$!
 kubus annotate service web example.org/changed=yes >/dev/null
-eventually 40 nats-py get
+eventually 40 clients/python get
 
 say "the load balancer is deleted with the Service"
 kubus delete service web >/dev/null
