@@ -39,12 +39,13 @@ type AdmissionResponse struct {
 type AdmissionHandler func(context.Context, *AdmissionRequest) (AdmissionResponse, error)
 
 // Admit answers the requests of the AdmissionSubscriber with that name until ctx ends. It returns as soon as it receives them.
-// Up to 64 handlers run at a time. Programs that use the same name share the requests.
+// Up to 64 handlers run at a time. Programs that use the same name all get each request; the first answer counts.
 func (c *Cluster) Admit(ctx context.Context, name string, handler AdmissionHandler) error {
 	ctx, cancel := c.bind(ctx)
 	subject := c.prefix + ".admission." + token(name)
 	running := make(chan struct{}, maxAdmissions)
-	subscription, err := c.conn.QueueSubscribe(subject, "admission", func(message *nats.Msg) {
+	// No queue group: after a machine's failure, its members would get their share of the requests for seconds.
+	subscription, err := c.conn.Subscribe(subject, func(message *nats.Msg) {
 		var request wire.AdmissionRequest
 		if flat.Unmarshal(message.Data, &request) != nil {
 			return

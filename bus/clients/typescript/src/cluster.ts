@@ -161,10 +161,10 @@ export class Cluster {
 
   /**
    * Answers the requests of the AdmissionSubscriber with that name. Resolves as soon as it receives them, to a function that stops.
-   * Programs that use the same name share the requests.
+   * Programs that use the same name all get each request; the first answer counts.
    */
   async admit<T = AnyObject>(name: string, handler: AdmissionHandler<T>): Promise<() => void> {
-    const stop = await this.connection.serve(`admission.${token(name)}`, 'admission', (data) =>
+    const stop = await this.connection.serve(`admission.${token(name)}`, (data) =>
       decide(data, handler as AdmissionHandler),
     );
     if (!stop) throw new KubusError('Forbidden', `the user lacks the right admission:${name}`);

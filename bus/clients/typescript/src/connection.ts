@@ -25,20 +25,25 @@ export interface RequestOptions {
 
 async function dial(credentials: Credentials): Promise<nats.NatsConnection> {
   const servers = serversOf(credentials).join(', ');
+  const options = {
+    ...connectionOptions(credentials),
+    timeout: 4000,
+    maxReconnectAttempts: -1,
+    reconnectTimeWait: RECONNECT_WAIT_MS,
+    reconnectJitterTLS: RECONNECT_WAIT_MS,
+    pingInterval: 2000,
+    maxPingOut: 2,
+    ignoreAuthErrorAbort: true,
+    ignoreClusterUpdates: true,
+  };
   const end = performance.now() + CONNECT_TIMEOUT_MS;
   for (;;) {
     try {
-      return await nats.connect({
-        ...connectionOptions(credentials),
-        timeout: 4000,
-        maxReconnectAttempts: -1,
-        reconnectTimeWait: RECONNECT_WAIT_MS,
-        reconnectJitterTLS: RECONNECT_WAIT_MS,
-        pingInterval: 2000,
-        maxPingOut: 2,
-        ignoreAuthErrorAbort: true,
-        ignoreClusterUpdates: true,
-      });
+      const first = await nats.connect(options);
+      if (serversOf(credentials).length === 1) return first;
+      // That connection has dropped the servers that it couldn't reach. One that waits keeps them, but would report no error.
+      await first.close();
+      return await nats.connect({ ...options, waitOnFirstConnect: true });
     } catch (error) {
       if (error instanceof nats.AuthorizationError) {
         throw new KubusError(
@@ -102,16 +107,15 @@ export class Connection {
     return () => subscription.unsubscribe();
   }
 
-  /** Answers requests as a member of a queue group. Returns a function that stops, or undefined if the subject is forbidden. */
+  /** Answers requests. Returns a function that stops, or undefined if the subject is forbidden. */
   async serve(
     subject: string,
-    queue: string,
     answer: (data: Uint8Array) => Promise<Uint8Array | undefined>,
   ): Promise<(() => void) | undefined> {
     if (this.ended) throw this.ended;
     let denied = false;
+    // No queue group: after a machine's failure, its members would get their share of the requests for seconds.
     const subscription = this.bus.subscribe(`${this.prefix}.${subject}`, {
-      queue,
       callback: (error, message) => {
         if (error) denied = true;
         // An answer that can't be sent counts as lost.
