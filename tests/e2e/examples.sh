@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
 # The programs in compose/examples: each follows a lane while the store is killed, and resumes; a controller and an admission subscriber
-# work; failed Pods reach a webhook that starts late. Skipped unless node, npm, python3 with venv, go, flatc and their packages are
+# work; failed Pods reach a webhook that starts late. Skipped unless node, npm, python3 with venv, go and their packages are
 # available.
-for tool in npm node python3 go flatc; do command -v "$tool" >/dev/null || exit 77; done
+for tool in npm node python3 go; do command -v "$tool" >/dev/null || exit 77; done
 source "$(dirname "$0")/lib.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 examples=$here/../../compose/examples
-export KUBUS_SCHEMAS=$here/../../schemas
 children=()
 stop_all() {
   local rc=$?
@@ -18,14 +17,17 @@ stop_all() {
 }
 trap stop_all EXIT
 
-# Installs packages and bindings in parallel. An unreachable registry isn't a failure.
-cp -r "$examples"/{node,python,go} "$work/"
-rm -rf "$work"/*/{node_modules,gen,.venv,bin}
-prepare_node() { cd "$work/node" && npm ci --silent --no-audit --no-fund --prefer-offline && node bindings.js; }
+# Installs the libraries in parallel, in a copy of the tree. An unreachable registry isn't a failure.
+tar -C "$here/../.." --exclude={node_modules,dist,.venv,bin} -c compose/examples bus/clients | tar -C "$work" -x
+ln -s "$work"/compose/examples/{node,python,go} "$work/"
+mkdir "$work/go/calls"
+cp "$here/client_calls/main.go" "$work/go/calls"
+cp "$here/client_calls/calls.js" "$work/node"
+prepare_node() { cd -P "$work/node" && npm ci --silent --no-audit --no-fund --prefer-offline; }
 prepare_python() {
   "$here/client_drivers/python/install" "$work/installed"
 }
-prepare_go() { cd "$work/go" && ./bindings && go build -o bin/ ./...; }
+prepare_go() { cd -P "$work/go" && go mod download; }
 for language in node python go; do
   (prepare_$language) >"$work/$language.err" 2>&1 &
   children+=($!)
@@ -34,6 +36,7 @@ for pid in "${children[@]}"; do
   wait "$pid" || { say "skipped: packages cannot be had"; tail -n 5 "$work"/*.err; exit 77; }
 done
 children=()
+(cd -P "$work/go" && go build -o bin/ ./...)
 
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 credentials=$KUBUS_STATE/credentials/admin.json
@@ -87,6 +90,11 @@ if command -v mypy >/dev/null; then
   (cd "$here/../../bus/clients/python" && mypy --strict --cache-dir /dev/null --python-executable "$work/installed/venv/bin/python" \
     kubus "$examples"/python/{admission,controller,subscribe}.py)
 fi
+
+say "the calls of the libraries for Go and TypeScript"
+expect created kubus user create weak --local --may admission:weak --out "$work/weak.json"
+"$work/go/bin/calls" "$credentials" "$work/weak.json"
+(in_node calls.js "$credentials" "$work/weak.json")
 
 say "a controller"
 checksum() { kubus get configmap "$1" -o json | python3 -c 'import json, sys; print(json.load(sys.stdin)["metadata"].get("annotations", {}).get("example.org/checksum", "none"))'; }

@@ -3,14 +3,12 @@
 command -v npm >/dev/null && command -v node >/dev/null || exit 77
 source "$(dirname "$0")/lib.sh"
 
-example=$(cd "$(dirname "$0")/../../compose/examples/node" && pwd)
-cp -r "$example" "$work/subscribe"
-rm -rf "$work/subscribe/node_modules" "$work/subscribe/gen"
-export KUBUS_SCHEMAS=$example/../../../schemas
-(cd "$work/subscribe" && npm ci --silent --no-audit --no-fund >/dev/null 2>&1) || { say "npm ci failed"; exit 1; }
+tar -C "$(dirname "$0")/../.." --exclude node_modules --exclude dist -c compose/examples/node bus/clients/typescript | tar -C "$work" -x
+example=$work/compose/examples/node
+(cd "$example" && npm ci --silent --no-audit --no-fund >/dev/null 2>&1) || { say "npm ci failed"; exit 1; }
 
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
-follow() { (cd "$work/subscribe" && node subscribe.js --credentials "$KUBUS_STATE/credentials/admin.json" --lane configmaps --state "$work/position" "$@"); }
+follow() { (cd "$example" && node subscribe.js --credentials "$KUBUS_STATE/credentials/admin.json" --lane configmaps --state "$work/position" "$@"); }
 create() { printf 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: %s\n' "$1" | kubus apply -f - >/dev/null; }
 
 say "follows while the store and the bus are killed"

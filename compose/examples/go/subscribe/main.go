@@ -5,92 +5,54 @@
 package main
 
 import (
-	"encoding/json"
+	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"log"
-	"os"
-	"strings"
+	"path"
+	"strconv"
 
-	"example.org/kubus-examples/bus"
-	"kubus/wire"
+	"kubus.local/kubus"
 )
-
-type state struct {
-	Revision uint64 `json:"revision"`
-}
-
-// readState keeps `position` if there is no state file.
-func readState(path string, position *uint64) error {
-	data, err := os.ReadFile(path)
-	if os.IsNotExist(err) {
-		return nil
-	}
-	var s state
-	if err == nil {
-		err = json.Unmarshal(data, &s)
-	}
-	*position = s.Revision
-	return err
-}
-
-func writeState(path string, revision uint64) error {
-	data, err := json.Marshal(state{revision})
-	if err == nil {
-		err = os.WriteFile(path+".new", append(data, '\n'), 0o644)
-	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	return err
-}
-
-func line(e *wire.Event) string {
-	name := string(e.Name())
-	if len(e.Namespace()) > 0 {
-		name = string(e.Namespace()) + "/" + name
-	}
-	return fmt.Sprintf("%d  %s  %s  by %s", e.Revision(), e.Type(), name, e.Actor())
-}
 
 func main() {
 	log.SetFlags(0)
+	options := kubus.FollowOptions{SkipExisting: true}
 	credentials := flag.String("credentials", "", "the user's credentials file")
 	lane := flag.String("lane", "pods", "RESOURCE[.GROUP]")
-	namespace := flag.String("namespace", "", "only this one")
 	once := flag.Int("once", 0, "stop after this number of changes; 0: never")
-	path := flag.String("state", "", "file that stores the last revision (default: subscribe-LANE.json)")
-	after := flag.Uint64("after", bus.Present, "start after this revision if there is no state file")
+	state := flag.String("state", "", "file that stores the last revision (default: subscribe-LANE.json)")
+	flag.StringVar(&options.Namespace, "namespace", "", "only this one")
+	flag.Func("after", "start after this `revision` if there is no state file", func(text string) error {
+		revision, err := strconv.ParseUint(text, 10, 64)
+		options.After = &revision
+		return err
+	})
 	flag.Parse()
-	if *path == "" {
-		*path = "subscribe-" + *lane + ".json"
-	}
-	c, err := bus.ReadCredentials(*credentials)
+	options.Position = cmp.Or(*state, "subscribe-"+*lane+".json")
+
+	ctx := context.Background()
+	cluster, err := kubus.Connect(ctx, *credentials)
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := bus.Connect(c, "subscribe")
-	if err != nil {
-		log.Fatal(err)
-	}
-	resource, group, _ := strings.Cut(*lane, ".")
-	feed := bus.Feed{Client: client, Lane: bus.Lane{Group: group, Resource: resource, Namespace: *namespace}, Position: *after}
-	if err := readState(*path, &feed.Position); err != nil {
-		log.Fatal(err)
-	}
-	left := *once
-	feed.OnEvent = func(e *wire.Event) {
-		fmt.Println(line(e))
-		if err := writeState(*path, e.Revision()); err != nil {
+	defer cluster.Close()
+	feed := cluster.Follow(*lane, options)
+	for event, err := range feed.Events(ctx) {
+		if err != nil {
 			log.Fatal(err)
 		}
-		if left--; left == 0 {
-			os.Exit(0)
+		if event.Type == kubus.Reset {
+			log.Printf("events after revision %d were compacted; continuing with new ones", event.Revision)
+			continue
+		}
+		fmt.Printf("%d  %s  %s  by %s\n", event.Revision, event.Type, path.Join(event.Namespace, event.Name), event.Actor)
+		if *once--; *once == 0 {
+			break
 		}
 	}
-	feed.OnGap = func(why string, after uint64) { log.Printf("gap after revision %d: %s", after, why) }
-	feed.OnExpired = func(after uint64) {
-		log.Printf("what came after revision %d is compacted away; going on at the present", after)
+	if err := feed.Save(); err != nil {
+		log.Fatal(err)
 	}
-	log.Fatal(feed.Follow())
 }

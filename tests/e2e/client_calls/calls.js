@@ -1,0 +1,42 @@
+// The TypeScript library's calls with a cluster. usage: node calls.js ADMIN_CREDENTIALS WEAK_CREDENTIALS
+import assert from 'node:assert/strict';
+import { connect } from 'kubus';
+
+const cluster = await connect(process.argv[2]);
+const container = { name: 'c', image: 'web', readinessProbe: { httpGet: { port: 'http' } }, resources: { limits: { cpu: '1' } } };
+const labels = { app: 'ts' };
+const spec = { replicas: 0, selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers: [container] } } };
+const created = await cluster.create('deployments', { metadata: { name: 'ts', labels }, spec });
+assert.equal(created.object.spec.replicas, 0);
+assert.equal(created.object.spec.template.spec.containers[0].readinessProbe.httpGet.port, 'http');
+await assert.rejects(cluster.create('deploy', { metadata: { name: 'ts' }, spec }), { reason: 'AlreadyExists' });
+assert.equal((await cluster.list('deployments.apps', { labels: 'app=ts' })).items.length, 1);
+await cluster.delete('Deployment', 'ts');
+await assert.rejects(cluster.get('deployments', 'ts'), { reason: 'NotFound' });
+
+const first = await cluster.apply('configmaps', { metadata: { name: 'ts' }, data: { a: '1' } }, { manager: 'test' });
+const seen = [];
+for await (const event of cluster.follow('configmaps', { name: 'ts' })) {
+  seen.push([event.type, event.object.data.a, event.causes]);
+  if (event.type === 'Deleted') break;
+  if (event.type !== 'Listed') continue;
+  await cluster.patch('configmaps', 'ts', { data: { a: '2' } }, { cause: event });
+  await cluster.patch('configmaps', 'ts', [{ op: 'replace', path: '/data/a', value: '3' }]);
+  await assert.rejects(cluster.delete('configmaps', 'ts', { uid: 'other' }), { reason: 'Conflict' });
+  await cluster.delete('configmaps', 'ts', { uid: event.uid });
+}
+assert.deepEqual(seen, [['Listed', '1', []], ['Modified', '2', [first.revision]], ['Modified', '3', []], ['Deleted', '3', []]]);
+
+const secret = await cluster.create('secrets', { metadata: { generateName: 'ts-' }, data: { k: 'AP8=' } });
+assert.equal((await cluster.get('secrets', secret.object.metadata.name)).data.k, 'AP8=');
+for await (const event of cluster.follow('*', { after: secret.revision - 1 })) {
+  assert.deepEqual([event.object.metadata.name, event.object.data], [secret.object.metadata.name, undefined]);
+  break;
+}
+await assert.rejects(cluster.list('widgets.example.org'), { reason: 'NotFound' });
+
+const weak = await connect(process.argv[3]);
+await assert.rejects(weak.delete('pods', 'a'), { reason: 'Forbidden' });
+await assert.rejects(weak.follow('pods')[Symbol.asyncIterator]().next(), { reason: 'Forbidden' });
+await assert.rejects(weak.admit('other', () => ({ allowed: true })), { reason: 'Forbidden' });
+await Promise.all([cluster.close(), weak.close()]);
