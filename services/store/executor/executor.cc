@@ -552,6 +552,7 @@ void Executor::on_committed(Result<Committed> committed, Turn* turn) {
   for (Answer& a : turn->answers) answer(a.to, std::move(a.reply));
   replier_.flush();
   publish(*committed);
+  list_reads_.on_committed(*committed);
   // The loop sends the replies: a turn that is already due moves behind that.
   if (std::exchange(awake_, false) || !parked_.empty()) wake();
 }

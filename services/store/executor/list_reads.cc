@@ -10,6 +10,7 @@
 #include "services/store/executor/selection.h"
 #include "services/store/state/continue_token.h"
 #include "services/store/state/kind_snapshot.h"
+#include "services/store/state/labels/label_index.h"
 
 namespace kubus::store {
 namespace {
@@ -42,8 +43,11 @@ struct ListReads::Job {
   Selection selection;
   std::unique_ptr<PageText> text;  // null: the items are objects
   ListQuery query;
-  Revision revision;  // of the query's token; 0: the present
+  Revision revision;  // of the query or its token; 0: the present
+  // One of the two.
+  std::optional<Candidates> candidates;
   std::shared_ptr<Source> source;
+  size_t lane = 0;
   Status status;
   OutcomeData out;
 
@@ -53,14 +57,22 @@ struct ListReads::Job {
       query.filter = [this](const Stored& stored) { return selection.matches(stored); };
     if (text) query.sink = [this](const Stored& stored) { return text->add(stored); };
     ListPage page;
-    status = source->snapshot->list(query, &page);
+    if (candidates) {
+      page = candidates->page(query);
+    } else {
+      status = source->snapshot->list(query, &page);
+    }
     if (status) fill_outcome(std::move(page), text.get(), &out);
   }
 };
 
 ListReads::ListReads(Environment& env, Replier& replier,
                      std::function<void(const Incoming&)> run_here)
-    : env_(env), replier_(replier), run_here_(std::move(run_here)), waiting_(kListQueues) {}
+    : env_(env),
+      replier_(replier),
+      run_here_(std::move(run_here)),
+      waiting_(kListQueues),
+      labels_(std::make_unique<LabelIndex>(env.state, env.ports.workers)) {}
 
 ListReads::~ListReads() = default;
 
@@ -70,7 +82,9 @@ bool ListReads::take(Incoming* incoming) {
   auto job = plan(*incoming);
   if (!job) return false;
   auto source = find_source(*job);
-  if (!source && !reads_present(*job)) return false;
+  bool indexed =
+      LabelIndex::supports(job->selection.labels()) && labels_->covers(job->query, job->revision);
+  if (!source && !indexed && !reads_present(*job)) return false;
   if (source) source->used = env_.ports.clock.now();
   std::string to = incoming->reply_to, id = incoming->id();
   if (waiting_.size() < kMaxLists && waiting_.push(std::move(*incoming))) {
@@ -83,17 +97,22 @@ bool ListReads::take(Incoming* incoming) {
   return true;
 }
 
+void ListReads::on_committed(const Committed& committed) {
+  labels_->on_committed(committed);
+}
+
 std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const {
   const auto& operations = *incoming.request->operations();
   if (operations.size() != 1 || env_.state.committed().past()) return nullptr;
   const wire::Operation& op = *operations.Get(0);
-  if (op.verb() != wire::Verb::List || op.match() == wire::ListMatch::Exact || op.at_time() != 0)
-    return nullptr;
+  if (op.verb() != wire::Verb::List || op.at_time() != 0) return nullptr;
   auto kind = kind_of(op, env_.ports.kinds);
   if (!kind || (*kind)->transient) return nullptr;
   auto selection = Selection::of(op, **kind);
   std::string_view ns = text_of(op.namespace_()), token = text_of(op.continue_token());
   if (!selection || ns.size() > kMaxNs) return nullptr;
+  bool exact = op.match() == wire::ListMatch::Exact;
+  if (exact && (op.revision() == 0 || !LabelIndex::supports(selection->labels()))) return nullptr;
   bool limited = op.limit() != 0;
   if (token.empty() && (!limited || op.limit() >= kListPage) && selection->is_narrow(ns))
     return nullptr;
@@ -107,6 +126,7 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   job->query.limit = limited || job->text ? op.limit() : kListPage;
   job->query.max_bytes = limited ? kLimitedPage : kObjectsPage;
   job->query.token = token;
+  if (exact) job->revision = job->query.revision = Revision(op.revision());
   if (token.empty()) return job;
   auto at = decode_continue_token(token, env_.state.cluster_id());
   if (!at || at->kind != (*kind)->number || at->ns != job->query.ns) return nullptr;
@@ -155,7 +175,7 @@ std::shared_ptr<ListReads::Source> ListReads::source_for(const Job& job) {
   make_room((*snapshot)->held_bytes());
   auto source = std::make_shared<Source>();
   source->snapshot = *std::move(snapshot);
-  source->lane = jobs_[0] <= jobs_[1] ? 0 : 1;
+  source->lane = idlest_lane();
   source->created = source->used = env_.ports.clock.now();
   sources_.push_back(source);
   return source;
@@ -185,13 +205,20 @@ void ListReads::drop_unused() {
 
 // ---- jobs ----
 
+bool ListReads::provide(Job* job) {
+  // A list that began with a snapshot finishes with it, and so releases it.
+  if (job->query.token.empty() || !find_source(*job))
+    job->candidates = labels_->find(job->query, job->selection.labels());
+  if (!job->candidates) job->source = source_for(*job);
+  return job->candidates || job->source;
+}
+
 void ListReads::start_next() {
   constexpr int64_t kNanosInMs = 1'000'000;
   while (!waiting_.empty() && jobs_[0] + jobs_[1] < kLanes) {
     Incoming incoming = *waiting_.take();
     auto job = incoming.is_late(env_.ports.clock.wall_ns() / kNanosInMs) ? nullptr : plan(incoming);
-    if (job && is_allowed(incoming, *job->query.kind)) job->source = source_for(*job);
-    if (!job || !job->source) {
+    if (!job || !is_allowed(incoming, *job->query.kind) || !provide(job.get())) {
       run_here_(incoming);
       replier_.flush();
       // The loop does other things before the next one.
@@ -204,24 +231,25 @@ void ListReads::start_next() {
 }
 
 void ListReads::start(std::shared_ptr<Job> job) {
-  Source& source = *job->source;
-  ++source.jobs;
-  ++jobs_[source.lane];
+  job->lane = job->source ? job->source->lane : idlest_lane();
+  if (job->source) ++job->source->jobs;
+  ++jobs_[job->lane];
   env_.ports.workers.run(
-      "list " + std::to_string(source.lane), [job] { job->run(); },
+      "list " + std::to_string(job->lane), [job] { job->run(); },
       [this, job, alive = std::weak_ptr<int>(alive_)] {
         if (!alive.expired()) on_done(*job);
       });
 }
 
 void ListReads::on_done(Job& job) {
-  Source& source = *job.source;
-  --source.jobs;
-  --jobs_[source.lane];
-  source.used = env_.ports.clock.now();
-  if (job.status) {
+  --jobs_[job.lane];
+  if (job.source) {
+    --job.source->jobs;
+    job.source->used = env_.ports.clock.now();
     bool first = job.query.token.empty(), last = job.out.continue_token.empty();
-    source.lists += int{first} - int{last};
+    if (job.status) job.source->lists += int{first} - int{last};
+  }
+  if (job.status) {
     ReplyData reply{job.incoming.id(), {}, {}};
     reply.outcomes.push_back(std::move(job.out));
     replier_.add(job.incoming.reply_to, std::move(reply));

@@ -5,8 +5,11 @@
 // The snapshot of a list with further pages is kept for a while, so they are read at its revision
 // without the history. Lists of the same objects at the same revision share one.
 //
-// Not taken, and so run by the executor: lists of one object or of a node's Pods, lists at an exact
-// revision, all lists while readers are pinned, and pages whose snapshot has gone.
+// A list by label needs no snapshot if an index finds its objects (state/labels).
+//
+// Not taken, and so run by the executor: lists of one object or of a node's Pods, and all lists
+// while readers are pinned. Unless an index has them, also lists at an exact revision, and pages
+// whose snapshot has gone.
 #pragma once
 
 #include <array>
@@ -19,6 +22,8 @@
 
 namespace kubus::store {
 
+class LabelIndex;
+
 class ListReads {
  public:
   // `run_here` executes a request on the loop thread and adds its answer to the replier.
@@ -29,6 +34,8 @@ class ListReads {
   // Takes over a list for a worker, and answers it later. Returns false if the caller must run the
   // request.
   bool take(Incoming* incoming);
+  // Call with each batch, in order.
+  void on_committed(const Committed& committed);
 
  private:
   static constexpr size_t kLanes = 2;  // jobs at once
@@ -43,6 +50,9 @@ class ListReads {
   std::shared_ptr<Source> find_source(const Job& job) const;
   // The same, but creates one if the page is of the present state.
   std::shared_ptr<Source> source_for(const Job& job);
+  // Gives the job its candidates or its snapshot. Returns false if there are none.
+  bool provide(Job* job);
+  size_t idlest_lane() const { return jobs_[0] <= jobs_[1] ? 0 : 1; }
   void start_next();
   void start(std::shared_ptr<Job> job);
   void on_done(Job& job);
@@ -55,6 +65,7 @@ class ListReads {
   FairQueues waiting_;
   std::array<size_t, kLanes> jobs_{};  // of each lane
   std::vector<std::shared_ptr<Source>> sources_;
+  std::unique_ptr<LabelIndex> labels_;
   uint64_t purge_ = 0;  // the last one
   std::unique_ptr<bus::Timer> timer_, next_timer_;
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // ends with this object

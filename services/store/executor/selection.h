@@ -22,6 +22,7 @@ class Selection {
   static Result<Selection> of(const wire::Operation& op, const schema::KindInfo& kind);
 
   bool everything() const { return labels_.everything() && fields_.everything(); }
+  const selectors::LabelSelector& labels() const { return labels_; }
   // Any thread.
   bool matches(const Stored& stored) const;
   // The value that a field must have; "": any.
