@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_appender.h"
 
 namespace kubus {
 namespace {
@@ -16,12 +17,9 @@ bool needs_escape(char c) {
 
 // Returns whether one of eight characters needs an escape.
 bool any_needs_escape(const char* eight) {
-  constexpr uint64_t kOnes = 0x0101010101010101, kHigh = kOnes * 0x80;
   uint64_t word = 0;
   std::memcpy(&word, eight, sizeof word);
-  auto has_zero = [](uint64_t w) { return (w - kOnes) & ~w & kHigh; };
-  uint64_t control = (word - kOnes * 0x20) & ~word & kHigh;
-  return (control | has_zero(word ^ kOnes * '"') | has_zero(word ^ kOnes * '\\')) != 0;
+  return any_needs_json_escape(word);
 }
 
 void append_escape(char c, std::string* out) {

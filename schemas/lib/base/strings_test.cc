@@ -1,4 +1,5 @@
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/json_appender.h"
 #include "schemas/lib/base/printable.h"
 
 #include <gtest/gtest.h>
@@ -34,6 +35,27 @@ TEST(JsonText, KeepsAllOtherCharacters) {
   }
   EXPECT_EQ(escaped(all), "<" + all);
   EXPECT_EQ(escaped(""), "<");
+}
+
+TEST(JsonAppender, EqualsTheStringsOwnFunctionsAtEverySizeAndOffset) {
+  std::string got = "<", expected = got;
+  {
+    JsonAppender out(&got);
+    for (size_t size = 0; size < 26; ++size) {
+      for (size_t at = 0; at <= size; ++at) {
+        for (char special : {'"', '\\', '\0', '\x1f', '\xc3'}) {
+          std::string text = std::string("abcdefghijklmnopqrstuvwxyz").substr(0, size);
+          if (at < size) text[at] = special;
+          out += text;
+          out += ',';
+          out.append_escaped(text);
+          expected.append(text).push_back(',');
+          append_json_escaped(text, &expected);
+        }
+      }
+    }
+  }
+  EXPECT_EQ(got, expected);
 }
 
 TEST(Printable, EscapesControlCharactersAndInvalidBytes) {

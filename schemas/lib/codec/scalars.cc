@@ -116,7 +116,8 @@ std::string date_time(int64_t seconds) {
        {std::pair('-', int64_t{date.month}), std::pair('-', int64_t{date.day}),
         std::pair('T', rest / 3600), std::pair(':', rest / 60 % 60), std::pair(':', rest % 60)}) {
     out += before;
-    append_number(n, 2, &out);
+    out += static_cast<char>('0' + n / 10);
+    out += static_cast<char>('0' + n % 10);
   }
   return out;
 }

@@ -1,6 +1,8 @@
 // FlatBuffer → JSON text, without a tree between.
 #include <charconv>
+#include <span>
 
+#include "schemas/lib/base/json_appender.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
@@ -16,7 +18,7 @@ using schema::ValueKind;
 
 class Writer {
  public:
-  Writer(const JsonOptions& options, std::string* out) : options_(options), out_(*out) {}
+  Writer(const JsonOptions& options, std::string* out) : options_(options), out_(out) {}
 
   void object(const schema::KindInfo& kind, const Table* t) {
     out_ += '{';
@@ -33,7 +35,10 @@ class Writer {
 
  private:
   void type_meta(const std::string& kind, const std::string& api_version) {
-    out_ += "\"kind\":\"" + kind + "\",\"apiVersion\":\"" + api_version + "\"";
+    out_ += "\"kind\":";
+    string(kind);
+    out_ += ",\"apiVersion\":";
+    string(api_version);
   }
 
   // An object inside another one, such as a claim in a StatefulSet, shows its kind.
@@ -46,10 +51,14 @@ class Writer {
   }
 
   void fields(const TypeInfo& type, const Table* t, bool first) {
-    for (size_t i = 0; i < type.places.size(); ++i) {
-      const TypeInfo::Place& place = type.places[i];
-      bool present = t && t->CheckField(place.voffset);
-      if (!present && !place.always) continue;
+    // As Table::CheckField, which would find the vtable again for each field.
+    const uint8_t* vtable = t != nullptr ? t->GetVTable() : nullptr;
+    auto entry = [vtable](size_t at) { return flatbuffers::ReadScalar<uint16_t>(vtable + at); };
+    size_t vtable_size = t != nullptr ? entry(0) : 0;
+    std::span places(type.places);
+    for (size_t i = 0; i < places.size(); ++i) {
+      bool present = places[i].voffset < vtable_size && entry(places[i].voffset) != 0;
+      if (!present && !places[i].always) continue;
       const FieldInfo& f = type.fields[i];
       if (f.kind == ValueKind::kTable && f.is_list && !options_.managed_fields &&
           f.name == "managedFields")
@@ -104,8 +113,8 @@ class Writer {
         return int_or_string(*read_pointer<Table>(t, f));
       case ValueKind::kDouble: {
         char text[32];
-        out_.append(text,
-                    std::to_chars(text, text + sizeof text, t.GetField<double>(f.voffset, 0)).ptr);
+        out_ += std::string_view(
+            text, std::to_chars(text, text + sizeof text, t.GetField<double>(f.voffset, 0)).ptr);
         return;
       }
       case ValueKind::kBytes:
@@ -146,12 +155,12 @@ class Writer {
   template <class T>
   void digits(T n) {
     char text[24];
-    out_.append(text, std::to_chars(text, text + sizeof text, n).ptr);
+    out_ += std::string_view(text, std::to_chars(text, text + sizeof text, n).ptr);
   }
 
   void scalar(ValueKind kind, const flatbuffers::String* s) {
     if (kind == ValueKind::kRawJson) {
-      out_.append(s->c_str(), s->size());
+      out_ += text_of(s);
     } else {
       string(text_of(s));
     }
@@ -161,10 +170,11 @@ class Writer {
     ByteView raw = v ? ByteView(v->data(), v->size()) : ByteView();
     if (kind == ValueKind::kBytes) return string(base64(raw));
     // verify leaves what a field set holds to its readers: it is read seldom.
-    size_t begin = out_.size();
-    bool sound = patch::FieldSet::compact_to_json(raw, &out_);
-    if (sound && valid_utf8(std::string_view(out_).substr(begin))) return;
-    out_.resize(begin);
+    std::string& text = out_.flush();
+    size_t begin = text.size();
+    bool sound = patch::FieldSet::compact_to_json(raw, &text);
+    if (sound && valid_utf8(std::string_view(text).substr(begin))) return;
+    text.resize(begin);
     out_ += "{}";
   }
 
@@ -220,12 +230,12 @@ class Writer {
 
   void string(std::string_view s) {
     out_ += '"';
-    append_json_escaped(s, &out_);
+    out_.append_escaped(s);
     out_ += '"';
   }
 
   const JsonOptions& options_;
-  std::string& out_;
+  JsonAppender out_;
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "schemas/lib/base/json_appender.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/fieldset.h"
 
@@ -120,34 +121,33 @@ std::string_view next_text(const uint8_t** at) {
 // Writes a sound form as FieldsV1.
 class FieldsWriter {
  public:
-  FieldsWriter(ByteView bytes, std::string* out) : at_(bytes.data()), out_(*out) {}
+  FieldsWriter(ByteView bytes, std::string* out) : at_(bytes.data()), out_(out) {}
 
   // `member`: the parent itself is in the set.
   void children(bool member) {
     out_ += '{';
-    if (member) out_ += "\".\":{},";
-    while (*at_ != kEnd) {
+    if (member) out_ += "\".\":{}";
+    for (bool first = !member; *at_ != kEnd; first = false) {
+      if (!first) out_ += ',';
       uint8_t head = *at_++;
       out_ += '"';
       out_ += kKinds[head & 0x03];
       out_ += ':';
-      append_json_escaped(next_text(&at_), &out_);
+      out_.append_escaped(next_text(&at_));
       out_ += "\":";
       if ((head & kChildren) != 0) {
         children((head & kMember) != 0);
       } else {
         out_ += "{}";
       }
-      out_ += ',';
     }
     ++at_;
-    if (out_.back() == ',') out_.pop_back();
     out_ += '}';
   }
 
  private:
   const uint8_t* at_;
-  std::string& out_;
+  JsonAppender out_;
 };
 
 // Walks a sound form in parallel with a set; both have the same order of steps.

@@ -9,6 +9,7 @@ namespace {
 
 // A message carries 4 MiB.
 constexpr size_t kMaxItemText = 7 << 19;
+constexpr size_t kShortText = 32 << 10;
 
 }  // namespace
 
@@ -37,6 +38,8 @@ Result<std::unique_ptr<PageText>> PageText::of(const wire::Operation& op,
 bool PageText::add(const Stored& stored) {
   if (!large_.empty()) return false;
   size_t before = text_.size();
+  // A long text is allocated once, with room for the item that doesn't fit.
+  if (before > kShortText) text_.reserve(max_bytes_ + kShortText);
   if (before != 0) text_ += ',';
   writer_.write(stored.object(*kind_), &text_);
   if (text_.size() <= (before == 0 ? kMaxItemText : max_bytes_)) return true;
