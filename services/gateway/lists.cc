@@ -7,6 +7,7 @@
 #include "bus/kit/past_clock.h"
 #include "schemas/bus/continue.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/writer/packed_text.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/items.h"
 #include "services/gateway/api/list_text.h"
@@ -123,8 +124,11 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
     if (!op.continue_token.empty() && outcome.remaining())
       page.meta.remaining = *outcome.remaining();
     page.last = op.continue_token.empty() || (limited_ && op.limit == 0);
-    if (const auto* text = outcome.text())
-      page.items = answer->payload().part({text->data(), text->size()});
+    if (const auto* text = outcome.text()) {
+      auto items = writer::unpack_text(answer->payload().part({text->data(), text->size()}));
+      if (!items) return fail(items.error());
+      page.items = *std::move(items);
+    }
     if (page.items.empty()) page.items = items_of(*answer);
     if (text_.yaml() && !page.items.empty()) return convert(std::move(page));
     page_ = std::move(page);
@@ -259,6 +263,7 @@ void Lists::answer(std::shared_ptr<Exchange> exchange, const ResourcePath& path,
   bool by_kubectl = op.limit >= kTableChunk && op.continue_token.empty();
   if (op.form == wire::ListForm::Rows && by_kubectl) op.limit = 0;
   op.api_version = format.kind->api_version();
+  op.max_bytes = writer::kMaxPlainText;
   auto answer =
       std::make_shared<Answer>(*this, exchange, path, ListText(format, prefers_yaml(http)),
                                *std::move(request), std::move(on_failure));

@@ -6,6 +6,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/registry.h"
+#include "schemas/lib/writer/packed_text.h"
 
 namespace kubus::writer {
 namespace {
@@ -74,6 +75,29 @@ TEST(ObjectWriter, ConvertsToTheVersionOfItsKind) {
   EXPECT_EQ(got.at("spec").at("targetCPUUtilizationPercentage"), 80);
   EXPECT_EQ(written(o, Form::kRow, RowObject::kNone, served).at("cells"),
             json::parse(R"(["a","/","cpu: <unknown>/80%","<unset>",5,0,"<unknown>"])"));
+}
+
+TEST(PackedText, OnlyLongTextsAreCompressed) {
+  std::string page;
+  for (int i = 0; i < 100; ++i) page += kPod;
+  for (size_t max_bytes : {page.size() - 1, page.size()}) {
+    std::string sent = page;
+    pack_text(max_bytes, &sent);
+    EXPECT_EQ(sent.size() < page.size() / 10, max_bytes < page.size());
+    EXPECT_EQ(as_text(unpack_text(Payload::copy_of(as_bytes(sent))).value().view()), page);
+  }
+  std::string incompressible = "{}";
+  pack_text(1, &incompressible);
+  EXPECT_EQ(incompressible, "{}");
+}
+
+TEST(PackedText, CutAndOversizedFramesAreErrors) {
+  std::string frame(1000, 'x'), oversized(5 << 20, 'x');
+  pack_text(1, &frame);
+  pack_text(1, &oversized);
+  for (size_t size = 4; size < frame.size(); ++size)
+    EXPECT_FALSE(unpack_text(Payload::copy_of(as_bytes(frame).first(size)))) << size;
+  EXPECT_FALSE(unpack_text(Payload::copy_of(as_bytes(oversized))));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/writer/packed_text.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/page_text.h"
 #include "services/store/executor/selection.h"
@@ -63,6 +64,8 @@ struct ListReads::Job {
       status = source->snapshot->list(query, &page);
     }
     if (status) fill_outcome(std::move(page), text.get(), &out);
+    size_t max_plain = incoming.request->operations()->Get(0)->max_bytes();
+    if (max_plain != 0 && incoming.actor == "gateway") writer::pack_text(max_plain, &out.text);
   }
 };
 
