@@ -12,6 +12,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/codec/yaml.h"
+#include "schemas/lib/writer/packed_text.h"
 #include "services/gateway/testing/exchange.h"
 
 namespace kubus::gateway {
@@ -128,6 +129,21 @@ TEST_F(ListsTest, ManyPagesAreAStream) {
   for (const auto& op : store.requested) tokens.push_back(op.continue_token);
   EXPECT_EQ(tokens, (std::vector<std::string>{"", "a", "b", "c"}));
   EXPECT_EQ(e.use_count(), 1);
+}
+
+TEST_F(ListsTest, APageMayBeCompressed) {
+  std::string item = '"' + std::string(1000, 'x') + '"', packed = item;
+  writer::pack_text(1, &packed);
+  store.add(packed, 1, "a");
+  store.add("2", 1);
+  auto e = list();
+  run();
+  EXPECT_TRUE(e->body.ends_with("[" + item + ",2]}")) << e->body;
+  EXPECT_EQ(store.requested.at(0).max_bytes, writer::kMaxPlainText);
+  store.add(packed.substr(0, packed.size() - 1), 1);
+  e = list();
+  run();
+  EXPECT_EQ(e->status, 500);
 }
 
 TEST_F(ListsTest, ALimitSpansPagesAndPutsTheTokenLast) {
