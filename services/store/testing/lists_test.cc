@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/writer/object_writer.h"
+#include "schemas/lib/writer/packed_text.h"
 #include "services/common/secrets/keyring.h"
 #include "services/store/testing/store_fixture.h"
 
@@ -201,6 +202,28 @@ TEST(Lists, PagesHoldWhatFits) {
 }
 
 // Each character takes six bytes in JSON.
+TEST(Lists, TextsAreCompressedOnlyForAGatewayThatAsks) {
+  StoreWorld w;
+  make_namespace(w);
+  make(w, "a", std::string(10'000, 'x'));
+  auto text_for = [&](const std::string& actor, uint32_t max_bytes) {
+    auto request = list_request();
+    request.operations[0]->form = wire::ListForm::Json;
+    request.operations[0]->max_bytes = max_bytes;
+    if (actor == "gateway") {
+      request.on_behalf_of = std::make_unique<wire::IdentityT>();
+      request.on_behalf_of->user = "jane";
+      request.on_behalf_of->groups = {"system:masters"};
+    }
+    return w.call(std::move(request), actor).outcome.text;
+  };
+  Buffer plain = text_for("admin", 100), packed = text_for("gateway", 100);
+  EXPECT_GT(plain.size(), 10'000u);
+  EXPECT_EQ(text_for("gateway", 0), plain);
+  EXPECT_LT(packed.size(), 1000u);
+  EXPECT_EQ(as_text(writer::unpack_text(Payload(packed)).value().view()), as_text(plain));
+}
+
 TEST(Lists, AnObjectWhoseTextExceedsAMessageComesAsItIs) {
   StoreWorld w;
   make_namespace(w);

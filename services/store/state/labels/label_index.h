@@ -52,7 +52,7 @@ class LabelIndex {
   using Scope = std::pair<uint16_t, std::string>;  // kind and namespace; "": all
   using ScopeView = std::pair<uint16_t, std::string_view>;
   struct ByScope {
-    using is_transparent = void;  // NOLINT(readability-identifier-naming)
+    using is_transparent = void;
     bool operator()(const ScopeView& a, const ScopeView& b) const { return a < b; }
   };
 
