@@ -88,6 +88,7 @@ e2e_test(e2e_windows ${CMAKE_CURRENT_SOURCE_DIR}/e2e/windows.sh)
 e2e_test(e2e_bridge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/bridge.sh)
 e2e_test(e2e_examples ${CMAKE_CURRENT_SOURCE_DIR}/e2e/examples.sh SKIP)
 e2e_test(e2e_client_faults ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_faults.sh SKIP)
+set_tests_properties(e2e_client_faults PROPERTIES TIMEOUT 600) # it installs and compiles three libraries
 e2e_test(e2e_secrets_at_rest ${CMAKE_CURRENT_SOURCE_DIR}/e2e/secrets_at_rest.sh)
 e2e_test(e2e_audit_and_purge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_and_purge.sh)
 e2e_test(e2e_neighbours ${CMAKE_CURRENT_SOURCE_DIR}/e2e/neighbours.sh SKIP)

@@ -168,8 +168,10 @@ class Bus:
                 await client.connect(server, user=given.user, password=given.password, tls=given.tls, name="kubus-python",
                                      allow_reconnect=False, error_cb=on_error, closed_cb=on_closed)
                 connecting = False
-                for listener in self._listeners:
-                    await _subscribe(client, listener)
+                subscribed: set[Listener] = set()
+                while missing := [listener for listener in self._listeners if listener not in subscribed]:  # they change meanwhile
+                    subscribed.add(missing[0])
+                    await _subscribe(client, missing[0])
         except BaseException:
             connecting = False
             await _close(client)
