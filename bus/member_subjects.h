@@ -9,9 +9,15 @@
 
 namespace kubus::bus {
 
-// An empty message: a store has begun to lead, and unanswered requests are worth repeating.
+// An empty message: a store has begun to lead or is reachable again, and unanswered requests are
+// worth repeating.
 inline Subject new_leader(const Subjects& subjects) {
   return Subject::received(subjects.prefix() + "leader");
+}
+
+// An empty message: a machine hears the leader again, and may have missed events and heads.
+inline Subject member_returned(const Subjects& subjects) {
+  return Subject::received(subjects.prefix() + "member.returned");
 }
 
 inline Subject member_status(const Subjects& subjects, std::string_view name) {

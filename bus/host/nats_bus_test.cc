@@ -132,6 +132,24 @@ TEST(NatsBus, ASlowClientGetsLossyAndLaterMessages) {
   EXPECT_TRUE(a.run_until([&] { return a.heard("after"); }));
 }
 
+TEST(NatsBus, ABusyLoopKeepsItsConnectionAndItsMessages) {
+  TestServer server(users());
+  Client store(server, "store"), a(server, "a");
+  a.listen(kSubjects.events_of({}));
+  ASSERT_TRUE(a.connect());
+  ASSERT_TRUE(store.connect());
+  // More than the kernel buffers, for twice the server's deadline, while a's loop doesn't run.
+  const size_t kMessages = 24;
+  const std::string text(1 << 20, 'x');
+  for (size_t i = 0; i < kMessages; ++i)
+    ASSERT_TRUE(store.bus.publish(kSubjects.event("", "pods", "d", "x"), as_bytes(text)));
+  store.loop.run_for(std::chrono::milliseconds(2 * ServerConfig().write_deadline_ms));
+  while (a.received.size() < kMessages + 2 && a.loop.run_one_for(std::chrono::seconds(5)) != 0)
+    store.loop.poll();
+  EXPECT_EQ(std::ranges::count(a.received, text), kMessages);
+  EXPECT_EQ(std::ranges::count(a.received, "down"), 1);
+}
+
 TEST(NatsBus, ARefusalIsLoggedWithItsSubject) {
   TestServer server(users());
   Client a(server, "a");

@@ -179,6 +179,9 @@ struct Feed::Impl {
     if (!expected) {
       ports.log.warn("feed of " + lane.str() + ": " + error.message + "; retrying");
     }
+    // A request that timed out has waited long enough, and only a pending one is repeated as soon
+    // as the store is reachable again.
+    if (error.code == Code::kTimeout) attempts = 0;
     bus::Duration delay = kFirstFeedBackoff * (1 << std::min(attempts++, kBackoffDoublings));
     if (error.retry_after_seconds) {
       delay = std::max<bus::Duration>(delay, seconds(*error.retry_after_seconds));

@@ -3,16 +3,19 @@
 #include <nats/nats.h>
 #include <openssl/crypto.h>
 #include <sched.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <map>
+#include <mutex>
+#include <optional>
 
 #include "bus/nats/gate.h"
 #include "bus/nats/inbox.h"
 #include "bus/nats/message_bin.h"
+#include "bus/nats/silent_peer.h"
+#include "bus/nats/spare_reader.h"
 #include "bus/overtaking.h"
 
 namespace kubus::bus {
@@ -20,6 +23,9 @@ namespace {
 
 constexpr auto kFirstRetry = std::chrono::milliseconds(20);
 constexpr auto kLongestRetry = std::chrono::seconds(2);
+// During the first minute of an outage attempts begin this often, so that its end is noticed soon.
+constexpr auto kLongestEarlyRetry = std::chrono::milliseconds(400);
+constexpr auto kEarlyOutage = std::chrono::minutes(1);
 constexpr int kConnectMs = 2000;
 constexpr int kPingMs = 10'000;
 // With several servers: two unanswered pings move the client to the next.
@@ -27,7 +33,7 @@ constexpr int kFailoverPingMs = 1500;
 constexpr auto kCheckServersEvery = std::chrono::seconds(5);
 constexpr size_t kUnknownMaxPayload = 1 << 20;
 constexpr int kIoBytes = 128 << 10;
-constexpr int kMaxReads = 16;  // of that size, before the loop does something else
+constexpr int kMaxReads = 64;  // of that size, before the loop does something else
 // Limits the unsent bytes while the server doesn't read. Beyond it publish() returns false.
 constexpr int kMaxUnwritten = 64 << 20;
 constexpr size_t kMaxDirect = 8;  // subscriptions: each is checked after every read
@@ -126,6 +132,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   bool on_loop() const { return options.ca_file.empty(); }
   const std::string& server() const { return options.servers[turn % options.servers.size()]; }
   void read_socket();
+  void start_spare_reader();
   void write_socket();
   void bind(uint64_t id, Entry& entry);
   void release(Entry& entry);
@@ -148,12 +155,16 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   std::shared_ptr<natsConnection> connection;  // shared with a worker that flushes
   std::shared_ptr<Link> link;
   std::unique_ptr<SocketWatch> socket;
-  int watched = -1;     // its descriptor
+  std::mutex reading;  // held by the loop or the spare reader while it reads the socket
+  std::unique_ptr<SpareReader> spare_reader;
+  int watched = -1;     // the socket's descriptor
   uint64_t number = 0;  // of the current connection or attempt
   std::shared_ptr<Gate> gate;
   size_t turn = static_cast<uint32_t>(random.next());  // spreads the clients over the servers
   bool up = false, over = false;
   Duration retry = kFirstRetry;
+  std::optional<Instant> lost_at;  // not set before the first loss, and after a refused login
+  Instant attempt_began;
   std::unique_ptr<Timer> retry_timer;
   std::map<uint64_t, Entry> entries;
   std::vector<uint64_t> direct;  // of `entries`: those that bypass the delivery thread
@@ -278,6 +289,7 @@ natsStatus NatsBus::Impl::make_options(natsOptions** out) const {
 void NatsBus::Impl::connect() {
   if (over) return;
   if (number) update_servers();
+  attempt_began = clock.now();
   retire();
   link = std::make_shared<Link>(weak_from_this(), inbox, gate);
   link->number = number = Numbered<Link>::add(link);
@@ -295,6 +307,7 @@ void NatsBus::Impl::connect() {
                               ? natsConnection_Connect(&attempt->connection, nats_options)
                               : prepared;
         natsOptions_Destroy(nats_options);
+        if (attempt->status == NATS_OK) end_when_silent(attempt->connection);
       },
       [self = shared_from_this(), attempt, mine = number] {
         self->on_connect(attempt->status, attempt->connection, mine);
@@ -316,6 +329,7 @@ void NatsBus::Impl::on_connect(natsStatus status, natsConnection* c, uint64_t at
     // The watch ends before the connection does.
     socket = watch(descriptor, [this] { read_socket(); });
     watched = descriptor;
+    start_spare_reader();
     write_socket();  // sends what was published before the socket was watched
   }
   for (auto& [id, entry] : entries) bind(id, entry);
@@ -354,10 +368,12 @@ void NatsBus::Impl::connect_failed(natsStatus status) {
     log.warn("bus: cannot connect to " + server() + ": " + problem + "; retrying");
   }
   last_problem = problem;
+  if (status == NATS_CONNECTION_AUTH_FAILED) lost_at.reset();
   schedule_retry();
 }
 
 void NatsBus::Impl::drop_connection() {
+  spare_reader.reset();
   for (auto& [id, entry] : entries) release(entry);
   // Closing waits until everything is written, which needs this loop: write first.
   write_socket();
@@ -370,6 +386,7 @@ void NatsBus::Impl::drop_connection() {
 void NatsBus::Impl::on_closed(uint64_t which) {
   if (over || which != number || !up) return;
   up = false;
+  lost_at = attempt_began = clock.now();
   drop_connection();
   log.warn("bus: the connection was lost; reconnecting");
   tell(BusState::kDisconnected);
@@ -392,9 +409,11 @@ void NatsBus::Impl::await_more_servers() {
 
 void NatsBus::Impl::schedule_retry() {
   ++turn;
-  auto jitter =
-      Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(retry.count()) / 2 + 1)));
-  retry_timer = clock.after(retry + jitter, [this] { connect(); });
+  bool early = lost_at && clock.now() - *lost_at < kEarlyOutage;
+  Duration wait = early ? std::min<Duration>(retry, kLongestEarlyRetry) : retry;
+  wait += Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(wait.count()) / 2 + 1)));
+  if (early) wait -= std::min<Duration>(wait, clock.now() - attempt_began);
+  retry_timer = clock.after(wait, [this] { connect(); });
   retry = std::min<Duration>(retry * 2, kLongestRetry);
 }
 
@@ -402,15 +421,33 @@ void NatsBus::Impl::schedule_retry() {
 void NatsBus::Impl::read_socket() {
   auto keep = shared_from_this();
   auto held = connection;
+  std::unique_lock alone(reading);
   // The delivery thread waits until all is read, instead of being woken for each message.
   auto waits = inbox->hold();
   for (int i = 0; i < kMaxReads && held == connection; ++i) {
     natsConnection_ProcessReadEvent(held.get());
-    int left = 0;
-    if (::ioctl(watched, FIONREAD, &left) != 0 || left == 0) break;
+    if (unread_bytes(watched) == 0) break;
   }
   waits.unlock();
+  alone.unlock();
+  if (spare_reader) spare_reader->note_turn();
   drain_direct();
+}
+
+void NatsBus::Impl::start_spare_reader() {
+  auto read = [this, c = connection.get()] {
+    std::lock_guard alone(reading);
+    natsConnection_ProcessReadEvent(c);
+  };
+  auto wake_loop = [gate = gate, weak = weak_from_this()] {
+    gate->post([weak] {
+      auto self = weak.lock();
+      if (!self || !self->spare_reader) return;
+      self->spare_reader->note_turn();
+      self->drain_direct();
+    });
+  };
+  spare_reader = std::make_unique<SpareReader>(watched, read, wake_loop);
 }
 
 void NatsBus::Impl::write_socket() {

@@ -6,7 +6,7 @@
 // thread for reading and writes at each publish, because its event-loop mode leaves decrypted bytes
 // unread. Reconnecting is done here: a lost connection is replaced by a new one, with backoff, for
 // as long as the process runs, also after authentication errors (the server may be reloading its
-// users). Each attempt goes to the next server.
+// users). Each attempt goes to the next server. See also spare_reader.h and silent_peer.h.
 #pragma once
 
 #include <functional>
@@ -27,7 +27,7 @@ struct NatsOptions {
   std::string name;  // shown by the server's monitoring
   size_t most_waiting =
       262'144;  // messages that the loop has not yet taken; beyond it they are dropped: kLossy
-  size_t most_waiting_bytes = 256 << 20;
+  size_t most_waiting_bytes = 64 << 20;
 };
 
 // Watches a socket on the loop until destroyed. Owns and closes the descriptor.

@@ -74,7 +74,8 @@ void add_admin(const Subjects& s, Permissions* p) {
 }
 
 void add_member_keeper(const Subjects& s, Permissions* p) {
-  p->publish.insert(p->publish.end(), {machine_list(s).str(), machine_status(s).str()});
+  p->publish.insert(p->publish.end(), {machine_list(s).str(), machine_status(s).str(),
+                                       new_leader(s).str(), member_returned(s).str()});
   p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_list(s).str(),
                                            machine_status(s).str(), machine_keys(s).str()});
 }
@@ -281,7 +282,7 @@ std::string render_server_config(const ServerConfig& c) {
   if (!c.name.empty()) out += "server_name: " + in_quotes(c.name) + "\n";
   out += "max_payload: " + std::to_string(kMaxMessageBytes + kHeaderRoom) + "\n";
   out += "max_pending: " + std::to_string(c.max_pending) + "\n";
-  out += "write_deadline: \"10s\"\n";
+  out += "write_deadline: " + in_quotes(std::to_string(c.write_deadline_ms) + "ms") + "\n";
   out += "disable_sublist_cache: true\n";  // few subjects are used twice
   if (!c.cert_file.empty()) out += tls_text(c.cert_file, c.key_file, c.ca_file);
   if (c.routes) out += routes_text(*c.routes);

@@ -62,9 +62,12 @@ struct ServerConfig {
   std::string listen = "127.0.0.1";
   uint16_t port = 4222;
   std::string cert_file, key_file, ca_file;  // TLS if set
-  // Bytes that may wait for a slow connection. From half of them on, the server also delays those
-  // who send to it.
-  size_t max_pending = 256 << 20;
+  // Two limits close a client that doesn't read: the bytes that wait for it, and the time that one
+  // write of them takes. From half of the bytes on, the server also delays its clients that send to
+  // that connection, but never a link or a route. So a server with a store among its clients must
+  // close by time, long before that half is reached.
+  size_t max_pending = size_t{2} << 30;
+  int write_deadline_ms = 1000;
   std::vector<BusUser> users;
   std::optional<StreamConfig> stream;
   std::optional<ServerLink> accepts, connects;  // the two ends of a link

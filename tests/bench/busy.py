@@ -30,7 +30,7 @@ LISTED_OBJECTS, LIST_CLIENTS = 300_000, 16
 ROUNDS = 3  # of measurements whose median counts
 APPLY_PAUSE_S = 0.1  # without a pause, the applies are a load themselves
 STALL_WRITERS = 512
-STALL_S = 9  # the bus server drops a client after ten
+STALL_S = 9
 HOUR_S = 3600
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 

@@ -1,8 +1,12 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/members/keeper.h"
+#include "agents/machine/members/route_watch.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
 #include "bus/host/host.h"
@@ -11,6 +15,36 @@
 #include "services/common/os/files.h"
 
 namespace kubus::machine {
+namespace {
+
+std::shared_ptr<void> probe_route_port(boost::asio::io_context& loop, const PlaneMachine& machine,
+                                       std::function<void(bool)> on_answer) {
+  boost::system::error_code invalid;
+  auto address = boost::asio::ip::make_address(machine.address, invalid);
+  if (invalid) return nullptr;
+  auto socket = std::make_shared<boost::asio::ip::tcp::socket>(loop);
+  socket->async_connect({address, machine.route_port},
+                        [open = std::weak_ptr(socket),
+                         on_answer = std::move(on_answer)](const boost::system::error_code& error) {
+                          if (open.expired()) return;
+                          if (!error || error == boost::asio::error::connection_refused)
+                            on_answer(!error);
+                        });
+  return socket;
+}
+
+RouteWatchEdges route_watch_edges(bus::Host& host, const Layout& layout, const std::string& own) {
+  auto others = [&layout, own] {
+    auto list = read_machine_list(layout);
+    std::vector<PlaneMachine> all = list ? list->machines : std::vector<PlaneMachine>();
+    std::erase_if(all, [&](const PlaneMachine& machine) { return machine.name == own; });
+    return all;
+  };
+  return {others, std::bind_front(probe_route_port, std::ref(host.loop())),
+          [&layout] { signal_supervisor(layout.lock(), kRestartSignal); }};
+}
+
+}  // namespace
 
 Status keep_member(const Layout& layout) {
   auto config = read_config(layout);
@@ -48,6 +82,8 @@ Status keep_member(const Layout& layout) {
                        .machines = *std::move(machines),
                        .status = {own_machine(*config, **plane), version(), *digest,
                                   comparable_settings(*config)}});
+  RouteWatch routes(host.ports(), ClusterName(config->name),
+                    route_watch_edges(host, layout, (*plane)->member));
   host.run();
   return {};
 }

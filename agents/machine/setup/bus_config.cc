@@ -20,6 +20,11 @@
 namespace kubus::machine {
 namespace {
 
+// For clients behind slow networks, and for simulated nodes, which run at a low priority.
+constexpr int kPatientDeadlineMs = 10'000;
+// Events reach the server for other machines over a link, so a full buffer there delays nobody.
+constexpr size_t kRemoteBufferBytes = size_t{32} << 20;
+
 std::string url_of(const std::string& address, uint16_t port) {
   return "nats://" + address + ":" + std::to_string(port);
 }
@@ -108,6 +113,8 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
                            .key_file = layout.pki("node.key"),
                            .ca_file = layout.pki("ca.crt")};
   server.stream = std::move(stream);
+  server.max_pending = kRemoteBufferBytes;
+  server.write_deadline_ms = kPatientDeadlineMs;
   server.connects = {config.link_port, link_password};
   // A server without users would accept everyone.
   server.users = {{.actor = "nobody", .password = link_password, .role = bus::Role::kReader}};
@@ -173,7 +180,7 @@ Status add_other_servers(const ClusterConfig& config, const Layout& layout,
 
 }  // namespace
 
-size_t bus_buffer_bytes(const ClusterConfig& config) {
+size_t bus_memory_bytes(const ClusterConfig& config) {
   constexpr size_t kMinBytes = size_t{256} << 20, kMaxBytes = size_t{2} << 30;
   constexpr size_t kShare = 6;
   if (config.hollow > 0) return kMaxBytes;  // thousands of nodes share a connection
@@ -201,8 +208,8 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     for (bus::BusUser& user : bus::node_users(config.node, config.ingress))
       users.push_back(std::move(user));
   }
-  server.max_pending = bus_buffer_bytes(config);
   if (config.hollow > 0) {
+    server.write_deadline_ms = kPatientDeadlineMs;
     bus::BusUser hollow{.actor = kHollowPrefix, .role = bus::Role::kHollow};
     for (int i = 0; i < config.hollow; ++i)
       hollow.nodes.push_back(std::string(kHollowPrefix) + "-" + std::to_string(i));

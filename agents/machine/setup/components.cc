@@ -34,12 +34,11 @@ std::string api_down_file(const Layout& layout) {
 
 // The server's heap is small and its garbage grows with each message: collecting less often saves a
 // third of its CPU time under load. The users of thousands of simulated nodes make the heap large.
-// Near the limit the collector takes half of all processors; one stalled client stays below it. A
-// server takes a new buffer size only at its start: the changed limit restarts it.
+// Near the limit the collector takes half of all processors; one stalled client stays below it.
 std::map<std::string, std::string> bus_environment(const ClusterConfig& c) {
   constexpr int kManyNodes = 3000;
   return {{"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
-          {"GOMEMLIMIT", std::to_string(bus_buffer_bytes(c))}};
+          {"GOMEMLIMIT", std::to_string(bus_memory_bytes(c))}};
 }
 
 ChildSpec own(const std::string& name, const Layout& layout, const std::string& actor,
@@ -309,6 +308,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   bool replicated = is_replicated(layout);
   if (replicated) {
     out.back().reload_key = routed_bus_key(layout);
+    out.back().restarts_on_request = true;
     out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
   }
   if (c.nodes_port != 0) {

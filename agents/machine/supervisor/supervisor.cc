@@ -103,7 +103,8 @@ Supervisor::~Supervisor() {
 Status Supervisor::run(const std::vector<ChildSpec>& children) {
   sigset_t signals;
   sigemptyset(&signals);
-  for (int s : {SIGCHLD, SIGHUP, SIGTERM, SIGINT, bus::sign_of_life()}) sigaddset(&signals, s);
+  for (int s : {SIGCHLD, SIGHUP, SIGTERM, SIGINT, kRestartSignal, bus::sign_of_life()})
+    sigaddset(&signals, s);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   signal_fd_ = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
   if (signal_fd_ < 0) return Error(Code::kInternal, std::string("signalfd: ") + strerror(errno));
@@ -119,6 +120,8 @@ Status Supervisor::run(const std::vector<ChildSpec>& children) {
     while (::read(signal_fd_, &info, sizeof info) == sizeof info) {
       if (info.ssi_signo == SIGHUP) {
         on_reload();
+      } else if (info.ssi_signo == kRestartSignal) {
+        on_restart_request();
       } else if (static_cast<int>(info.ssi_signo) == bus::sign_of_life()) {
         on_sign_of_life(static_cast<pid_t>(info.ssi_pid));
       } else if (info.ssi_signo != SIGCHLD && !std::exchange(stopping_, true)) {
@@ -273,6 +276,14 @@ void Supervisor::on_reload() {
     start(children_.back());
   }
   write_status();
+}
+
+void Supervisor::on_restart_request() {
+  for (Child& child : children_) {
+    if (!child.spec.restarts_on_request || child.pid == 0 || stopping_) continue;
+    child.replaced = true;
+    ::kill(child.pid, SIGKILL);
+  }
 }
 
 int Supervisor::next_timeout_ms() const {

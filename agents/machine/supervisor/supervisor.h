@@ -9,6 +9,7 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -32,8 +33,12 @@ struct ChildSpec {
   std::string reload_key = {};  // if set, it gets its reload signal only when this has changed
   // It is killed after this long without a sign of life (bus/host/signs_of_life.h); 0: never.
   int hang_seconds = 0;
-  std::string down_file = {};  // exists while it has given no sign of life for a few seconds
+  std::string down_file = {};        // exists while it has given no sign of life for a few seconds
+  bool restarts_on_request = false;  // it is killed and started again at kRestartSignal
 };
+
+// Supervisors of earlier releases ignore it.
+constexpr int kRestartSignal = SIGURG;
 
 struct SupervisorOptions {
   std::string log_directory;  // what the child "store" prints goes to store.log
@@ -83,6 +88,7 @@ class Supervisor {
   void reap();
   void on_end(Child& child, int wait_status);
   void on_reload();
+  void on_restart_request();
   void stop(Child& child);
   void stop_step();
   int next_timeout_ms() const;

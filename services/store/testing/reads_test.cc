@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "bus/member_subjects.h"
 #include "schemas/bus/event_generated.h"
 #include "services/store/testing/store_fixture.h"
 
@@ -268,6 +269,30 @@ TEST(Lanes, HeadsArePublishedAfterTheEvents) {
   Got a = w.create("configmaps", "default", R"({"metadata":{"name":"a"}})");
   w.world.run_for(std::chrono::seconds(5));
   EXPECT_EQ(seen, (std::vector<std::string>{"event", "head " + std::to_string(a.revision())}));
+}
+
+TEST(Lanes, RecentHeadsAreRepeatedWhenAMachineReturns) {
+  StoreWorld w;
+  w.create("configmaps", "default", R"({"metadata":{"name":"a"}})");
+  Got last = w.create("configmaps", "default", R"({"metadata":{"name":"b"}})");
+  w.world.run_for(std::chrono::seconds(20));
+  std::vector<uint64_t> seen;
+  auto& bus = w.host("listener").ports().bus;
+  auto heads = bus.subscribe(
+      w.subjects.heads_of({"", "configmaps", "default", "", ""}), [&](bus::Message m) {
+        seen.push_back(flatbuffers::GetRoot<wire::Head>(m.payload.data())->revision());
+      });
+  bus.publish(bus::member_returned(w.subjects), {});
+  w.world.run_for(std::chrono::seconds(5));
+  ASSERT_FALSE(seen.empty());
+  EXPECT_EQ(seen, std::vector<uint64_t>(seen.size(), last.revision()));
+
+  // The repetitions end, and leave out lanes that every feed has checked by itself.
+  seen.clear();
+  w.world.run_for(std::chrono::minutes(2));
+  bus.publish(bus::member_returned(w.subjects), {});
+  w.world.run_for(std::chrono::seconds(5));
+  EXPECT_TRUE(seen.empty());
 }
 
 TEST(Events, ContainWhatLabelSelectorsNeed) {
