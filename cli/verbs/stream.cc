@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <cstdio>
+#include <ctime>
 #include <filesystem>
 #include <limits>
 #include <optional>
@@ -115,8 +116,8 @@ Status print_state(Session& session, bus::Duration timeout_of_others) {
 // Writes the config and makes the supervisor read it, if one runs. Other machines of the control
 // plane adopt the change.
 Status apply(const Layout& layout, ClusterConfig config) {
-  auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
-  config.stream_changed = std::max(config.stream_changed + 1, static_cast<uint64_t>(now));
+  config.stream_changed =
+      std::max(config.stream_changed + 1, static_cast<uint64_t>(::time(nullptr)) * 1000);
   if (Status s = write_config(layout, config); !s) return s;
   if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
   return {};
