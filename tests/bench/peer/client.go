@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
@@ -19,7 +18,6 @@ const (
 	maxRetries = 50
 	retryPause = 100 * time.Millisecond
 	timeout    = 5 * time.Minute // of a request or watch
-	maxLine    = 4 << 20
 )
 
 // A client uses HTTP/2 if the server offers it, as client-go does. It is safe for concurrent use.
@@ -122,29 +120,4 @@ func (c *client) newNamespace() (string, error) {
 	account := create("/api/v1/namespaces/"+name+"/serviceaccounts", `{"metadata":{"name":"default"}}`)
 	account.accepted = append(account.accepted, http.StatusConflict) // a controller creates it too
 	return name, c.call(account, &answer)
-}
-
-// watch starts a watch, and passes each event to onEvent until that reports the last one. The
-// channel then receives nil, or else the reason why the watch ended before.
-func (c *client) watch(path, query string, onEvent func([]byte) (last bool, err error)) (<-chan error, error) {
-	response, err := c.http.Get(fmt.Sprintf("%s%s?watch=1&timeoutSeconds=%.0f%s", c.server, path, timeout.Seconds(), query))
-	if err != nil {
-		return nil, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return nil, errors.Join(fmt.Errorf("watch of %s: %s", path, response.Status), response.Body.Close())
-	}
-	follow := func() error {
-		lines := bufio.NewScanner(response.Body)
-		lines.Buffer(make([]byte, 64<<10), maxLine)
-		for lines.Scan() {
-			if last, err := onEvent(lines.Bytes()); last || err != nil {
-				return err
-			}
-		}
-		return errors.Join(fmt.Errorf("the watch of %s ended before its last event", path), lines.Err())
-	}
-	done := make(chan error, 1)
-	go func() { done <- errors.Join(follow(), response.Body.Close()) }()
-	return done, nil
 }

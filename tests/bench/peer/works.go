@@ -28,8 +28,11 @@ func configMap(name, value string) string {
 
 // valueIn returns the value that configMap has put into an object. Parsing all of the JSON would
 // take the client longer than the server takes to answer.
-func valueIn(object []byte) (value []byte, found bool) {
-	if _, value, found = bytes.Cut(object, []byte(`"t":"`)); found {
+func valueIn(object []byte) ([]byte, bool) { return stringAfter(object, `"t":"`) }
+
+// stringAfter returns the text between the first occurrence of prefix and the next quote.
+func stringAfter(object []byte, prefix string) (value []byte, found bool) {
+	if _, value, found = bytes.Cut(object, []byte(prefix)); found {
 		value, _, found = bytes.Cut(value, []byte(`"`))
 	}
 	return value, found
