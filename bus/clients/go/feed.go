@@ -52,6 +52,7 @@ type Feed struct {
 	inbox    *inbox
 	yield    func(*Event, error) bool
 	position uint64
+	started  bool // the reader may have objects, so a further list needs a Reset
 	placed   bool // false until the position is known, and during a list
 }
 
@@ -140,7 +141,7 @@ func (f *Feed) run(ctx context.Context) error {
 	case !exists && f.options.After != nil:
 		f.position, f.placed = *f.options.After, true
 	default:
-		err = f.start(ctx, exists)
+		err = f.start(ctx, exists || f.started)
 	}
 	for {
 		for Reason(err) == "Expired" {
@@ -158,7 +159,7 @@ func (f *Feed) run(ctx context.Context) error {
 
 // start moves the position to the present.
 func (f *Feed) start(ctx context.Context, reset bool) error {
-	f.placed = false
+	f.started, f.placed = true, false
 	lists := !f.options.SkipExisting && f.lane.kind.Resource != ""
 	// The present is taken before Reset: a reader that then lists by itself misses nothing.
 	present, err := f.call(ctx, f.lane.eventsAfter(math.MaxUint64))

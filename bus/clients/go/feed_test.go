@@ -109,6 +109,19 @@ func TestRestoreResetsAndLists(t *testing.T) {
 	}, "Reset:50 Listed:1 Synced:2000001")
 }
 
+func TestInterruptedListIsRepeatedAfterReset(t *testing.T) {
+	s := &fakeStore{revision: 1}
+	s.expect(t, FollowOptions{}, nil, "Listed:1")
+	var next EventType
+	s.feed.yield = func(e *Event, _ error) bool {
+		next = e.Type
+		return false
+	}
+	if err := s.feed.run(context.Background()); err != errLoopEnded || next != Reset {
+		t.Fatalf("got %v, %v", next, err)
+	}
+}
+
 func TestSlowReaderHasBoundedQueueAndMissesNothing(t *testing.T) {
 	s, want := &fakeStore{revision: 1}, ""
 	for revision := 2; revision < maxQueued+50; revision++ {

@@ -57,6 +57,8 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
   private queue: { data: Uint8Array; head: boolean }[] = [];
   private queuedBytes = 0;
   /** Messages after the queued ones may be lost. */
+  /** The reader may have objects, so a further list needs a Reset. */
+  private started = false;
   private lost = false;
   private wake = () => {};
 
@@ -120,7 +122,7 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
     const first = stored === 'missing' ? (this.revision ?? this.options.after) : stored;
     this.placed = typeof first === 'number';
     if (typeof first === 'number') this.position = first;
-    for (let reset = first === 'unknown'; ; reset = true) {
+    for (let reset = first === 'unknown' || (this.started && !this.placed); ; reset = true) {
       try {
         if (reset || !this.placed) yield* this.start(reset);
         for (;;) {
@@ -138,6 +140,7 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
   /** Moves the position to the present. */
   private async *start(reset: boolean): Events {
     const lists = this.options.existing !== false && this.lane.kind.resource !== '';
+    this.started = true;
     this.placed = false;
     // The present is taken before Reset: a reader that then lists by itself misses nothing.
     const { revision: latest, head } = await this.call(this.lane.eventsAfter(PRESENT));
