@@ -12,6 +12,12 @@ namespace kubus::cli {
 
 inline constexpr uint16_t kUsualNodesPort = 4223;
 
+// Exists while the bus server for other machines was started for outside programs only. They can be
+// given new credentials, so the cluster may follow its machine to another address.
+inline std::string programs_only_file(const machine::Layout& layout) {
+  return layout.dir + "/bus/programs-only";
+}
+
 // Starts the bus server for other machines if the cluster has none yet, which restarts the main
 // one, and waits until it listens. kBadRequest: no other machine can reach the cluster's address.
 Status accept_others(Session& session, machine::ClusterConfig* config);

@@ -1,5 +1,6 @@
 #include <boost/json.hpp>
 #include <cstdio>
+#include <filesystem>
 
 #include "agents/machine/join/api.h"
 #include "agents/machine/join/plane_token.h"
@@ -39,6 +40,12 @@ Status accept_members(Session& session, ClusterConfig* config, const std::string
     Claims claims;
     if (Status s = accept_machines(kUsualNodesPort, config, &claims); !s) return s;
   }
+  if (config->stream && !is_replicated(session.layout())) {
+    std::fputs(
+        "Warning: the event stream moves to the bus server with TLS. Its consumers must connect to "
+        "`tlsServers`; create users whose credentials lack them again\n",
+        stderr);
+  }
   return replicate(session, *config, api_address);
 }
 
@@ -72,6 +79,8 @@ Status create(const Invocation& call) {
   if (!config) return config.error();
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   if (!ca) return ca.error();
+  std::error_code ignored;
+  std::filesystem::remove(programs_only_file((*session)->layout()), ignored);
   if (Status s = for_plane ? accept_members(**session, &*config, api_address) : Status(); !s)
     return s;
   if (Status s = accept_others(**session, &*config); !s) return s;

@@ -17,6 +17,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
 #include "cli/cluster/node_options.h"
+#include "cli/cluster/other_machines.h"
 #include "cli/cluster/readiness.h"
 #include "cli/cluster/starting.h"
 #include "cli/command/verb.h"
@@ -58,12 +59,15 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
   std::string saved = std::exchange(c->address, primary_address());
   // A DHCP client takes a link-local address, with a default route, until its server answers.
   bool offline = c->address.empty() || c->address.starts_with("169.254.");
-  if (!saved.empty() && (offline || c->nodes_port != 0)) {
+  bool for_programs = exists(programs_only_file(layout_of(call.options.text("state"))));
+  if (!saved.empty() && (offline || (c->nodes_port != 0 && !for_programs))) {
     return Error(Code::kUnavailable, "this machine doesn't have the cluster's address " + saved +
                                          "; run `kubus up` again when the network is up, or "
                                          "choose another address with --address");
   }
   if (!saved.empty()) note("this machine no longer has " + saved + "; using " + c->address);
+  if (!saved.empty() && for_programs)
+    note("change the address in `tlsServers` of programs' credentials");
   if (!c->address.empty()) return {};
   c->address = c->listen;
   std::printf(

@@ -113,6 +113,7 @@ Result<std::vector<std::string>> open_to_programs(Session& session, ClusterConfi
     return std::vector<std::string>();
   }
   if (was_closed) {
+    if (Status s = write_file(programs_only_file(session.layout()), ""); !s) return s.error();
     fmt::print(stderr, "the bus now accepts other machines at {}:{}, with TLS\n", config->address,
                config->nodes_port);
   }
@@ -141,6 +142,11 @@ Status create_program(const Invocation& call, const std::string& name) {
   auto hash = bcrypt_hash(password);
   if (!hash) return hash.error();
   json::object credentials = credentials_of(*config, name, password, *may, ca ? *ca : "");
+  if (call.options.flag("local") && credentials.contains("stream") &&
+      is_replicated((*session)->layout())) {
+    return Error(Code::kBadRequest,
+                 "--local: a control plane on several machines serves the stream only with TLS");
+  }
   if (!call.options.flag("local")) {
     auto servers = open_to_programs(**session, &*config);
     if (!servers) return servers.error();

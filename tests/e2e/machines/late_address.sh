@@ -14,6 +14,7 @@ boot() {
 make_lan a
 on a ip route add default via 10.77.0.254
 on a kubus up --no-node >/dev/null
+on a kubus user create program --may watch:pods >/dev/null
 boot
 refuse "doesn't have the cluster's address 10.77.0.1;" on a kubus up
 on a ip address add 169.254.7.7/16 dev eth0 # as dhcpcd does while no server answers
@@ -21,7 +22,7 @@ on a ip route add default dev eth0
 refuse "doesn't have the cluster's address 10.77.0.1;" on a kubus up
 expect '"10.77.0.1"' cat "$work/a/config.json"
 
-say "a single machine follows its address"
+say "a single machine follows its address, also if it has a port for programs"
 boot 10.77.0.2
 expect "no longer has 10.77.0.1; using 10.77.0.2" on a kubus up
 
