@@ -224,7 +224,9 @@ int Http2::count_work(size_t bytes) {
 }
 
 int Http2::on_stream(int32_t id) {
-  if (going_away_) {
+  // Each of them may cost a read of the store, to check its token.
+  bool crowded = !connection_.is_authenticated() && streams_.size() >= kMaxAnonymousRequests;
+  if (going_away_ || crowded) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   }
@@ -306,7 +308,7 @@ void Http2::on_close(int32_t id) {
   stream.end(stream.end_sent);
 }
 
-// Counts memory of a request. Returns false if the stream was refused instead.
+// Counts memory of a request. Returns false if the stream was refused, or the connection dropped.
 bool Http2::hold(Http2Stream& stream, size_t bytes) {
   if (held_ + bytes > kMaxHeldBytes) {
     reset(stream, NGHTTP2_REFUSED_STREAM);
@@ -315,7 +317,7 @@ bool Http2::hold(Http2Stream& stream, size_t bytes) {
   stream.held += bytes;
   held_ += bytes;
   connection_.hold(held_);
-  return true;
+  return !connection_.is_gone();
 }
 
 void Http2::release(Http2Stream& stream) {
@@ -478,7 +480,10 @@ void Http2::gone() {
   std::vector<StreamPtr> all;
   all.reserve(streams_.size());
   for (const auto& [id, stream] : streams_) all.push_back(stream);
-  for (const StreamPtr& stream : all) stream->end(false);
+  for (const StreamPtr& stream : all) {
+    stream->incoming.reset();  // a waiting handler keeps the connection, but not these
+    stream->end(false);
+  }
 }
 
 }  // namespace

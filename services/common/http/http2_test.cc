@@ -322,6 +322,15 @@ TEST_F(Http2Test, AClientWithoutCredentialsGetsFewRequests) {
   EXPECT_EQ(requests, 400u);
 }
 
+TEST_F(Http2Test, AClientWithoutCredentialsGetsFewRequestsAtATime) {
+  start();
+  Http2Client stranger(server->port());
+  int32_t last = 0;
+  for (int i = 0; i < 300; ++i) last = stranger.start("/wait");
+  EXPECT_EQ(stranger.finish(last).error, NGHTTP2_REFUSED_STREAM);
+  EXPECT_EQ(requests, 100u);
+}
+
 TEST_F(Http2Test, AClientWithoutCredentialsGetsLittleWork) {
   start();
   auto rounds = [&](const std::function<void(Http2Client&)>& send) {
