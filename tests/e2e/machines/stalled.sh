@@ -47,7 +47,7 @@ kill -STOP "${frozen[@]}"
 on a "$bin/store-load" "$work/a/credentials/admin.json" fill "${WRITES:-60000}"
 eventually 20 6 closed_by nats-server
 eventually 20 2 closed_by nats-nodes
-kill -CONT "${frozen[1]}"
+kill -CONT "${frozen[1]}" 2>/dev/null || true # on a slow machine the supervisor has replaced it
 kill -KILL "${frozen[0]}"
 
 main=$(peak_mib nats-server) nodes=$(peak_mib nats-nodes)
