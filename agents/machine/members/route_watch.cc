@@ -15,6 +15,7 @@ constexpr size_t kOpenProbes = 8;
 // A machine that has answered is probed again in the next round: its server logs each probe.
 constexpr int kProbesPerRound = 30;
 constexpr auto kAfterRestart = std::chrono::seconds(2);
+constexpr auto kLinkWait = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -24,8 +25,13 @@ RouteWatch::RouteWatch(bus::Ports ports, const ClusterName& cluster, RouteWatchE
                                    [this](const bus::Message& m) { on_status(m); });
   // The clients of this machine's server for nodes don't notice a restart of its main server.
   states_ = ports_.bus.watch_state([this](bus::BusState state) {
-    if (state == bus::BusState::kConnected && std::exchange(was_connected_, true))
+    if (state != bus::BusState::kConnected || !std::exchange(was_connected_, true)) return;
+    missed_messages_ = true;
+    // Their requests are lost until that server has linked again.
+    link_timer_ = ports_.clock.after(kLinkWait, [this] {
+      ports_.bus.publish(bus::new_leader(subjects_), {});
       missed_messages_ = true;
+    });
   });
   await_leader(kLeaderSilence);
 }

@@ -52,7 +52,7 @@ class RouteWatch {
   std::map<std::string, bus::Instant> heard_;  // by member
   std::map<std::string, Target> targets_;      // machines that haven't answered a probe
   bool missed_messages_ = false, was_connected_ = false;
-  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Timer> timer_, link_timer_;
   std::unique_ptr<bus::Subscription> statuses_, states_;
 };
 
