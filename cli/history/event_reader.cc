@@ -5,12 +5,15 @@
 #include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/inquiry/points.h"
+#include "services/common/remote/frames.h"
 
 namespace kubus::cli {
 namespace {
 
 constexpr size_t kMaxWaiting = 10'000;
-constexpr std::chrono::milliseconds kRetryAfter{300}, kAskForHeadEvery{200};
+constexpr std::chrono::milliseconds kRetryAfter{300};
+// Until the gateway has reported a change, and then in case it is replaced by an earlier release.
+constexpr std::chrono::milliseconds kAskForHeadEvery{200}, kCheckHeadEvery{5000};
 
 }  // namespace
 
@@ -103,12 +106,24 @@ Status EventReader::read_page() {
   return {};
 }
 
-// A filtered lane has no subject to subscribe to.
+// A filtered lane has no subject, but the gateway reports its changes.
 Status EventReader::await_head() {
-  interrupted_ = !session_.run_for(kAskForHeadEvery);
+  bus::Ports ports = session_.host().ports();
+  if (!changes_) {
+    changes_ =
+        ports.bus.subscribe(bus::Pattern::given(std::string(remote::kChangesPrefix) + lane_.ns),
+                            [this](const bus::Message&) { changed_ = changes_reported_ = true; });
+  }
+  auto timer = ports.clock.after(changes_reported_ ? kCheckHeadEvery : kAskForHeadEvery,
+                                 [this] { changed_ = true; });
+  interrupted_ = !session_.run_until([this] { return changed_; });
+  changed_ = false;
   if (interrupted_) return {};
   auto range = inquiry::history_range(session_, lane_);
-  if (!range) return kit::is_temporary(range.error()) ? Status() : range.error();
+  if (!range) {
+    changes_reported_ = false;  // retries soon
+    return kit::is_temporary(range.error()) ? Status() : range.error();
+  }
   to_ = range->newest;
   return {};
 }

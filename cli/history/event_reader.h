@@ -40,9 +40,11 @@ class EventReader {
   bus::LaneId lane_;
   Revision position_, to_, dropped_;
   bool follow_, interrupted_ = false, behind_ = false, expired_ = false;
+  bool changed_ = false, changes_reported_ = false;  // for a filtered lane
   replay::LaneSource source_;
   std::deque<kit::EventView> waiting_;
   std::unique_ptr<kit::Feed> feed_;
+  std::unique_ptr<bus::Subscription> changes_;
 };
 
 }  // namespace kubus::cli

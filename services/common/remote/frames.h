@@ -28,7 +28,13 @@ enum class FrameType : uint8_t {
   kRefused,    // from the gateway: the lane has ended, with this message
   kUsage,   // to the gateway: {"node": …, "scope": …}; from it: statistics, or {"error": …}
   kStream,  // both ways: a frame of a byte stream (bytestream/frames.h)
+  kFollowFiltered,  // to the gateway: the namespace of a filtered lane, or "*"
+  kChanged,         // from the gateway: the filtered lane may have new events; also at the start
 };
+
+// With a filtered lane's namespace, the pattern that gets an empty message for each kChanged.
+// Gateways of earlier releases send none.
+constexpr std::string_view kChangesPrefix = "changes.";
 
 // As large as a message of the bus, with room for a longer id.
 constexpr size_t kMaxBodyBytes = (4 << 20) + (128 << 10);

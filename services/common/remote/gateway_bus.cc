@@ -151,6 +151,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
       case FrameType::kRefused:
         if (!subscribers_.contains(frame.number)) return;
         return fail(Error(Code::kForbidden, printable(as_text(frame.body.view()))));
+      case FrameType::kChanged:
       case FrameType::kUsage:
         return deliver(frame.number, "", frame.body);
       case FrameType::kStream:
@@ -216,6 +217,10 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void follow(uint32_t number, Subscriber* subscriber) {
+    if (std::string_view pattern = subscriber->pattern; pattern.starts_with(kChangesPrefix)) {
+      subscriber->follows = true;
+      return send(FrameType::kFollowFiltered, number, pattern.substr(kChangesPrefix.size()));
+    }
     subscriber->follows = up_ && lane_of_pattern(*subjects_, subscriber->pattern);
     if (subscriber->follows) send(FrameType::kFollow, number, subscriber->pattern);
   }

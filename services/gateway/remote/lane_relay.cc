@@ -1,8 +1,11 @@
 #include "services/gateway/remote/lane_relay.h"
 
+#include <charconv>
+
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
 #include "bus/kit/temporary.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::gateway {
 namespace {
@@ -37,7 +40,9 @@ void LaneRelay::read() {
   if (stalled_) return;
   changed_ = false;
   reading_ = true;
-  peer_.call(kit::events_after_request(lane_, position_),
+  wire::RequestT request = kit::events_after_request(lane_, position_);
+  request.operations[0]->without_objects = is_filtered();
+  peer_.call(std::move(request),
              [this, alive = std::weak_ptr(alive_)](const Result<kit::Answer>& answer) {
                if (!alive.expired()) on_answer(answer);
              });
@@ -58,8 +63,17 @@ void LaneRelay::on_answer(const Result<kit::Answer>& answer) {
     auto event = kit::EventView::from(answer->payload().part(view), peer_.ports.kinds);
     if (!event) return on_error(Error(Code::kInternal, "the store sent a malformed event"));
     position_ = event->revision();
-    peer_.send(remote::FrameType::kEvent, number_, as_text(view));
+    if (!is_filtered()) {
+      peer_.send(remote::FrameType::kEvent, number_, as_text(view));
+    } else if (i == 0) {
+      peer_.send(remote::FrameType::kChanged, number_, {});
+    }
   }
+  // A filtered lane advances over events that the user may not watch.
+  std::string_view token = text_of(outcome.continue_token());
+  uint64_t complete = 0;
+  std::from_chars(token.data(), token.data() + token.size(), complete);
+  position_ = std::max(position_, Revision(complete));
   if (position_ < Revision(outcome.head())) {
     changed_ = true;
   } else {
@@ -74,16 +88,29 @@ void LaneRelay::on_error(const Error& error) {
     changed_ = true;  // further events don't hasten the next attempt
     return read_after(kRetryDelay);
   }
-  events_.reset();
+  events_.clear();
   peer_.send(remote::FrameType::kRefused, number_, error.message);
+}
+
+void LaneRelay::subscribe() {
+  const bus::Subjects& subjects = peer_.client.subjects();
+  auto add = [this](const bus::Pattern& pattern) {
+    events_.push_back(
+        peer_.ports.bus.subscribe(pattern, [this](const bus::Message&) { on_change(); }));
+  };
+  if (!is_filtered() || lane_.ns == "*") return add(subjects.events_of(lane_));
+  std::string prefix = subjects.events_of({}).str();
+  prefix.pop_back();  // the wildcard
+  add(bus::Pattern::given(prefix.append("*.*.").append(bus::escape_token(lane_.ns)).append(".*")));
+  add(subjects.events_of({"", "namespaces", "", lane_.ns, ""}));
 }
 
 // Also after a compaction or a restore. The client's feed requests earlier events itself.
 void LaneRelay::begin_at(Revision revision) {
   position_ = revision;
-  events_ = peer_.ports.bus.subscribe(peer_.client.subjects().events_of(lane_),
-                                      [this](const bus::Message&) { on_change(); });
-  peer_.send(remote::FrameType::kFollowing, number_, {});
+  if (events_.empty()) subscribe();
+  peer_.send(is_filtered() ? remote::FrameType::kChanged : remote::FrameType::kFollowing, number_,
+             {});
   changed_ = true;  // perhaps before the subscription
   read_after(kReadDelay);
 }

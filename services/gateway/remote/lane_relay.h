@@ -1,8 +1,10 @@
 // Sends a remote CLI the events of one lane. Events on the bus only trigger reads: every event that
-// the client gets was read from the store on behalf of its user, at the client's pace.
+// the client gets was read from the store on behalf of its user, at the client's pace. For
+// a filtered lane it only reports that there are such events, and the client reads them.
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "services/gateway/remote/peer.h"
 
@@ -19,6 +21,8 @@ class LaneRelay {
  private:
   static constexpr Revision kUnknown{UINT64_MAX};
 
+  bool is_filtered() const { return lane_.resource.empty() && !lane_.ns.empty(); }
+  void subscribe();
   void on_change();
   void read();
   void read_after(bus::Duration delay);
@@ -31,7 +35,7 @@ class LaneRelay {
   bus::LaneId lane_;
   Revision position_ = kUnknown;
   bool changed_ = false, reading_ = false, stalled_ = false;
-  std::unique_ptr<bus::Subscription> events_;
+  std::vector<std::unique_ptr<bus::Subscription>> events_;
   std::unique_ptr<bus::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

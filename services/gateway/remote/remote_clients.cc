@@ -64,7 +64,10 @@ class RemoteClients::Connection {
       case remote::FrameType::kRequest:
         return requests_.relay(frame.body.view());
       case remote::FrameType::kFollow:
-        return follow(frame.number, text);
+        return follow(frame.number, remote::lane_of_pattern(peer_.client.subjects(), text));
+      case remote::FrameType::kFollowFiltered:
+        return !text.empty() && text.size() <= remote::kMaxNameBytes &&
+               follow(frame.number, bus::LaneId{"", "", std::string(text), "", ""});
       case remote::FrameType::kUnfollow:
         lanes_.erase(frame.number);
         return true;
@@ -78,9 +81,8 @@ class RemoteClients::Connection {
     }
   }
 
-  bool follow(uint32_t number, std::string_view pattern) {
+  bool follow(uint32_t number, std::optional<bus::LaneId> lane) {
     constexpr size_t kMaxLanes = 64;
-    auto lane = remote::lane_of_pattern(peer_.client.subjects(), pattern);
     if (!lane) return false;
     if (lanes_.size() < kMaxLanes)
       return lanes_.try_emplace(number, peer_, number, *std::move(lane)).second;

@@ -196,6 +196,26 @@ TEST_F(RemoteTest, AClientChoosesNeitherIdentityNorSourceNorFence) {
   EXPECT_TRUE(c.store.find(key("configmaps", "shop", "a")));
 }
 
+TEST_F(RemoteTest, ReportsTheChangesOfAFilteredLane) {
+  int reports = 0;
+  auto changes =
+      ann.bus.subscribe(bus::Pattern::given(std::string(remote::kChangesPrefix) + "shop"),
+                        [&](const bus::Message&) { ++reports; });
+  c.world.run_for(1s);
+  EXPECT_EQ(reports, 1);
+  size_t requests = c.store.requests();
+  c.world.run_for(1s);
+  EXPECT_EQ(c.store.requests(), requests);
+  put("shop");
+  c.world.run_for(50ms);
+  EXPECT_EQ(reports, 2);
+
+  forbid_all();
+  c.world.run_for(6s);
+  EXPECT_EQ(reports, 2);
+  EXPECT_FALSE(ann.failure);
+}
+
 TEST_F(RemoteTest, UsersDontShareRequestIds) {
   Laptop bob(this, "bob");
   wire::RequestT first = create("a"), second = create("b");
