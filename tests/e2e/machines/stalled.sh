@@ -13,6 +13,7 @@ mkdir "$cgroup" 2>/dev/null && echo $((2 << 30)) >"$cgroup/memory.limit_in_bytes
 frozen=()
 end() {
   kill -CONT "${frozen[@]}" 2>/dev/null
+  kill "${frozen[@]:0:1}" 2>/dev/null
   processes_of user | xargs -r kill
   [[ -z $cgroup ]] || { on a kubus down --force >/dev/null; rmdir "$cgroup"; }
 }
