@@ -70,19 +70,19 @@ void Route::follow() {
 }
 
 void Route::on_event(const kit::EventView& event) {
-  if (!options_.filter.matches(event)) {
+  std::optional<std::string> encoded;
+  if (options_.filter.matches(event) && (!options_.wanted || options_.wanted(event)))
+    encoded = sink_->encode(event, options_.source);
+  if (!encoded) {
     ++stats_.passed_over;
     seen_ = event.revision();
     return keep_later();
   }
-  std::string encoded = cloudevents::encode(event, options_.source);
-  if (encoded.size() > sink_->most_event_bytes())
-    encoded = cloudevents::encode(event, options_.source, cloudevents::Content::kEnvelope);
   if (queue_.empty()) delivered_ = seen_;
   seen_ = event.revision();
   fresh_ = false;
   push(std::make_shared<const Item>(
-      Item{event.revision(), object_of(event.event()), std::move(encoded)}));
+      Item{event.revision(), object_of(event.event()), *std::move(encoded)}));
   if (full()) {
     ++stats_.pauses;
     paused_ = true;
@@ -188,6 +188,7 @@ void Route::on_delivered(size_t offered, const Delivery& delivery) {
     fail(delivery);
   } else {
     attempts_ = 0;
+    if (delivery.not_before) pump_after(*delivery.not_before);
     if (!trouble_.empty()) {
       auto away = (ports_.clock.now() - trouble_since_) / seconds(1);
       ports_.log.info("route " + options_.name + ": " + sink_->target() + " takes events again, " +
@@ -214,6 +215,10 @@ void Route::fail(const Delivery& delivery) {
       std::min(kFirstRetry * (1 << std::min(attempts_++, kMostDoublings)), options_.slowest_retry);
   delay += bus::Duration(ports_.random.below(static_cast<uint64_t>(delay.count() / 4 + 1)));
   if (delivery.not_before) delay = std::max(delay, std::min(*delivery.not_before, kMostPatience));
+  pump_after(delay);
+}
+
+void Route::pump_after(bus::Duration delay) {
   retry_ = ports_.clock.after(delay, [this] {
     retry_.reset();
     pump();

@@ -28,6 +28,8 @@ struct RouteOptions {
   size_t most_waiting = 4096;
   size_t most_waiting_bytes = 16 << 20;
   bus::Duration slowest_retry = std::chrono::seconds(30);
+  // A further condition for events that match `filter`. Not set: all of them.
+  std::function<bool(const kit::EventView&)> wanted = {};
 };
 
 struct RouteStats {
@@ -68,6 +70,7 @@ class Route {
   void push(std::shared_ptr<const Item> item);
   bool full() const;
   void pump();
+  void pump_after(bus::Duration delay);
   void fail(const Delivery& delivery);
   void keep();
   void keep_later();

@@ -7,10 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "bus/kit/feed.h"
 #include "bus/ports/clock.h"
 #include "bus/subjects.h"
 #include "schemas/lib/base/ids.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
 
@@ -18,7 +20,7 @@ namespace kubus::bridge {
 struct Item {
   Revision revision;
   bus::LaneId object;  // no resource: what the bridge itself has to say
-  std::string text;    // a CloudEvent, one line
+  std::string text;    // from Sink::encode; a CloudEvent if there is no resource
 };
 using Items = std::vector<std::shared_ptr<const Item>>;
 
@@ -26,7 +28,7 @@ using Items = std::vector<std::shared_ptr<const Item>>;
 struct Delivery {
   size_t taken = 0;  // the first so many are the target's now; more than that may be
   Status problem;    // why not all
-  std::optional<bus::Duration> not_before;  // the target asks for that much patience
+  std::optional<bus::Duration> not_before;  // the pause before the next delivery
 };
 
 class Sink {
@@ -34,6 +36,13 @@ class Sink {
   using Done = std::function<void(Delivery)>;
 
   virtual ~Sink() = default;  // a delivery under way ends without its callback
+  // Returns the text of the event's Item; nullopt if the target gets no message for it.
+  virtual std::optional<std::string> encode(const kit::EventView& event,
+                                            std::string_view source) const {
+    std::string text = cloudevents::encode(event, source);
+    if (text.size() <= most_event_bytes()) return text;
+    return cloudevents::encode(event, source, cloudevents::Content::kEnvelope);
+  }
   // Brings them to the target, in order. One delivery at a time; `done` is called once, never
   // before this has returned.
   virtual void deliver(Items items, Done done) = 0;
