@@ -2,13 +2,11 @@
 
 #include <charconv>
 
-#include "services/common/http/download.h"
 #include "services/common/os/files.h"
 
 namespace kubus::bridge {
 namespace {
 
-constexpr size_t kMostAnswerBytes = 64 << 10;
 constexpr size_t kShownBytes = 200;
 
 Result<std::string> read_token(const std::string& path) {
@@ -23,13 +21,10 @@ Result<std::string> read_token(const std::string& path) {
   return text;
 }
 
-std::string host_header(const Url& url) {
-  std::string host = url.host.find(':') == url.host.npos ? url.host : "[" + url.host + "]";
-  return url.port == (url.tls ? "443" : "80") ? host : host + ":" + url.port;
-}
+}  // namespace
 
 Result<http::ClientRequest> request_of(HttpPost post) {
-  http::Headers headers{{"Host", host_header(post.url)}, {"User-Agent", "kubus-bridge"}};
+  http::Headers headers{{"Host", targets::authority_of(post.url)}, {"User-Agent", "kubus-bridge"}};
   headers.insert(headers.end(), post.headers.begin(), post.headers.end());
   if (!post.token_file.empty()) {
     auto token = read_token(post.token_file);
@@ -54,6 +49,8 @@ Result<HttpAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duratio
   if (parsed.ec == std::errc() && seconds >= 0) answer.retry_after_seconds = seconds;
   return answer;
 }
+
+namespace {
 
 class WebhookClient final : public HttpClient {
  public:

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "services/bridge/http/http_client.h"
+#include "services/common/http/download.h"
 
 namespace boost::asio {
 class io_context;
@@ -18,5 +19,10 @@ struct TlsOptions {
 // Errors: files that cannot be read.
 Result<std::unique_ptr<HttpClient>> make_http_client(boost::asio::io_context& loop,
                                                      const TlsOptions& options);
+
+// Convert to and from the types of the common client.
+inline constexpr size_t kMostAnswerBytes = 64 << 10;
+Result<http::ClientRequest> request_of(HttpPost post);
+Result<HttpAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duration timeout);
 
 }  // namespace kubus::bridge

@@ -10,16 +10,12 @@
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/targets/url.h"
 
 namespace kubus::bridge {
 
-struct Url {
-  bool tls = false;
-  std::string host, port, target;
-};
-// "http://host[:port][/path][?query]" or https. kBadRequest says what is wrong; user names and
-// fragments are.
-Result<Url> parse_url(const std::string& text);
+using targets::parse_url;
+using targets::Url;
 
 struct HttpPost {
   Url url;

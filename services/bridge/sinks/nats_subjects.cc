@@ -13,7 +13,8 @@ NatsSubjects::NatsSubjects(bus::Ports ports, const bus::Subjects& subjects, Nats
       subjects_(subjects),
       options_(std::move(options)),
       life_(ports.random.suffix(12)) {
-  bus::Subject marker = subjects_.cloudevent_marker(options_.root, options_.route);
+  if (options_.marker_root.empty()) options_.marker_root = options_.root;
+  bus::Subject marker = subjects_.cloudevent_marker(options_.marker_root, options_.route);
   markers_ = ports_.bus.subscribe(bus::Pattern::given(marker.str()),
                                   [this](bus::Message m) { on_marker(m); });
 }
@@ -51,7 +52,7 @@ bool NatsSubjects::send(const Items& items) {
     if (!ports_.bus.publish(subject, as_bytes(item->text))) return false;
   }
   std::string marker = life_ + " " + std::to_string(deliveries_);
-  return ports_.bus.publish(subjects_.cloudevent_marker(options_.root, options_.route),
+  return ports_.bus.publish(subjects_.cloudevent_marker(options_.marker_root, options_.route),
                             as_bytes(marker));
 }
 

@@ -12,7 +12,8 @@ namespace kubus::bridge {
 
 struct NatsOptions {
   std::string route;
-  std::string root;  // "" : the cluster's own
+  std::string root;              // "" : the cluster's own
+  std::string marker_root = {};  // "" : the same
 };
 
 class NatsSubjects : public Sink {

@@ -87,7 +87,10 @@ struct Downloader::Impl {
     SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
     if (options.authority == Authority::kSystem && fresh.set_default_verify_paths(code))
       return failed("the system's authorities");
-    if (options.authority == Authority::kGiven && !options.trusts &&
+    if (!options.ca_pem.empty() &&
+        fresh.add_certificate_authority(asio::buffer(options.ca_pem), code))
+      return failed("the certificate of the authority");
+    if (options.authority == Authority::kGiven && !options.trusts && options.ca_pem.empty() &&
         fresh.load_verify_file(options.ca_file, code))
       return failed(options.ca_file);
     if (!options.certificate_file.empty()) {
@@ -160,12 +163,17 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
   beast::tcp_stream& socket() { return connection_->stream.next_layer(); }
   std::string server() const {
-    return request_.host + ":" + request_.port + (request_.tls ? "s" : "");
+    return request_.host + ":" + request_.port + (request_.tls ? "s " : " ") + request_.via_host;
   }
   void limit_silence() {
     if (!request_.timeout) socket().expires_after(options_.max_silence);
   }
+  Status permits(const tcp::endpoint& endpoint) const {
+    return options_.permits ? options_.permits(endpoint.address().to_string()) : Status();
+  }
+  void refuse(const Error& error);
   void connect();
+  void connect_to(std::vector<tcp::endpoint> endpoints);
   void shake_hands();
   void send();
   void read_header();
@@ -189,12 +197,15 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   bool reused_ = false, paused_ = false, waiting_ = false;
 };
 
+// Ends with the error, from the loop.
+void Transfer::refuse(const Error& error) {
+  asio::post(owner_->loop, [self = shared_from_this(), error] {
+    if (self->handlers_.end) self->finish(error);
+  });
+}
+
 void Transfer::start(Result<ClientRequest> request) {
-  if (!request) {
-    return asio::post(owner_->loop, [self = shared_from_this(), error = request.error()] {
-      if (self->handlers_.end) self->finish(error);
-    });
-  }
+  if (!request) return refuse(request.error());
   request_ = *std::move(request);
   message_ = {beast::http::verb::get, request_.target, kHttp11, std::move(request_.body)};
   for (const auto& [name, value] : request_.headers) message_.set(name, value);
@@ -209,33 +220,43 @@ void Transfer::start(Result<ClientRequest> request) {
     });
   }
   connection_ = std::exchange(owner_->idle, nullptr);
-  reused_ = connection_ && connection_->server == server();
+  error_code closed;
+  reused_ = connection_ && connection_->server == server() &&
+            permits(socket().socket().remote_endpoint(closed)).ok();
   reused_ ? send() : connect();
 }
 
 void Transfer::connect() {
   reused_ = false;
   connection_ = std::make_shared<ClientConnection>(owner_->loop, owner_->current_tls(), server());
-  auto connect_to = [this](const auto& endpoints) {
-    limit_silence();
-    socket().async_connect(endpoints, then(options_.steps.connect, &Transfer::shake_hands));
-  };
   error_code is_name;
-  auto address = asio::ip::make_address(request_.host, is_name);
-  if (!is_name)  // the resolver would start a thread
-    return connect_to(tcp::endpoint(
-        address, static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10))));
-  if (options_.authority != Authority::kAny)
+  asio::ip::make_address(request_.host, is_name);
+  if (is_name && options_.authority != Authority::kAny)
     SSL_set_tlsext_host_name(connection_->stream.native_handle(), request_.host.c_str());
-  resolver_.async_resolve(request_.host, request_.port,
-                          [self = shared_from_this(), connect_to](
-                              error_code code, const tcp::resolver::results_type& found) {
-                            if (!self->handlers_.end) return;
-                            if (code)
-                              return self->fail(
-                                  self->options_.steps.resolve + " " + self->request_.host, code);
-                            connect_to(found);
-                          });
+  const std::string& host = request_.via_host.empty() ? request_.host : request_.via_host;
+  auto address = asio::ip::make_address(host, is_name);
+  if (!is_name)  // the resolver would start a thread
+    return connect_to({tcp::endpoint(
+        address, static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10)))});
+  resolver_.async_resolve(
+      host, request_.port,
+      [self = shared_from_this(), host](error_code code, const tcp::resolver::results_type& found) {
+        if (!self->handlers_.end) return;
+        if (code) return self->fail(self->options_.steps.resolve + " " + host, code);
+        self->connect_to({found.begin(), found.end()});
+      });
+}
+
+void Transfer::connect_to(std::vector<tcp::endpoint> endpoints) {
+  Status refusal;
+  std::erase_if(endpoints, [&](const tcp::endpoint& endpoint) {
+    Status s = permits(endpoint);
+    if (!s) refusal = s;
+    return !s;
+  });
+  if (endpoints.empty() && !refusal) return refuse(refusal.error());
+  limit_silence();
+  socket().async_connect(endpoints, then(options_.steps.connect, &Transfer::shake_hands));
 }
 
 void Transfer::shake_hands() {

@@ -30,6 +30,10 @@ struct DownloadOptions {
     std::string resolve = "resolving", connect = "connecting", send = "sending",
                 wait = "waiting for the answer";
   } steps = {};
+  std::string ca_pem = {};  // instead of ca_file
+  // Decides before each request about the IP address that it would be sent to. Of a name's
+  // addresses, only permitted ones are tried. Not set: all are permitted.
+  std::function<Status(const std::string& address)> permits = {};
 };
 
 struct ClientRequest {
@@ -40,6 +44,7 @@ struct ClientRequest {
   std::string body = {};
   // For the entire request, instead of max_silence. Then the error is kTimeout.
   std::optional<std::chrono::nanoseconds> timeout = {};
+  std::string via_host = {};  // connects there; the certificate must still name `host`
 };
 
 struct ClientAnswer {

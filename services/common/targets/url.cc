@@ -1,8 +1,10 @@
+#include "services/common/targets/url.h"
+
+#include <fmt/format.h>
+
 #include <algorithm>
 
-#include "services/bridge/http/http_client.h"
-
-namespace kubus::bridge {
+namespace kubus::targets {
 namespace {
 
 bool all_digits(std::string_view s) {
@@ -29,6 +31,7 @@ bool split_authority(std::string_view authority, Url* url) {
   if (rest.empty()) return !url->host.empty();
   if (rest.front() != ':' || !all_digits(rest.substr(1)) || rest.size() > 6) return false;
   url->port = rest.substr(1);
+  if (std::stoi(url->port) > UINT16_MAX) return false;
   return !url->host.empty();
 }
 
@@ -53,7 +56,7 @@ Result<Url> parse_url(const std::string& text) {
   size_t slash = rest.find_first_of("/?");
   std::string_view authority = rest.substr(0, slash);
   if (authority.find('@') != authority.npos)
-    return bad("names a user; give a header or a tokenFile instead");
+    return bad("names a user; put credentials into a header, a tokenFile or a Secret");
   url.port = url.tls ? "443" : "80";
   if (!split_authority(authority, &url)) return bad("names no host and port");
   url.target = slash == rest.npos ? "/" : std::string(rest.substr(slash));
@@ -61,4 +64,13 @@ Result<Url> parse_url(const std::string& text) {
   return url;
 }
 
-}  // namespace kubus::bridge
+std::string authority_of(const Url& url) {
+  std::string host = url.host.find(':') == url.host.npos ? url.host : fmt::format("[{}]", url.host);
+  return url.port == (url.tls ? "443" : "80") ? host : fmt::format("{}:{}", host, url.port);
+}
+
+std::string origin_of(const Url& url) {
+  return fmt::format("{}://{}", url.tls ? "https" : "http", authority_of(url));
+}
+
+}  // namespace kubus::targets

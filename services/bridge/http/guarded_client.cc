@@ -1,0 +1,100 @@
+#include "services/bridge/http/guarded_client.h"
+
+#include <fmt/format.h>
+
+#include "schemas/lib/base/strings.h"
+#include "services/bridge/http/beast_client.h"
+#include "services/common/http/download.h"
+
+namespace kubus::bridge {
+namespace {
+
+constexpr int kMaxRedirects = 5;
+
+bool repeats_request(int status) {
+  return status == 301 || status == 302 || status == 307 || status == 308;
+}
+
+// Errors don't show `location`, which can contain credentials.
+Status redirect(std::string location, HttpPost* request) {
+  const Url& from = request->url;
+  location.resize(std::min(location.find('#'), location.size()));
+  if (location.starts_with("//")) {
+    location.insert(0, from.tls ? "https:" : "http:");
+  } else if (location.starts_with('/')) {
+    location.insert(0, targets::origin_of(from));
+  }
+  auto to = parse_url(location);
+  if (!to) return Error(Code::kUnavailable, "the target redirects to an invalid or relative URL");
+  if (from.tls && !to->tls)
+    return Error(Code::kForbidden, "the target redirects from https to http");
+  // Any other header can be a credential.
+  bool upgraded = to->tls && to->host == from.host && from.port == "80" && to->port == "443";
+  if (!upgraded && targets::origin_of(*to) != targets::origin_of(from)) {
+    std::erase_if(request->headers, [](const auto& header) {
+      return header.first != "Content-Type" && !header.first.starts_with("webhook-");
+    });
+  }
+  request->url = *to;
+  return {};
+}
+
+class GuardedClient final : public HttpClient {
+ public:
+  GuardedClient(const Network& network, std::unique_ptr<http::Downloader> client)
+      : network_(network), client_(std::move(client)) {}
+
+  void post(HttpPost request, Done done) override { send(std::move(request), 0, std::move(done)); }
+
+ private:
+  Result<http::ClientRequest> request_for(const HttpPost& post) const {
+    auto endpoint = network_.find_service({post.url.host, post.url.port}, turn_);
+    if (!endpoint) return endpoint.error();
+    auto request = request_of(post);
+    if (request && *endpoint) {
+      request->via_host = (*endpoint)->host;
+      request->port = (*endpoint)->port;
+    }
+    return request;
+  }
+
+  void send(HttpPost post, int redirects, Done done) {
+    auto request = request_for(post);
+    auto then = [this, post = std::move(post), redirects,
+                 done = std::move(done)](const Result<http::ClientAnswer>& got) mutable {
+      if (!got || got->status / 100 == 5) ++turn_;
+      if (!got && redirects > 0)
+        return done(
+            Error(got.error().code, fmt::format("after a redirect: {}", got.error().message)));
+      if (!got || !repeats_request(got->status)) return done(answer_of(got, post.timeout));
+      if (redirects == kMaxRedirects)
+        return done(Error(Code::kUnavailable, "the target redirects too often"));
+      if (Status s = redirect(got->header("location"), &post); !s) return done(s.error());
+      send(std::move(post), redirects + 1, std::move(done));
+    };
+    client_->fetch(std::move(request), kMostAnswerBytes, std::move(then));
+  }
+
+  const Network& network_;
+  size_t turn_ = 0;  // after a failure, the next endpoint of a Service is tried
+  std::unique_ptr<http::Downloader> client_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
+                                                        const Network& network,
+                                                        const std::string& ca_pem) {
+  using Authority = http::DownloadOptions::Authority;
+  http::DownloadOptions options;
+  options.authority = ca_pem.empty() ? Authority::kSystem : Authority::kGiven;
+  options.rereads_files = false;
+  options.keeps_connection = true;
+  options.ca_pem = ca_pem;
+  options.permits = [&network](const std::string& address) { return network.permits(address); };
+  auto client = http::Downloader::create(loop, std::move(options));
+  if (!client) return Error(Code::kInvalid, client.error().message);
+  return std::unique_ptr<HttpClient>(std::make_unique<GuardedClient>(network, *std::move(client)));
+}
+
+}  // namespace kubus::bridge

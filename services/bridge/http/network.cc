@@ -1,0 +1,264 @@
+#include "services/bridge/http/network.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/interface/interfaces.h"
+#include "services/common/os/files.h"
+
+namespace kubus::bridge {
+namespace {
+
+namespace json = boost::json;
+
+bool is_in(const std::vector<ip::Range>& ranges, const ip::Address& address) {
+  return std::ranges::any_of(ranges, [&](const ip::Range& r) { return r.contains(address); });
+}
+
+std::vector<ip::Range> known_ranges(std::string_view text) {
+  return ip::parse_range_list(text).value_or(std::vector<ip::Range>());
+}
+
+// Returns the IPv4 address in a mapped, compatible, translated, NAT64 or 6to4 address, otherwise
+// the address itself.
+ip::Address unmapped(const ip::Address& address) {
+  static const auto kAtEnd = known_ranges("::/96,64:ff9b::/96,64:ff9b:1::/48");
+  static const auto k6to4 = known_ranges("2002::/16");
+  constexpr ip::Number kIpv4Bits = 0xFFFF'FFFF, kMapped = 0xFFFF, kTranslated = 0xFFFF'0000;
+  if (address.family == ip::Family::kV4 || address.number <= 1) return address;
+  ip::Number head = address.number >> 32;
+  if (head == kMapped || head == kTranslated || is_in(kAtEnd, address))
+    return {ip::Family::kV4, address.number & kIpv4Bits};
+  if (is_in(k6to4, address)) return {ip::Family::kV4, (address.number >> 80) & kIpv4Bits};
+  return address;
+}
+
+void add_address(const json::value& text, std::vector<ip::Address>* out) {
+  auto address = text.is_string() ? ip::parse_address(text.get_string()) : std::nullopt;
+  if (address) out->push_back(unmapped(*address));
+}
+
+std::vector<ip::Address> node_addresses(const json::value& node) {
+  std::vector<ip::Address> out;
+  for (const json::value& entry : array_in(object_in(node, "status"), "addresses"))
+    add_address(value_in(entry, "address"), &out);
+  // A node has the first addresses of its Pods' range, on its bridge and its tunnel.
+  for (const json::value& cidr : array_in(object_in(node, "spec"), "podCIDRs")) {
+    if (auto range = cidr.is_string() ? ip::parse_range(cidr.get_string()) : std::nullopt)
+      out.insert(out.end(), {range->first, range->first + 1});
+  }
+  return out;
+}
+
+Error refused_address(const std::string& what, const ip::Address& address) {
+  return {Code::kForbidden, fmt::format("{}; an administrator can allow it with `kubus up "
+                                        "--allow-subscription-addresses {}/{}`",
+                                        what, ip::text_of(address), ip::bits_of(address.family))};
+}
+
+Error network_unknown() {
+  return {Code::kUnavailable, "the addresses of the cluster's machines aren't known yet"};
+}
+
+// The addresses of this machine and of the control plane's others, up to a second old.
+class LocalAddresses {
+ public:
+  LocalAddresses(bus::Clock& clock, std::string machines_file)
+      : clock_(&clock), machines_file_(std::move(machines_file)) {}
+
+  std::vector<ip::Address> operator()() {
+    if (read_at_ && clock_->now() - *read_at_ < std::chrono::seconds(1)) return addresses_;
+    read_at_ = clock_->now();
+    addresses_.clear();
+    for (const agents::InterfaceAddress& each : agents::interface_addresses())
+      addresses_.push_back(each.address);
+    boost::system::error_code absent;
+    json::value list = json::parse(read_or_empty(machines_file_), absent);
+    for (const json::value& machine : array_in(list, "machines"))
+      add_address(value_in(machine, "address"), &addresses_);
+    return addresses_;
+  }
+
+ private:
+  bus::Clock* clock_;
+  std::string machines_file_;
+  std::optional<bus::Instant> read_at_;
+  std::vector<ip::Address> addresses_;
+};
+
+}  // namespace
+
+Network::Network(std::vector<ip::Range> allowed, std::function<std::vector<ip::Address>()> local)
+    : allowed_(std::move(allowed)), local_(std::move(local)) {}
+
+std::vector<Network::Port> Network::ports_of(const json::value& owner) {
+  std::vector<Port> out;
+  for (const json::value& port : array_in(owner, "ports")) {
+    std::string_view protocol = text_in(port, "protocol");
+    if (protocol.empty() || protocol == "TCP")
+      out.push_back({string_in(port, "name"), number_in(port, "port")});
+  }
+  return out;
+}
+
+Network::Service Network::service_of(const json::value& object) {
+  const json::value& spec = value_in(object, "spec");
+  Service out{
+      {}, ports_of(spec), string_in(spec, "externalName"), text_in(spec, "clusterIP") == "None"};
+  for (const char* list : {"clusterIPs", "externalIPs"}) {
+    for (const json::value& text : array_in(spec, list)) add_address(text, &out.addresses);
+  }
+  const json::object& balancer = object_in(object_in(object, "status"), "loadBalancer");
+  for (const json::value& ingress : array_in(balancer, "ingress"))
+    add_address(value_in(ingress, "ip"), &out.addresses);
+  return out;
+}
+
+Network::Slice Network::slice_of(const json::value& object) {
+  const json::object& labels = object_in(object_in(object, "metadata"), "labels");
+  Slice out{string_in(labels, "kubernetes.io/service-name"), ports_of(object), {}};
+  for (const json::value& endpoint : array_in(object, "endpoints")) {
+    std::vector<ip::Address> addresses;
+    for (const json::value& text : array_in(endpoint, "addresses")) add_address(text, &addresses);
+    for (const ip::Address& address : addresses) {
+      out.backends.push_back({address, string_in(endpoint, "hostname"),
+                              flag_in(object_in(endpoint, "conditions"), "ready", true)});
+    }
+  }
+  return out;
+}
+
+void Network::set(std::string_view resource, const std::string& ns, const std::string& name,
+                  const json::value& object) {
+  auto update = [&](auto& map, const auto& key, auto parse) {
+    if (object.is_null())
+      map.erase(key);
+    else
+      map[key] = parse(object);
+  };
+  if (resource == "nodes") update(nodes_, name, node_addresses);
+  if (resource == "services") update(services_, Key(ns, name), service_of);
+  if (resource == "endpointslices") update(slices_, Key(ns, name), slice_of);
+}
+
+std::vector<const Network::Slice*> Network::slices_of(const Key& service) const {
+  std::vector<const Slice*> out;
+  for (auto at = slices_.lower_bound({service.first, ""});
+       at != slices_.end() && at->first.first == service.first; ++at) {
+    if (at->second.service == service.second) out.push_back(&at->second);
+  }
+  return out;
+}
+
+bool Network::is_machine(const ip::Address& address) const {
+  auto has = [&](const std::vector<ip::Address>& all) {
+    return std::ranges::count(all, address) > 0;
+  };
+  if (std::ranges::any_of(nodes_, has, &decltype(nodes_)::value_type::second)) return true;
+  // The API's endpoint can be an address that the machines of the control plane share.
+  for (const Slice* slice : slices_of({"default", "kubernetes"})) {
+    if (std::ranges::count(slice->backends, address, &Backend::address) > 0) return true;
+  }
+  return local_ && has(local_());
+}
+
+std::string_view Network::objection(const ip::Address& address) const {
+  static const auto kLoopback = known_ranges("127.0.0.0/8,::1/128");
+  // With the IPv6 address of Amazon's metadata service, which isn't link-local as elsewhere.
+  static const auto kLinkLocal = known_ranges("169.254.0.0/16,fe80::/10,fd00:ec2::254/128");
+  static const auto kNoHost = known_ranges("0.0.0.0/8,::/128,224.0.0.0/3,ff00::/8");
+  if (is_in(allowed_, address)) return "";
+  if (is_in(kLoopback, address)) return "a loopback address";
+  if (is_in(kLinkLocal, address)) return "a link-local address";
+  if (is_in(kNoHost, address)) return "an unspecified or multicast address";
+  return is_machine(address) ? "an address of one of the cluster's machines" : "";
+}
+
+Status Network::permits(const std::string& address) const {
+  if (!complete_) return network_unknown();
+  auto parsed = ip::parse_address(address.substr(0, address.find('%')));
+  if (!parsed) return Error(Code::kForbidden, fmt::format("{} isn't an IP address", address));
+  ip::Address dialled = unmapped(*parsed);
+  if (is_in(allowed_, dialled)) return {};
+  if (std::string_view why = objection(dialled); !why.empty())
+    return refused_address(fmt::format("{} is {}", address, why), dialled);
+  // The kernel forwards connections to a Service's address.
+  for (const auto& [key, service] : services_) {
+    if (std::ranges::count(service.addresses, dialled) == 0) continue;
+    for (const Slice* slice : slices_of(key)) {
+      for (const Backend& backend : slice->backends) {
+        if (std::string_view why = objection(backend.address); !why.empty())
+          return refused_address(fmt::format("{} is a Service that leads to {}", address, why),
+                                 dialled);
+      }
+    }
+  }
+  return {};
+}
+
+Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& named,
+                                                               size_t turn) const {
+  using Found = std::optional<Endpoint>;
+  std::vector<std::string> labels = split(to_lower(named.host), '.');
+  if (labels.size() > 2 && labels.back() == "local" && labels[labels.size() - 2] == "cluster")
+    labels.resize(labels.size() - 2);
+  if (labels.size() < 3 || labels.size() > 4 || labels.back() != "svc") return Found();
+  if (!complete_) return network_unknown();
+  Key key(labels[labels.size() - 2], labels[labels.size() - 3]);
+  auto missing = [&](const std::string& what) {
+    return Error(Code::kUnavailable,
+                 fmt::format("the Service {} in the namespace {} {}", key.second, key.first, what));
+  };
+  auto found = services_.find(key);
+  if (found == services_.end()) return missing("doesn't exist");
+  const Service& service = found->second;
+  if (!service.external_name.empty()) return Found({service.external_name, named.port});
+  auto port = std::ranges::find_if(
+      service.ports, [&](const Port& p) { return std::to_string(p.number) == named.port; });
+  if (port == service.ports.end() && !service.headless)
+    return missing(fmt::format("has no port {}", named.port));
+  std::vector<Endpoint> ready;
+  for (const Slice* slice : slices_of(key)) {
+    std::string number = named.port;  // the name of a headless Service stands for its Pods
+    if (!service.headless) {
+      auto target = std::ranges::find(slice->ports, port->name, &Port::name);
+      if (target == slice->ports.end()) continue;
+      number = std::to_string(target->number);
+    }
+    for (const Backend& backend : slice->backends) {
+      if (backend.ready && (labels.size() == 3 || backend.hostname == labels[0]))
+        ready.push_back({ip::text_of(backend.address), number});
+    }
+  }
+  if (ready.empty()) return missing("has no ready endpoint");
+  return Found(ready[turn % ready.size()]);
+}
+
+ClusterNetwork::ClusterNetwork(bus::Ports ports, kit::Client& client,
+                               std::vector<ip::Range> allowed, std::string machines_file)
+    : network_(std::move(allowed), LocalAddresses(ports.clock, std::move(machines_file))) {
+  for (const schema::KindInfo* kind :
+       {&schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "services"),
+        &schema::builtin_kind("discovery.k8s.io", "endpointslices")}) {
+    kit::Informer& informer = *informers_.emplace_back(
+        std::make_unique<kit::Informer>(ports, client, kit::InformerOptions{.kind = kind}));
+    informer.on_change([this, kind](const kit::Informer::Change& change) {
+      const Object& object = change.now ? change.now : change.before;
+      network_.set(kind->resource, std::string(object.ns()), std::string(object.name()),
+                   change.now ? codec::to_value(*kind, object.bytes()) : json::value());
+    });
+    informer.on_synced([this] {
+      if (std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
+        network_.set_complete();
+    });
+  }
+  for (const auto& informer : informers_) informer->start();
+}
+
+}  // namespace kubus::bridge

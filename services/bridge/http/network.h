@@ -1,0 +1,95 @@
+// Decides to which addresses Subscriptions may connect, and finds the endpoints of Services.
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "bus/kit/informer.h"
+#include "schemas/lib/base/ip.h"
+
+namespace kubus::bridge {
+
+// What the decisions are based on. Pure.
+class Network {
+ public:
+  struct Endpoint {
+    std::string host, port;
+  };
+
+  // `allowed`: the administrator's exceptions. `local` returns the addresses of machines
+  // that are known without the API.
+  explicit Network(std::vector<ip::Range> allowed,
+                   std::function<std::vector<ip::Address>()> local = {});
+
+  // Records a Node, Service or EndpointSlice, by its resource. A null `object` removes it.
+  void set(std::string_view resource, const std::string& ns, const std::string& name,
+           const boost::json::value& object);
+  // Until then, everything is refused with kUnavailable.
+  void set_complete() { complete_ = true; }
+
+  // Returns kForbidden for loopback, link-local, unspecified and multicast addresses, for those of
+  // the cluster's machines, and for those of Services that lead to one of these, unless allowed.
+  Status permits(const std::string& address) const;
+  // Returns a ready endpoint for "[HOSTNAME.]NAME.NAMESPACE.svc[.cluster.local]", and nullopt for
+  // other hosts. `turn` selects among several. Returns kUnavailable if there is none.
+  Result<std::optional<Endpoint>> find_service(const Endpoint& named, size_t turn) const;
+
+ private:
+  using Key = std::pair<std::string, std::string>;  // namespace, name
+  struct Port {
+    std::string name;
+    int64_t number = 0;
+  };
+  struct Service {
+    std::vector<ip::Address> addresses;
+    std::vector<Port> ports;
+    std::string external_name;
+    bool headless = false;
+  };
+  struct Backend {
+    ip::Address address;
+    std::string hostname;
+    bool ready = false;
+  };
+  struct Slice {
+    std::string service;
+    std::vector<Port> ports;
+    std::vector<Backend> backends;
+  };
+
+  static std::vector<Port> ports_of(const boost::json::value& owner);
+  static Service service_of(const boost::json::value& object);
+  static Slice slice_of(const boost::json::value& object);
+  std::vector<const Slice*> slices_of(const Key& service) const;
+  // Returns why the address itself is refused; "" if it isn't.
+  std::string_view objection(const ip::Address& address) const;
+  bool is_machine(const ip::Address& address) const;
+
+  std::vector<ip::Range> allowed_;
+  std::function<std::vector<ip::Address>()> local_;
+  std::map<std::string, std::vector<ip::Address>> nodes_;
+  std::map<Key, Service> services_;
+  std::map<Key, Slice> slices_;
+  bool complete_ = false;
+};
+
+// Keeps a Network current with this machine's addresses and the cluster's Nodes, Services and
+// EndpointSlices. Loop thread only.
+class ClusterNetwork {
+ public:
+  // `machines_file` lists the machines of a replicated control plane; it need not exist.
+  ClusterNetwork(bus::Ports ports, kit::Client& client, std::vector<ip::Range> allowed,
+                 std::string machines_file = "");
+  const Network& network() const { return network_; }
+
+ private:
+  Network network_;
+  std::vector<std::unique_ptr<kit::Informer>> informers_;
+};
+
+}  // namespace kubus::bridge

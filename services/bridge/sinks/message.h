@@ -1,0 +1,73 @@
+// What Subscriptions report about an event, in whichever format. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+#include <vector>
+
+#include "bus/kit/feed.h"
+#include "services/common/inquiry/fields.h"
+
+namespace kubus::bridge {
+
+// One printable line. It keeps users' text apart, so that a format can mark it as not its syntax.
+class Sentence {
+ public:
+  // Appends our own words, which contain no markup.
+  Sentence& words(std::string_view text);
+  // Appends a name, value or command.
+  Sentence& value(std::string_view text, size_t max_bytes = 400);
+  // Appends text of users that is meant to be read as words.
+  Sentence& prose(std::string_view text);
+
+  std::string plain() const;
+  // Returns the line for Slack and Mattermost. Users' text can't mention, link or format in either.
+  std::string chat() const;
+
+ private:
+  struct Span {
+    std::string text;
+    bool from_user = false;
+  };
+  std::vector<Span> spans_;
+};
+
+struct Message {
+  enum class Type : uint8_t { kCreated, kChanged, kDeleted, kOpened, kResolved, kLost, kTest };
+
+  Type type = Type::kTest;
+  std::string id;  // the same in repetitions
+  Revision revision;
+  int64_t time_ns = 0;
+  bool warning = false;
+  std::string cluster;
+  std::string kind, ns, name;  // for a Problem or an Event, of the object that it is about
+  std::string who;
+  Sentence sentence;
+  // Without values for confidential kinds; without old values if the history no longer has them.
+  std::vector<inquiry::FieldChange> changes;
+  std::string reason, impact, command;  // `command` shows more
+  int64_t start_ns = 0;                 // of a Problem
+  // The object's page in a dashboard. Every format includes it if it is set; nothing sets it yet.
+  std::string link;
+  std::optional<kit::EventView> event;  // not for kLost and kTest
+};
+
+// Whether the kind is Problem or ClusterProblem.
+bool is_problem(const schema::KindInfo* kind);
+
+// `before`: the version that a modification replaced, if known. Changes of `preferred` paths come
+// first.
+Message message_of(const kit::EventView& event, const Object& before, const std::string& cluster,
+                   const std::vector<std::string>& preferred = {});
+// `cloudevent` is an encoded cloudevents::Loss.
+Message loss_message(std::string_view cloudevent, const std::string& cluster);
+Message test_message(const std::string& cluster, const std::string& ns, const std::string& name,
+                     int64_t now_ns);
+
+// Returns "created", "changed", "deleted", "opened", "resolved", "lost" or "test".
+const char* name_of(Message::Type type);
+// Returns the values for templates, except the object and its labels. Empty members are omitted.
+boost::json::object json_of(const Message& message);
+
+}  // namespace kubus::bridge

@@ -1,0 +1,142 @@
+#include "services/bridge/sinks/message_source.h"
+
+#include <algorithm>
+
+#include "bus/kit/requests.h"
+#include "bus/kit/temporary.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/inquiry/object_reads.h"
+
+namespace kubus::bridge {
+
+// Collects the results of several requests.
+struct MessageSource::Gathering {
+  Done done;
+  std::vector<Message> messages;
+  Status status;
+  size_t pending = 1;  // one for the function that sends the requests
+
+  void finish_one() {
+    if (--pending > 0) return;
+    status ? done(std::move(messages)) : done(status.error());
+  }
+};
+
+std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
+  if (event->type() == wire::EventType::Modified && is_problem(event.kind()) &&
+      context_.filter.changed.empty())
+    return std::nullopt;
+  return std::string(as_text(event.payload().view()));
+}
+
+void MessageSource::call(wire::RequestT request, kit::Client::Done<kit::Answer> done) {
+  auto checked = [alive = std::weak_ptr(alive_), done = std::move(done)](Result<kit::Answer> got) {
+    if (alive.expired()) return;
+    Status s = got ? kit::status_of(got->outcome()) : Status();
+    s ? done(std::move(got)) : done(s.error());
+  };
+  if (context_.call) return context_.call(std::move(request), std::move(checked));
+  context_.client.call(std::move(request), std::move(checked));
+}
+
+void MessageSource::read(const Items& items, size_t detailed, Done done) {
+  auto all = std::make_shared<Gathering>();
+  all->done = std::move(done);
+  all->messages.resize(items.size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i]->object.resource.empty()) {
+      all->messages[i] = loss_message(items[i]->text, cluster());
+      continue;
+    }
+    auto event =
+        kit::EventView::from(Payload::copy_of(as_bytes(items[i]->text)), context_.client.kinds());
+    if (!event)
+      all->status = Error(Code::kInternal, "a queued event is malformed");
+    else if (i < detailed && (*event)->type() == wire::EventType::Modified && event->object())
+      read_before(all, i, *std::move(event));
+    else
+      all->messages[i] = message_of(*event, {}, cluster(), context_.filter.changed);
+  }
+  all->finish_one();
+}
+
+void MessageSource::read_before(const std::shared_ptr<Gathering>& all, size_t index,
+                                kit::EventView event) {
+  wire::RequestT request = kit::request_for(
+      wire::Verb::Get, {event.kind(), string_of(event->namespace_()), string_of(event->name())});
+  request.operations[0]->revision = event.revision().value() - 1;
+  request.operations[0]->match = wire::ListMatch::Exact;
+  ++all->pending;
+  call(std::move(request), [this, all, index, event = std::move(event)](Result<kit::Answer> got) {
+    Result<Object> before =
+        got ? inquiry::object_in(*got, *event.kind(), got->outcome().object()) : got.error();
+    if (!before && kit::is_temporary(before.error()))
+      all->status = Error(Code::kUnavailable, "reading old values: " + before.error().message);
+    all->messages[index] =
+        message_of(event, before ? *before : Object(), cluster(), context_.filter.changed);
+    all->finish_one();
+  });
+}
+
+void MessageSource::read_open_problems(Done done) {
+  auto all = std::make_shared<Gathering>();
+  all->done = std::move(done);
+  const kit::EventFilter& filter = context_.filter;
+  for (const char* resource : {"problems", "clusterproblems"}) {
+    const schema::KindInfo& kind = schema::builtin_kind("kubus.io", resource);
+    auto same = [&](const schema::KindInfo* k) { return is_problem(k) && k->resource == resource; };
+    if (!filter.kinds.empty() && std::ranges::none_of(filter.kinds, same)) continue;
+    bool in_one = kind.namespaced && filter.namespaces.size() == 1;
+    list_problems(all, kind, in_one ? filter.namespaces[0] : "", "");
+  }
+  all->finish_one();
+}
+
+void MessageSource::list_problems(const std::shared_ptr<Gathering>& all,
+                                  const schema::KindInfo& kind, const std::string& ns,
+                                  const std::string& token) {
+  wire::RequestT request = kit::request_for(wire::Verb::List, {&kind, ns, ""});
+  request.operations[0]->continue_token = token;
+  ++all->pending;
+  call(std::move(request), [this, all, &kind, ns](Result<kit::Answer> got) {
+    if (!got) all->status = got.error();
+    const auto* items = got ? got->outcome().items() : nullptr;
+    for (size_t i = 0; items != nullptr && i < items->size(); ++i) {
+      const auto* bytes = items->Get(i)->bytes();
+      auto message = bytes ? open_problem(kind, {bytes->data(), bytes->size()}) : std::nullopt;
+      if (message) all->messages.push_back(*std::move(message));
+    }
+    if (std::string next = got ? string_of(got->outcome().continue_token()) : ""; !next.empty())
+      list_problems(all, kind, ns, next);
+    all->finish_one();
+  });
+}
+
+// Filters and messages work on events, so this builds the event that would create the Problem now.
+std::optional<Message> MessageSource::open_problem(const schema::KindInfo& kind,
+                                                   ByteView bytes) const {
+  auto problem = Object::from(kind, Payload::copy_of(bytes));
+  if (!problem) return std::nullopt;
+  wire::EventT added;
+  added.type = wire::EventType::Added;
+  added.revision = problem->revision().value();
+  added.time = context_.ports.clock.wall_ns();
+  added.actor = "controllers";
+  added.group = kind.group;
+  added.resource = kind.resource;
+  added.namespace_ = problem->ns();
+  added.name = problem->name();
+  added.object.assign(bytes.begin(), bytes.end());
+  flatbuffers::FlatBufferBuilder builder;
+  builder.Finish(wire::CreateEvent(builder, &added));
+  auto event = kit::EventView::from(
+      Payload::copy_of({builder.GetBufferPointer(), builder.GetSize()}), context_.client.kinds());
+  kit::EventFilter filter = context_.filter;
+  filter.changed.clear();
+  if (!event || !filter.matches(*event) || (context_.also && !context_.also(*event)))
+    return std::nullopt;
+  return message_of(*event, {}, cluster());
+}
+
+}  // namespace kubus::bridge

@@ -1,0 +1,386 @@
+#include "services/bridge/sinks/targets.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "bus/subscription_subjects.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/bridge/sinks/formats.h"
+#include "services/bridge/sinks/message_source.h"
+#include "services/bridge/sinks/nats_subjects.h"
+#include "services/common/targets/spec.h"
+
+namespace kubus::bridge {
+namespace {
+
+using std::chrono::seconds;
+using targets::Type;
+
+constexpr size_t kMaxCloudEventBytes = 16 << 20;
+constexpr size_t kMaxChatItems = 4096, kMaxBatchItems = 100;
+constexpr int kPayloadTooLarge = 413;
+// Slack accepts one message a second. After kChatBurst in a row, the pause doubles.
+constexpr seconds kChatPause{1}, kMaxChatPause{30};
+constexpr int kChatBurst = 5;
+constexpr size_t kChatBacklogBytes = 512 << 10;
+constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
+
+struct Endpoint {
+  Url url;
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string signing_key;  // decoded; "" if requests aren't signed
+};
+
+Error unusable(const targets::Target& target, std::string_view why) {
+  return {Code::kInvalid, fmt::format("the Secret {} {}", target.secret_name, why)};
+}
+
+// Files from which Secrets are created usually end with a newline.
+std::string secret_value(const SecretData& secret, const std::string& key) {
+  auto at = secret.find(key);
+  if (at == secret.end()) return "";
+  return at->second.substr(0, at->second.find_last_not_of(" \t\r\n") + 1);
+}
+
+Result<Url> url_for(const targets::Target& target, const SecretData& secret) {
+  std::string text = secret_value(secret, "url");
+  if (!target.url && text.empty()) return unusable(target, "has no key url");
+  Result<Url> url = target.url ? Result<Url>(*target.url) : parse_url(text);
+  if (!url)
+    return unusable(target,
+                    fmt::format("has a url that {}", url.error().message.substr(text.size() + 3)));
+  std::string_view path = target.type == Type::kAlertmanager ? "/api/v2/alerts"
+                          : target.type == Type::kOtlp       ? "/v1/logs"
+                                                             : "";
+  size_t query = std::min(url->target.find('?'), url->target.size());
+  std::string base = url->target.substr(0, query);
+  if (base.ends_with('/')) base.pop_back();
+  if (!base.ends_with(path))
+    url->target = fmt::format("{}{}{}", base, path, url->target.substr(query));
+  return url;
+}
+
+Result<Endpoint> endpoint_for(const targets::Target& target, const SecretData& secret) {
+  auto url = url_for(target, secret);
+  if (!url) return url.error();
+  Endpoint out{*url, target.headers, ""};
+  std::string token = secret_value(secret, "token"), user = secret_value(secret, "username");
+  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
+    return unusable(target, "has a token with spaces or control characters");
+  if (!token.empty()) {
+    out.headers.emplace_back("Authorization", fmt::format("Bearer {}", token));
+  } else if (!user.empty()) {
+    std::string both = fmt::format("{}:{}", user, secret_value(secret, "password"));
+    out.headers.emplace_back("Authorization",
+                             fmt::format("Basic {}", codec::base64(as_bytes(both))));
+  }
+  if (!secret.contains("signing-key")) return out;
+  std::string text = secret_value(secret, "signing-key");
+  constexpr std::string_view kPrefix = "whsec_";
+  auto key = codec::from_base64(text.substr(text.starts_with(kPrefix) ? kPrefix.size() : 0));
+  if (!key || key->empty())
+    return unusable(target,
+                    "has a signing-key that isn't base64; `openssl rand -base64 32` prints one");
+  out.signing_key = as_text(*key);
+  return out;
+}
+
+std::string cloudevent_text(const Item& item, const Message& message, size_t max_bytes) {
+  return message.type == Message::Type::kLost ? item.text : cloudevent_of(message, max_bytes);
+}
+
+// What all targets share: `done` runs from the loop, and items become messages.
+class MessageSink : public TargetSink {
+ public:
+  explicit MessageSink(TargetContext context) : context_(std::move(context)), source_(context_) {}
+
+  std::optional<std::string> encode(const kit::EventView& event,
+                                    std::string_view /*source*/) const override {
+    return source_.encode(event);
+  }
+  size_t most_event_bytes() const override { return kMaxCloudEventBytes; }
+
+ protected:
+  // Calls send(), or `done` with an error; never before it has returned.
+  void read_and_send(Items items, size_t detailed, Done done) {
+    start_ = context_.ports.clock.after(
+        {}, [this, items = std::move(items), detailed, done = std::move(done)] {
+          source_.read(items, detailed, [this, items, done](Result<std::vector<Message>> messages) {
+            if (!messages) return done({.taken = 0, .problem = messages.error()});
+            send(items, *messages, done);
+          });
+        });
+  }
+  virtual void send(const Items& items, Messages messages, Done done) = 0;
+
+  Message sample() const {
+    return test_message(context_.client.options().cluster.value(), context_.ns, context_.name,
+                        context_.ports.clock.wall_ns());
+  }
+  const TargetContext& context() const { return context_; }
+  MessageSource& source() { return source_; }
+
+ private:
+  TargetContext context_;
+  MessageSource source_;
+  std::unique_ptr<bus::Timer> start_;
+};
+
+class HttpTarget : public MessageSink {
+ public:
+  HttpTarget(TargetContext context, targets::Target target, Endpoint endpoint,
+             std::unique_ptr<HttpClient> client)
+      : MessageSink(std::move(context)),
+        target_(std::move(target)),
+        endpoint_(std::move(endpoint)),
+        client_(std::move(client)) {}
+
+  void deliver(Items items, Done done) override {
+    read_and_send(std::move(items), target_.type == Type::kSlack ? kChatLines : SIZE_MAX,
+                  std::move(done));
+  }
+  size_t most_items() const override {
+    if (target_.type == Type::kSlack) return kMaxChatItems;
+    if (target_.type == Type::kJson) return 1;
+    size_t wanted = target_.type == Type::kWebhook ? target_.batch : kMaxBatchItems;
+    return std::clamp<size_t>(wanted, 1, accepted_items_);
+  }
+  std::string target() const override { return targets::origin_of(endpoint_.url); }
+  void test(std::function<void(Status)> done) override {
+    Message message = sample();
+    post({}, {&message, 1}, [done = std::move(done)](const Delivery& d) { done(d.problem); });
+  }
+
+ protected:
+  void send(const Items& items, Messages messages, Done done) override {
+    post(items, messages, std::move(done));
+  }
+
+  // `items` is empty for messages that don't come from the route.
+  void post(const Items& items, Messages messages, Done done) {
+    HttpPost request{.url = endpoint_.url,
+                     .headers = endpoint_.headers,
+                     .token_file = {},
+                     .body = body_of(items, messages)};
+    request.headers.emplace_back("Content-Type", content_type());
+    sign(messages, &request);
+    client_->post(std::move(request),
+                  [this, count = messages.size(), done = std::move(done)](
+                      const Result<HttpAnswer>& answer) { done(judge(count, answer)); });
+  }
+
+ private:
+  std::string content_type() const {
+    if (target_.type == Type::kOtlp) return "application/x-protobuf";
+    if (target_.type != Type::kWebhook) return "application/json";
+    return fmt::format("{}; charset=utf-8",
+                       target_.batch > 1 ? cloudevents::kBatchMediaType : cloudevents::kMediaType);
+  }
+
+  std::string body_of(const Items& items, Messages messages) const {
+    int64_t now = context().ports.clock.wall_ns();
+    if (target_.type == Type::kSlack) return slack_body(messages);
+    if (target_.type == Type::kAlertmanager) return alerts_body(messages, target_.labels, now);
+    if (target_.type == Type::kOtlp) return otlp_body(messages, now);
+    if (target_.body) return template_body(messages.front(), *target_.body);
+    std::vector<std::string> events;
+    for (size_t i = 0; i < messages.size(); ++i) {
+      events.push_back(items.empty()
+                           ? cloudevent_of(messages[i], kMaxCloudEventBytes)
+                           : cloudevent_text(*items[i], messages[i], kMaxCloudEventBytes));
+    }
+    return target_.batch > 1 ? cloudevents::batch(events) : std::move(events.front());
+  }
+
+  // Receivers drop requests whose id they have seen, so a batch that has grown gets another id.
+  void sign(Messages messages, HttpPost* request) const {
+    std::string id = fmt::format("{}_{}", context().uid, messages.front().id);
+    if (messages.size() > 1) id.append("_").append(messages.back().id);
+    int64_t now = std::chrono::nanoseconds(context().ports.clock.wall_ns()) / seconds(1);
+    request->headers.emplace_back("webhook-id", id);
+    request->headers.emplace_back("webhook-timestamp", std::to_string(now));
+    if (endpoint_.signing_key.empty()) return;
+    request->headers.emplace_back("webhook-signature",
+                                  webhook_signature(endpoint_.signing_key, id, now, request->body));
+  }
+
+  Delivery judge(size_t count, const Result<HttpAnswer>& answer) {
+    if (!answer) return {.taken = 0, .problem = answer.error()};
+    if (answer->status / 100 == 2) return {.taken = count};
+    if (answer->status == kPayloadTooLarge && count > 1) accepted_items_ = count / 2;
+    std::string line = printable(answer->text.substr(0, answer->text.find_first_of("\r\n")));
+    // Servers quote the path in errors, and it can be a credential.
+    const std::string& path = endpoint_.url.target;
+    bool hidden = line.empty() ||
+                  (!target_.url && path.size() > 1 && line.find(path.substr(0, 12)) != line.npos);
+    Delivery out;
+    out.problem = Error(Code::kUnavailable, fmt::format("the target answers {}{}{}", answer->status,
+                                                        hidden ? "" : ": ", hidden ? "" : line));
+    if (answer->retry_after_seconds) out.not_before = seconds(*answer->retry_after_seconds);
+    return out;
+  }
+
+  targets::Target target_;
+  Endpoint endpoint_;
+  size_t accepted_items_ = SIZE_MAX;  // lower after the target refused a batch as too large
+  std::unique_ptr<HttpClient> client_;
+};
+
+// Pauses after each message, so the next one contains everything that has happened meanwhile.
+class ChatTarget final : public HttpTarget {
+ public:
+  using HttpTarget::HttpTarget;
+
+ private:
+  void send(const Items& items, Messages messages, Done done) override {
+    if (context().ports.clock.now() > quiet_from_) in_a_row_ = 0;
+    size_t bytes = 0;
+    for (const auto& item : items) bytes += item->text.size();
+    bool backlog = bytes > kChatBacklogBytes || items.size() == kMaxChatItems;
+    post(items, messages, [this, backlog, done = std::move(done)](Delivery delivery) {
+      seconds pause = kChatPause;
+      if (delivery.problem && !backlog)
+        pause =
+            std::min(kChatPause * (1 << std::clamp(++in_a_row_ - kChatBurst, 0, 8)), kMaxChatPause);
+      delivery.not_before = std::max<bus::Duration>(delivery.not_before.value_or(pause), pause);
+      quiet_from_ = context().ports.clock.now() + pause + kChatPause;
+      done(std::move(delivery));
+    });
+  }
+
+  int in_a_row_ = 0;
+  bus::Instant quiet_from_;
+};
+
+// Alertmanager keeps alerts in memory and for a limited time, so the open Problems are sent again
+// and again. That never overlaps a delivery, or it could reopen an alert that was just resolved.
+class AlertTarget final : public HttpTarget {
+ public:
+  AlertTarget(TargetContext context, targets::Target target, Endpoint endpoint,
+              std::unique_ptr<HttpClient> client)
+      : HttpTarget(std::move(context), std::move(target), std::move(endpoint), std::move(client)) {
+    refresh_after({});
+  }
+
+  void deliver(Items items, Done done) override {
+    waiting_ = [this, items = std::move(items), done = std::move(done)] {
+      HttpTarget::deliver(items, [this, done](Delivery delivery) {
+        busy_ = false;
+        start_next();
+        done(std::move(delivery));
+      });
+    };
+    start_next();
+  }
+
+ private:
+  void refresh_after(bus::Duration delay) {
+    timer_ = context().ports.clock.after(delay, [this] {
+      refresh_due_ = true;
+      start_next();
+    });
+  }
+
+  void start_next() {
+    if (busy_ || (!refresh_due_ && !waiting_)) return;
+    busy_ = true;
+    if (!std::exchange(refresh_due_, false)) return std::exchange(waiting_, nullptr)();
+    source().read_open_problems([this](Result<std::vector<Message>> open) {
+      if (!open) return end_refresh(open.error());
+      if (open->empty()) return end_refresh({});
+      post({}, *open, [this](const Delivery& delivery) { end_refresh(delivery.problem); });
+    });
+  }
+
+  void end_refresh(const Status& status) {
+    if (!status && !refresh_failed_)
+      context().ports.log.warn(fmt::format("subscription {}/{}: can't refresh the alerts: {}",
+                                           context().ns, context().name, status.error().message));
+    refresh_failed_ = !status;
+    busy_ = false;
+    refresh_after(status ? kAlertRefresh : kAlertRetry);
+    start_next();
+  }
+
+  std::function<void()> waiting_;  // starts a delivery
+  bool busy_ = false, refresh_due_ = false, refresh_failed_ = false;
+  std::unique_ptr<bus::Timer> timer_;
+};
+
+class NatsTarget final : public MessageSink {
+ public:
+  NatsTarget(TargetContext context, const std::string& subject)
+      : MessageSink(std::move(context)),
+        events_(publisher(subject, "events")),
+        samples_(publisher(subject, "samples")) {}
+
+  void deliver(Items items, Done done) override {
+    read_and_send(std::move(items), SIZE_MAX, std::move(done));
+  }
+  size_t most_items() const override { return kMaxBatchItems; }
+  std::string target() const override { return events_->target(); }
+  void test(std::function<void(Status)> done) override {
+    tests_.push_back(std::move(done));
+    if (tests_.size() > 1) return;
+    Item item{{},
+              {"kubus.io", "subscriptions", context().ns, context().name, ""},
+              cloudevent_of(sample(), SIZE_MAX)};
+    samples_->deliver({std::make_shared<const Item>(std::move(item))}, [this](const Delivery& d) {
+      for (const auto& each : std::exchange(tests_, {})) each(d.problem);
+    });
+  }
+
+ private:
+  std::unique_ptr<NatsSubjects> publisher(const std::string& subject, const char* purpose) const {
+    const TargetContext& c = context();
+    const bus::Subjects& subjects = c.client.subjects();
+    std::string root = fmt::format("{}.{}", bus::subscription_root(subjects, c.ns),
+                                   subject.empty() ? bus::escape_token(c.name) : subject);
+    // No namespace has this name, so readers of a namespace don't receive the markers.
+    std::string markers = fmt::format("{}.{}.{}", bus::subscription_root(subjects, "MARKERS"),
+                                      bus::escape_token(c.ns), purpose);
+    return std::make_unique<NatsSubjects>(c.ports, subjects, NatsOptions{c.name, root, markers});
+  }
+
+  void send(const Items& items, Messages messages, Done done) override {
+    Items encoded;
+    for (size_t i = 0; i < items.size(); ++i) {
+      encoded.push_back(std::make_shared<const Item>(
+          Item{items[i]->revision, items[i]->object,
+               cloudevent_text(*items[i], messages[i], events_->most_event_bytes())}));
+    }
+    events_->deliver(std::move(encoded), std::move(done));
+  }
+
+  std::unique_ptr<NatsSubjects> events_, samples_;
+  std::vector<std::function<void(Status)>> tests_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
+                                                const boost::json::value& target,
+                                                const SecretData& secret) {
+  using Made = std::unique_ptr<TargetSink>;
+  auto parsed = targets::parse(target);
+  if (!parsed) return parsed.error();
+  if (parsed->type == Type::kNats)
+    return Made(std::make_unique<NatsTarget>(std::move(context), parsed->subject));
+  auto endpoint = endpoint_for(*parsed, secret);
+  if (!endpoint) return endpoint.error();
+  auto client = context.http(secret_value(secret, "ca.crt"));
+  if (!client) return client.error();
+  auto make = [&]<class T>(std::type_identity<T>) {
+    return Made(std::make_unique<T>(std::move(context), *std::move(parsed), *std::move(endpoint),
+                                    *std::move(client)));
+  };
+  if (parsed->type == Type::kSlack) return make(std::type_identity<ChatTarget>());
+  if (parsed->type == Type::kAlertmanager) return make(std::type_identity<AlertTarget>());
+  return make(std::type_identity<HttpTarget>());
+}
+
+}  // namespace kubus::bridge

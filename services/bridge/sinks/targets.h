@@ -1,0 +1,48 @@
+// The target of a Subscription as a sink: turns events into messages for people (message.h) and
+// sends them in the target's format (formats.h). Loop thread only.
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "bus/kit/client.h"
+#include "bus/kit/event_filter.h"
+#include "services/bridge/http/http_client.h"
+#include "services/bridge/sinks/sink.h"
+
+namespace kubus::bridge {
+
+// The decoded values of a Secret, by key.
+using SecretData = std::map<std::string, std::string>;
+
+struct TargetContext {
+  bus::Ports ports;
+  kit::Client& client;        // for the cluster's name, subjects and kinds
+  std::string ns, name, uid;  // of the Subscription
+  // The Subscription's filter. `also` is the part that an EventFilter can't express, if any.
+  kit::EventFilter filter;
+  std::function<bool(const kit::EventView&)> also = {};
+  // Sends a request to the store with the Subscription's rights, like Client::call: a Get of the
+  // version that an event replaced, or a List of Problems. Not set: `client` sends it.
+  std::function<void(wire::RequestT, kit::Client::Done<kit::Answer>)> call = {};
+  // Returns the HTTP client. `ca_pem`: the Secret's authorities; "" for the system's.
+  std::function<Result<std::unique_ptr<HttpClient>>(const std::string& ca_pem)> http = {};
+};
+
+class TargetSink : public Sink {
+ public:
+  // Sends a sample once, also while a delivery is under way. `done` is called once, never before
+  // this has returned or after the sink is destroyed.
+  virtual void test(std::function<void(Status)> done) = 0;
+};
+
+// `target` is spec.target; `secret` is empty if it names none. Returns kInvalid with a message for
+// the Subscription's status, which never contains a value of the Secret.
+Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
+                                                const boost::json::value& target,
+                                                const SecretData& secret);
+
+}  // namespace kubus::bridge

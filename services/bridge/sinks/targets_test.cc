@@ -1,0 +1,320 @@
+// The targets of Subscriptions on a route in the simulator, their checks, and the address guard.
+#include "services/bridge/sinks/targets.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "bus/kit/testing/cluster.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/bridge/http/network.h"
+#include "services/bridge/route.h"
+#include "services/bridge/sinks/formats.h"
+#include "services/bridge/testing/target.h"
+#include "services/common/targets/spec.h"
+
+namespace kubus::bridge {
+namespace {
+
+namespace json = boost::json;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+struct Receiver {
+  std::vector<HttpPost> posts;      // those that it accepted
+  std::vector<bus::Instant> times;  // of all requests
+  HttpAnswer answer{200, {}, ""};
+  json::value body(size_t i) const { return json::parse(posts.at(i).body); }
+};
+
+class ReceiverClient : public HttpClient {
+ public:
+  ReceiverClient(bus::Clock& clock, Receiver& receiver) : clock_(clock), receiver_(receiver) {}
+  void post(HttpPost request, Done done) override {
+    receiver_.times.push_back(clock_.now());
+    if (receiver_.answer.status == 200) receiver_.posts.push_back(std::move(request));
+    timers_.push_back(clock_.after(milliseconds(5), [this, done] { done(receiver_.answer); }));
+  }
+
+ private:
+  bus::Clock& clock_;
+  Receiver& receiver_;
+  std::vector<std::unique_ptr<bus::Timer>> timers_;
+};
+
+struct TargetsTest : ::testing::Test {
+  Result<std::unique_ptr<TargetSink>> make(const char* target, const SecretData& secret) {
+    TargetContext context{ports, client, "shop", "s", "uid", {}};
+    context.http = [this](const std::string&) -> Result<std::unique_ptr<HttpClient>> {
+      return std::unique_ptr<HttpClient>(std::make_unique<ReceiverClient>(ports.clock, receiver));
+    };
+    return make_target(std::move(context), json::parse(target), secret);
+  }
+  void start(const char* target, const SecretData& secret = {}) {
+    route.reset();
+    auto sink = make(target, secret);
+    ASSERT_TRUE(sink.ok()) << sink.error().message;
+    route.emplace(ports, client, positions, RouteOptions{.name = "s", .source = "/kubus/c"},
+                  *std::move(sink));
+    ASSERT_TRUE(route->start().ok());
+    c.world.run_for(seconds(1));
+  }
+  void put_problem(const char* reason) {
+    c.store.put(
+        problems, "shop",
+        json::parse(fmt::format(
+            R"({{"metadata":{{"name":"deployment.web"}},"spec":{{"reason":"{}","impact":"no Pod is ready",)"
+            R"("subject":{{"kind":"Deployment","name":"web"}}}}}})",
+            reason)));
+    c.world.run_for(seconds(3));
+  }
+  void resolve_problem() {
+    c.store.erase({&problems, "shop", "deployment.web"});
+    c.world.run_for(seconds(3));
+  }
+
+  const schema::KindInfo& problems = kit::testing::kind("problems", "kubus.io");
+  kit::testing::Cluster c;
+  bus::Ports ports = c.host("bridge").ports();
+  kit::Client client{ports, c.client_options("bridge")};
+  testing::Disk disk;
+  testing::MemoryPositions positions{ports.workers, disk};
+  Receiver receiver;
+  std::optional<Route> route;
+};
+
+constexpr const char* kSlack = R"({"type":"Slack","url":"https://chat.example/x"})";
+constexpr const char* kAlerts = R"({"type":"Alertmanager","url":"http://a.example:9093/"})";
+
+TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
+  start(kSlack);
+  put_problem("Crashing");
+  put_problem("OutOfMemory");
+  resolve_problem();
+  ASSERT_EQ(receiver.posts.size(), 2U);
+  EXPECT_EQ(
+      string_in(receiver.body(0), "text"),
+      "🔴 Problem: `deployment/web` in `shop` (Crashing): no Pod is ready. Details: `kubus why "
+      "deployment/web -n shop`");
+  EXPECT_THAT(string_in(receiver.body(1), "text"),
+              StartsWith("✅ Resolved: `deployment/web` in `shop` (OutOfMemory"));
+}
+
+TEST_F(TargetsTest, AStormIsCountedInFewChatMessages) {
+  start(kSlack);
+  constexpr size_t kWrites = 3000;
+  for (size_t i = 0; i < kWrites; ++i) {
+    c.put("configmaps", "shop", fmt::format(R"({{"metadata":{{"name":"m{}"}}}})", i));
+    c.world.run_for(milliseconds(20));
+  }
+  c.world.run_for(seconds(40));
+  size_t reported = 0;
+  for (size_t i = 0; i < receiver.posts.size(); ++i) {
+    for (const std::string& line : split(string_in(receiver.body(i), "text"), '\n')) {
+      if (line.starts_with("• ")) reported += std::stoul(line.substr(std::strlen("• ")));
+      if (line.starts_with('`')) ++reported;
+    }
+    if (i == 0) continue;
+    EXPECT_GE(receiver.times[i] - receiver.times[i - 1], seconds(1));
+  }
+  EXPECT_EQ(reported, kWrites);
+  EXPECT_LT(receiver.posts.size(), 15U);
+}
+
+TEST_F(TargetsTest, RetryAfterIsRespected) {
+  start(kSlack);
+  receiver.answer = {429, 20, "rate limited"};
+  put_problem("Crashing");
+  EXPECT_EQ(route->trouble(), "the target answers 429: rate limited");
+  receiver.answer = {200, {}, ""};
+  c.world.run_for(seconds(30));
+  ASSERT_EQ(receiver.times.size(), 2U);
+  EXPECT_GE(receiver.times[1] - receiver.times[0], seconds(20));
+}
+
+TEST_F(TargetsTest, AnAlertFiresAcrossARestartUntilItsProblemIsResolved) {
+  start(kAlerts);
+  put_problem("Crashing");
+  ASSERT_EQ(receiver.posts.size(), 1U);
+  EXPECT_EQ(receiver.posts[0].url.target, "/api/v2/alerts");
+  json::value labels = receiver.body(0).at(0).at("labels");
+  start(kAlerts);
+  put_problem("OutOfMemory");
+  auto last_is_firing = [&] {
+    json::value alert = receiver.body(receiver.posts.size() - 1).at(0);
+    EXPECT_EQ(alert.at("labels"), labels);
+    return *codec::parse_micro_time(text_in(alert, "endsAt")) > ports.clock.wall_ns() / 1000;
+  };
+  c.world.run_for(3 * kAlertLifetime);
+  EXPECT_TRUE(last_is_firing());
+  resolve_problem();
+  c.world.run_for(seconds(100));
+  EXPECT_FALSE(last_is_firing());
+}
+
+TEST_F(TargetsTest, ChangesOfSecretsHaveNoValues) {
+  start(R"({"type":"JSON","url":"http://a.example","template":"\"{{{.}}}\""})");
+  c.put("secrets", "shop", R"({"metadata":{"name":"s"},"data":{"k":"b2xk"}})");
+  c.put("secrets", "shop", R"({"metadata":{"name":"s"},"data":{"k":"bmV3"}})");
+  c.world.run_for(seconds(1));
+  ASSERT_EQ(receiver.posts.size(), 2U);
+  EXPECT_THAT(receiver.posts[1].body, HasSubstr("changed secret/s in shop"));
+  EXPECT_THAT(receiver.posts[1].body, Not(::testing::ContainsRegex("b2xk|bmV3")));
+}
+
+TEST_F(TargetsTest, ErrorsNameTheSecretsKeyButNotItsValue) {
+  const char* target = R"({"type":"Webhook","secretName":"chat"})";
+  EXPECT_EQ(make(target, {}).error().message, "the Secret chat has no key url");
+  EXPECT_EQ(make(target, {{"url", "hooks.example/hush"}}).error().message,
+            "the Secret chat has a url that begins with neither http:// nor https://");
+  EXPECT_FALSE(make(target, {{"url", "http://a"}, {"token", "a\r\nX: b"}}).ok());
+  EXPECT_FALSE(make(target, {{"url", "http://a"}, {"signing-key", "?"}}).ok());
+  EXPECT_EQ((*make(target, {{"url", "https://a.example/hush\n"}}))->target(), "https://a.example");
+}
+
+TEST(Sentence, UsersTextIsNoSyntaxOfAChat) {
+  EXPECT_EQ(Sentence().prose("<!channel> @all `x` *b* [a](http://e) &\n# h").chat(),
+            "`&lt;!channel&gt; @\u200ball 'x' *b* [a](http:\u200b//e) &amp;\\n# h`");
+  EXPECT_EQ(Sentence().value("").chat(), "`\"\"`");
+  EXPECT_EQ(Sentence().value("äöü", 5).plain(), "äö…");
+}
+
+std::string rendered(std::string_view text, const json::value& values) {
+  auto parsed = targets::JsonTemplate::parse(text);
+  return parsed ? parsed->render(values) : parsed.error().message;
+}
+
+TEST(JsonTemplate, ValuesCannotChangeTheStructure) {
+  json::value values = json::parse(
+      R"({"name":"\",\"x\":\"{{text}}\\\n","revision":7,"changes":[{"path":"a"},{"path":"b"}]})");
+  EXPECT_EQ(rendered(R"({"n":"{{name}}","r":["{{{revision}}}","{{revision}}"],)"
+                     R"("c":"{{#changes}}{{path}}@{{revision}} {{/changes}}{{^who}}-{{/who}}"})",
+                     values),
+            R"({"n":"\",\"x\":\"{{text}}\\\n","r":[7,"7"],"c":"a@7 b@7 -"})");
+}
+
+TEST(JsonTemplate, WorkAndOutputAreBounded) {
+  json::object values{{"changes", json::array(100, json::value(1))},
+                      {"text", std::string(100'000, 'x')}};
+  for (const char* innermost : {"", "{{text}}"}) {
+    std::string text = innermost;
+    for (int i = 0; i < 50; ++i) text = fmt::format("{{{{#changes}}}}{}{{{{/changes}}}}", text);
+    std::string out = rendered(fmt::format("\"{}\"", text), values);
+    EXPECT_LE(out.size(), targets::JsonTemplate::kMaxOutputBytes + 5);
+    EXPECT_TRUE(json::parse(out).as_string().ends_with("…"));
+  }
+}
+
+TEST(JsonTemplate, FaultsAreNamed) {
+  EXPECT_THAT(rendered("{\n\"r\": {{revision}}}", {}), StartsWith("isn't JSON in line 2"));
+  EXPECT_THAT(rendered(R"("{{txet}}")", {}), StartsWith("a message has no \"txet\""));
+  EXPECT_THAT(rendered(R"("{{#changes}}")", {}), StartsWith("Unclosed section"));
+  EXPECT_THAT(rendered(R"("{{> a}}")", {}), StartsWith("partials"));
+  EXPECT_THAT(rendered(R"("{{ =a b=}}")", {}), StartsWith("other delimiters"));
+}
+
+TEST(TargetSpec, FaultsNameTheirField) {
+  for (auto [text, field] : std::initializer_list<std::pair<const char*, const char*>>{
+           {R"({"type":"Mail"})", "type"},
+           {R"({"type":"Slack"})", "url"},
+           {R"({"type":"Slack","url":"http://a:65536"})", "url"},
+           {R"({"type":"Slack","url":"http://a","template":"1"})", "template"},
+           {R"({"type":"JSON","url":"http://a"})", "template"},
+           {R"({"type":"OTLP","url":"http://a","headers":{"A":"b\r\nC: d"}})", "headers[A]"},
+           {R"({"type":"OTLP","url":"http://a","headers":{"HOST":"b"}})", "headers[HOST]"},
+           {R"({"type":"Alertmanager","url":"http://a","labels":{"a-b":"c"}})", "labels"},
+           {R"({"type":"NATS","subject":"a.>"})", "subject"},
+           {R"({"type":"NATS","subject":"a..b"})", "subject"}}) {
+    auto parsed = targets::parse(json::parse(text));
+    ASSERT_FALSE(parsed.ok()) << text;
+    EXPECT_EQ(parsed.error().causes.at(0).field, field) << text;
+  }
+}
+
+Network network_with(const char* allowed) {
+  Network network(*ip::parse_range_list(allowed),
+                  [] { return std::vector{*ip::parse_address("192.0.2.1")}; });
+  network.set("nodes", "", "n", json::parse(R"({"spec":{"podCIDRs":["10.244.1.0/24"]},
+      "status":{"addresses":[{"address":"n"},{"address":"192.0.2.2"},{"address":"2001:db8::2"}]}})"));
+  auto service = [&](const char* ns, const char* name, const char* address, const char* backend) {
+    network.set(
+        "services", ns, name,
+        json::parse(fmt::format(
+            R"({{"spec":{{"clusterIPs":["{}"],"ports":[{{"name":"p","port":80}}]}}}})", address)));
+    network.set("endpointslices", ns, name,
+                json::parse(fmt::format(
+                    R"({{"metadata":{{"labels":{{"kubernetes.io/service-name":"{0}"}}}},
+                    "ports":[{{"name":"p","port":8080}}],"endpoints":[{{"addresses":["{1}"]}},
+                    {{"addresses":["{1}0"],"conditions":{{"ready":false}}}}]}})",
+                    name, backend)));
+  };
+  service("default", "kubernetes", "10.96.0.1", "192.0.2.3");
+  service("shop", "web", "10.96.0.2", "10.244.1.5");
+  service("shop", "host", "10.96.0.3", "192.0.2.2");
+  EXPECT_EQ(network.permits("198.51.100.1").error().code, Code::kUnavailable);
+  network.set_complete();
+  return network;
+}
+
+TEST(Network, RefusesTheMachinesInEveryForm) {
+  Network network = network_with("203.0.113.0/24");
+  for (const char* address : {"127.0.0.1",
+                              "127.9.9.9",
+                              "::1",
+                              "0.0.0.0",
+                              "::",
+                              "169.254.7.7",
+                              "fe80::1%eth0",
+                              "224.0.0.1",
+                              "192.0.2.1",
+                              "192.0.2.2",
+                              "192.0.2.3",
+                              "2001:db8::2",
+                              "10.244.1.1",
+                              "::ffff:127.0.0.1",
+                              "::ffff:c000:202",
+                              "::127.0.0.1",
+                              "64:ff9b::a9fe:707",
+                              "2002:c000:202::",
+                              "10.96.0.1",
+                              "10.96.0.3"}) {
+    Status s = network.permits(address);
+    ASSERT_FALSE(s.ok()) << address;
+    EXPECT_THAT(s.error().message, HasSubstr("--allow-subscription-addresses")) << address;
+  }
+  for (const char* address :
+       {"192.0.2.4", "2001:db8::3", "10.244.1.5", "10.96.0.2", "::ffff:192.0.2.4"})
+    EXPECT_TRUE(network.permits(address).ok()) << address;
+  network.set("nodes", "", "n", nullptr);
+  EXPECT_TRUE(network.permits("192.0.2.2").ok());
+}
+
+TEST(Network, AnAdministratorAllowsSingleAddresses) {
+  Network network = network_with("127.0.0.2/32,192.0.2.2/32");
+  for (const char* address : {"127.0.0.2", "::ffff:127.0.0.2", "192.0.2.2", "10.96.0.3"})
+    EXPECT_TRUE(network.permits(address).ok()) << address;
+  EXPECT_FALSE(network.permits("127.0.0.1").ok());
+}
+
+TEST(Network, FindsReadyEndpointsOfServices) {
+  Network network = network_with("203.0.113.0/24");
+  auto find = [&](const char* host, const char* port) {
+    auto found = network.find_service({host, port}, 1);
+    if (!found) return found.error().message;
+    return *found ? fmt::format("{}:{}", (*found)->host, (*found)->port) : "DNS";
+  };
+  EXPECT_EQ(find("web.shop.svc", "80"), "10.244.1.5:8080");
+  EXPECT_EQ(find("Web.shop.svc.cluster.local.", "80"), "10.244.1.5:8080");
+  EXPECT_EQ(find("web.shop.svc.example.org", "80"), "DNS");
+  EXPECT_EQ(find("web.shop.svc", "81"), "the Service web in the namespace shop has no port 81");
+  EXPECT_EQ(find("db.shop.svc", "80"), "the Service db in the namespace shop doesn't exist");
+}
+
+}  // namespace
+}  // namespace kubus::bridge
