@@ -11,10 +11,10 @@ struct Word {
   Right right;
 };
 constexpr std::array kWords = {
-    Word{"watch", Right::kWatch},      Word{"get", Right::kGet},
-    Word{"history", Right::kHistory},  Word{"write", Right::kWrite},
-    Word{"stream", Right::kStream},    Word{"admission", Right::kAdmission},
-    Word{"provider", Right::kProvider}};
+    Word{"watch", Right::kWatch},       Word{"get", Right::kGet},
+    Word{"history", Right::kHistory},   Word{"write", Right::kWrite},
+    Word{"stream", Right::kStream},     Word{"admission", Right::kAdmission},
+    Word{"provider", Right::kProvider}, Word{"subscription", Right::kSubscription}};
 
 constexpr size_t kMaxName = 253;
 
@@ -69,7 +69,8 @@ Status take_place(std::string_view text, std::string_view place, Grant* grant) {
 }  // namespace
 
 bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_view called) const {
-  if (right == Right::kAdmission || right == Right::kProvider) return false;
+  if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription)
+    return false;
   if (kind == nullptr) return !of.confidential;
   return kind == &of && (ns.empty() || ns == in) && (name.empty() || name == called);
 }
@@ -85,14 +86,22 @@ Result<Grant> parse_grant(std::string_view text, const schema::Registry& kinds) 
   auto found =
       std::find_if(kWords.begin(), kWords.end(), [&](const Word& w) { return w.word == word; });
   if (colon == std::string_view::npos || found == kWords.end())
-    return wrong(
-        text,
-        "a right begins with watch:, get:, history:, write:, stream:, admission: or provider:");
+    return wrong(text,
+                 "a right begins with watch:, get:, history:, write:, stream:, admission:, "
+                 "provider: or subscription:");
   Grant grant{.right = found->right};
   std::string_view rest = text.substr(colon + 1);
   if (grant.right == Right::kAdmission || grant.right == Right::kProvider) {
     if (!plain(rest)) return wrong(text, "the name can contain letters, digits and -._:");
     grant.name = rest;
+    return grant;
+  }
+  if (grant.right == Right::kSubscription) {
+    if (rest == "*") return grant;
+    if (rest.empty() ||
+        rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != rest.npos)
+      return wrong(text, "subscription: must be followed by a namespace or *");
+    grant.ns = rest;
     return grant;
   }
   size_t slash = rest.find('/');

@@ -10,6 +10,7 @@
 //   stream:…         have a durable consumer of the event stream
 //   admission:NAME   receive and answer admission requests with this name
 //   provider:NAME    receive and answer requests to the cloud provider with this name
+//   subscription:NS  receive what the Subscriptions of this namespace publish; `*` for all
 //
 // `*` as RESOURCE stands for all kinds that aren't confidential, but not for writes; watch:* is the
 // lane of the entire cluster. No right covers users, or writes of service accounts, roles and
@@ -31,7 +32,16 @@ constexpr std::string_view kUserActorPrefix = "user:";
 // The same in the account of the event stream.
 constexpr std::string_view kStreamActorPrefix = "stream:";
 
-enum class Right : uint8_t { kWatch, kGet, kHistory, kWrite, kStream, kAdmission, kProvider };
+enum class Right : uint8_t {
+  kWatch,
+  kGet,
+  kHistory,
+  kWrite,
+  kStream,
+  kAdmission,
+  kProvider,
+  kSubscription
+};
 
 struct Grant {
   Right right = Right::kWatch;

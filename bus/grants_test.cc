@@ -48,6 +48,14 @@ TEST(Grants, Lanes) {
             (LaneId{"", "nodes", "", "n1", ""}));
 }
 
+TEST(Grants, SubscriptionsNameANamespaceAndGrantNoReads) {
+  EXPECT_EQ(parse_grant("subscription:shop", schema::builtin_registry())->ns, "shop");
+  auto all = *parse_grant("subscription:*", schema::builtin_registry());
+  EXPECT_FALSE(all.covers(kind("pods"), "", ""));
+  for (const char* right : {"subscription:", "subscription:a.>"})
+    EXPECT_FALSE(parse_grant(right, schema::builtin_registry()).ok()) << right;
+}
+
 TEST(Grants, AdmissionsAndProvidersHaveANameAndGrantNoReads) {
   for (const char* right : {"admission:images.example", "provider:images.example"}) {
     auto grant = *parse_grant(right, schema::builtin_registry());

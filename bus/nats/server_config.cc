@@ -6,6 +6,7 @@
 #include "bus/metrics/replies.h"
 #include "bus/nats/quoted.h"
 #include "bus/provider_subjects.h"
+#include "bus/subscription_subjects.h"
 
 namespace kubus::bus {
 namespace {
@@ -60,6 +61,8 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
   for (const std::string& name : user.admissions) p->subscribe.push_back(s.admission(name).str());
   for (const std::string& name : user.providers)
     p->subscribe.push_back(provider_requests(s, name).str());
+  for (const std::string& ns : user.subscriptions)
+    p->subscribe.push_back(subscription_messages(s, ns).str());
   p->answers = !user.admissions.empty() || !user.providers.empty();
   if (!user.node.empty()) p->publish.push_back(s.heartbeat("balancer", user.node).str());
 }
@@ -134,6 +137,10 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       p.subscribe.insert(p.subscribe.end(),
                          {prefix + "event.>", prefix + "head.>", s.cloudevents().str(),
                           s.stats("bridge", user.actor).str()});
+      if (user.actor == "subscriptions") {
+        p.publish.push_back(subscription_messages(s, "").str());
+        p.subscribe.push_back(subscription_messages(s, "MARKERS").str());
+      }
       // For its figures. Not `answers`, because it receives its own messages.
       for (const char* to : {"gateway", "admin"}) p.publish.push_back(s.replies(Actor(to)).str());
       break;

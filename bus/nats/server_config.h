@@ -27,6 +27,7 @@ struct BusUser {
   bool serves_metrics = false;
   bool follows_machines = false;  // receives the list of the control plane's machines
   bool keeps_member = false;      // speaks for a machine of a replicated control plane
+  std::vector<std::string> subscriptions = {};  // kReader: namespaces; "" for all
 };
 
 // These return users for the table of actors, without passwords.

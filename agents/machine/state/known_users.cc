@@ -69,6 +69,7 @@ bus::BusUser bus_user(const KnownUser& user) {
     if (grant->right == bus::Right::kWatch) out.lanes.push_back(grant->lane());
     if (grant->right == bus::Right::kAdmission) out.admissions.push_back(grant->name);
     if (grant->right == bus::Right::kProvider) out.providers.push_back(grant->name);
+    if (grant->right == bus::Right::kSubscription) out.subscriptions.push_back(grant->ns);
   }
   return out;
 }
