@@ -21,15 +21,21 @@ const std::vector<ActorInfo>& actors() {
                    {{"patch"}, {"persistentvolumeclaims", "persistentvolumes"}}}},
       {"controllers", kControlPlane, Role::kComponent, Reach::kEverything},
       {"bridge", kControlPlane, Role::kBridge, Reach::kFollow},
+      // Gets a Subscription and its Secret with the rights of the Subscription's writer.
+      {.name = "subscriptions", .place = kControlPlane, .role = Role::kBridge, .reach = Reach::kRead,
+       .lanes = {{"", "secrets"}, {kKubus, "users"}, {kKubus, "nodecredentials"},
+                 {kKubus, "lastoutputs"}},
+       .permits = {kElections, {{"patch"}, {"subscriptions/status"}, "", kKubus}}, .single = true},
       {.name = "admin", .place = kControlPlane, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},
       {.name = "cli", .place = kOnDemand, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},
       {"replay", kControlPlane, Role::kReplay},
-      // Configures the bus servers, and runs what Queues and NFS volumes need.
+      // Configures the bus servers, and runs what Queues, Subscriptions and NFS volumes need.
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
-                 {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"}},
+                 {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
+                 {kKubus, "subscriptions"}},
        .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,

@@ -12,6 +12,7 @@ component(store_testing
   TESTS audit/audit_log_test.cc auth/rules_test.cc testing/admission_test.cc testing/audit_test.cc testing/brake_test.cc testing/bulk_reads_test.cc testing/computed_test.cc testing/connect_test.cc testing/deletes_test.cc testing/images_test.cc testing/lists_test.cc testing/manifests_test.cc testing/purge_test.cc testing/quotas_test.cc testing/reads_test.cc testing/requests_test.cc testing/restricted_test.cc testing/reviews_test.cc testing/roles_test.cc testing/tokens_test.cc testing/trace_test.cc testing/users_test.cc testing/writes_test.cc testing/kept_test.cc
   DEPS kubus_store kubus_bus_sim kubus_bus_kit
   TEST_DEPS kubus_inquiry)
+component(store_subscriptions TESTS testing/subscriptions_test.cc DEPS kubus_store_testing)
 set_source_files_properties(testing/reviews_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/oracle/data")
 add_subdirectory(replication)
 add_subdirectory(member)

@@ -16,6 +16,7 @@
 #include "services/store/kinds/pod_update.h"
 #include "services/store/kinds/values.h"
 #include "services/store/kinds/warnings_of_routes.h"
+#include "services/store/subscriptions/rights.h"
 
 namespace kubus::store {
 namespace {
@@ -280,6 +281,7 @@ Status create_object(Scope& s, Draft* draft) {
   draft->name = name;
   if (s.find(kind, draft->ns, name)) return already_exists(kind, name);
   own_fields(s, draft);
+  if (Status st = admit_for_subscriptions(s, draft); !st) return st;
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   Revision next = s.tx->next_revision();
   meta["resourceVersion"] = std::to_string(next.value());
@@ -329,6 +331,7 @@ Status change_object(Scope& s, Draft* draft) {
   json::object rest = status ? take_rest(&draft->old) : json::object();
   own_fields(s, draft);
   if (status) give_back(std::move(rest), &draft->now);
+  if (Status st = admit_for_subscriptions(s, draft); !st) return st;
   if (s.subresource.empty()) add_warnings(s, *draft);
   return store_change(s, draft);
 }

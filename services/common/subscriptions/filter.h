@@ -1,0 +1,45 @@
+// The filters in a Subscription's spec, for the store, which validates and authorizes them, and for
+// the process that runs them. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "bus/kit/event_filter.h"
+#include "schemas/lib/validation/validation.h"
+
+namespace kubus::subscriptions {
+
+inline constexpr std::string_view kActor = "subscriptions";
+// A new value sends a sample.
+inline constexpr std::string_view kTestAnnotation = "kubus.io/test";
+// A new value makes its author the writer, like a change of the spec.
+inline constexpr std::string_view kAdoptAnnotation = "kubus.io/adopt";
+
+const schema::KindInfo& kind();
+
+// PATH=VALUE or PATH!=VALUE. A path leads through all elements of a list, or through those that
+// [N] or [KEY=VALUE] select; one match is enough. An absent field equals "", 0 and false.
+struct Condition {
+  std::string path, value;
+  bool negated = false;
+  bool holds(const boost::json::value& object) const;
+};
+
+struct Filter {
+  kit::EventFilter events;              // without kinds: all
+  std::vector<std::string> namespaces;  // empty: all
+  std::vector<Condition> where;
+  std::string by;  // not checked by matches()
+
+  // Checks what `events` can't express.
+  bool matches_rest(const kit::EventView& event) const;
+};
+
+// `ns` is the Subscription's namespace. The result must not be used if there are errors.
+Filter parse_filter(const boost::json::object& spec, std::string_view ns,
+                    const schema::Registry& kinds, validation::FieldErrors* errors);
+
+}  // namespace kubus::subscriptions

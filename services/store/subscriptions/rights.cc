@@ -1,0 +1,241 @@
+#include "services/store/subscriptions/rights.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/token/join.h"
+#include "services/common/subscriptions/filter.h"
+#include "services/store/auth/impersonation.h"
+#include "services/store/auth/outside.h"
+#include "services/store/executor/write.h"
+#include "services/store/kinds/values.h"
+#include "services/store/state/batch.h"
+
+namespace kubus::store {
+namespace {
+
+constexpr uint64_t kMaxSubscriptions = 1000, kMaxSubscriptionsInNamespace = 250;
+// Credentials select the recipient too: many services have one address for all their customers.
+constexpr std::array kRecipientKeys = {"url", "token", "username", "password"};
+
+const schema::KindInfo& kind_of_secrets() {
+  static const schema::KindInfo& kSecrets = schema::builtin_kind("", "secrets");
+  return kSecrets;
+}
+
+json::value part_of(const Object& subscription, std::string_view field) {
+  return codec::part_to_value(subscription.kind(), subscription.bytes(), field);
+}
+
+std::string_view secret_in_spec(JsonFields spec) {
+  return text_in(object_in(spec, "target"), "secretName");
+}
+
+// Returns the uid of the User, ServiceAccount or token that a name stands for; "" if there is none.
+std::string uid_behind(std::string_view name, bool actor, const View& view) {
+  constexpr std::string_view kAccounts = "system:serviceaccount:";
+  ObjectKey key{&schema::builtin_kind("kubus.io", "users"), "",
+                std::string(actor ? outside_user(name) : name)};
+  std::string token = actor ? "" : token::token_of_user(name);
+  if (size_t colon = name.rfind(':'); name.starts_with(kAccounts) && colon >= kAccounts.size()) {
+    key = {&schema::builtin_kind("", "serviceaccounts"),
+           std::string(name.substr(kAccounts.size(), colon - kAccounts.size())),
+           std::string(name.substr(colon + 1))};
+  } else if (!token.empty()) {
+    key = {&kind_of_secrets(), "kube-system", token::secret_name_of(token)};
+  }
+  if (key.name.empty() || key.name.size() > kMaxName || key.ns.size() > kMaxNs) return "";
+  Stored found = view.find(key);
+  if (!found) return "";
+  Object object = found.object(*key.kind);
+  if (!token.empty()) {
+    auto read = token::read_join_token(object);
+    if (!read || read->expired(view.time_ns() / kSecond)) return "";
+  }
+  return object.terminating() ? "" : std::string(object.uid());
+}
+
+json::object recorded(const wire::Identity& identity, const View& view) {
+  Subject subject = subject_of(identity);
+  json::array groups;
+  for (std::string_view group : subject.groups) groups.emplace_back(group);
+  return {{"name", subject.user},
+          {"groups", std::move(groups)},
+          {"uid", uid_behind(subject.user, false, view)}};
+}
+
+json::object recorded(const Caller& caller, const View& view) {
+  if (caller.identity == nullptr)
+    return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
+  json::object out = recorded(*caller.identity, view);
+  if (caller.impersonator != nullptr) out["impersonator"] = recorded(*caller.impersonator, view);
+  return out;
+}
+
+// The inverse of recorded().
+class RecordedIdentity {
+ public:
+  explicit RecordedIdentity(const json::object& user) {
+    wire::IdentityT identity;
+    identity.user = text_in(user, "name");
+    for (const json::value& group : array_in(user, "groups"))
+      identity.groups.emplace_back(kinds::text_of(group));
+    builder_.Finish(wire::Identity::Pack(builder_, &identity));
+  }
+  const wire::Identity& get() const {
+    return *flatbuffers::GetRoot<wire::Identity>(builder_.GetBufferPointer());
+  }
+
+ private:
+  flatbuffers::FlatBufferBuilder builder_;
+};
+
+// `access` names the caller.
+Status may_watch_all_of(Access access, const json::object& spec, std::string_view ns,
+                        const Authorizer& authorizer, const View& view) {
+  validation::FieldErrors errors;
+  subscriptions::Filter filter = subscriptions::parse_filter(spec, ns, view.kinds(), &errors);
+  if (!errors.empty()) return errors.error("Subscription", "");
+  if (filter.events.kinds.empty()) filter.events.kinds.push_back(nullptr);
+  if (filter.namespaces.empty()) filter.namespaces.emplace_back();
+  if (filter.events.names.size() == 1) access.name = filter.events.names.front();
+  access.verb = wire::Verb::EventsAfter;
+  for (const schema::KindInfo* kind : filter.events.kinds) {
+    for (const std::string& in : filter.namespaces) {
+      access.kind = kind;
+      access.ns = kind == nullptr || kind->namespaced ? std::string_view(in) : "";
+      Status st = authorizer.authorize(access, view);
+      if (!st) return kind == nullptr ? forbidden(user_of(access), attributes_of(access)) : st;
+    }
+  }
+  return {};
+}
+
+Status check_writer(const json::object& writer, const json::object& spec, std::string_view ns,
+                    const Authorizer& authorizer, const Roles& roles, const View& view) {
+  const json::object& impersonator = object_in(writer, "impersonator");
+  for (const json::object* user : {&writer, &impersonator}) {
+    std::string_view name = text_in(*user, "name"), uid = text_in(*user, "uid");
+    if (!uid.empty() && uid != uid_behind(name, flag_in(*user, "actor"), view))
+      return Error(Code::kForbidden, fmt::format("the user \"{}\" was deleted", name));
+  }
+  if (text_in(writer, "name").empty()) return Error(Code::kForbidden, "it has no known writer");
+  RecordedIdentity identity(writer);
+  if (!impersonator.empty()) {
+    Status st =
+        check_impersonation(RecordedIdentity(impersonator).get(), identity.get(), roles, view);
+    if (!st) return st;
+  }
+  Access access;
+  access.actor = flag_in(writer, "actor") ? text_in(writer, "name") : "gateway";
+  if (!flag_in(writer, "actor")) access.identity = &identity.get();
+  if (Status st = may_watch_all_of(access, spec, ns, authorizer, view); !st) return st;
+  access.kind = &kind_of_secrets();
+  access.ns = ns;
+  access.name = secret_in_spec(spec);
+  return access.name.empty() ? Status() : authorizer.authorize(access, view);
+}
+
+// Calls `visit` for the Subscriptions that name a Secret, until it returns true. Returns whether it
+// did.
+bool any_user_of_secret(std::string_view ns, std::string_view secret, const View& view,
+                        const std::function<bool(const Object&)>& visit) {
+  ListQuery query;
+  query.kind = &subscriptions::kind();
+  query.ns = std::string(ns);
+  query.limit = 0;
+  query.max_bytes = SIZE_MAX;
+  ListPage page;
+  if (!view.list(query, &page)) return false;
+  return std::ranges::any_of(page.items, [&](const Stored& stored) {
+    Object object = stored.object(*query.kind);
+    return object.field("spec.target.secretName") == secret && visit(object);
+  });
+}
+
+Status admit_recipient(const Scope& s, const Draft& draft) {
+  const json::object &before = object_in(draft.old, "data"), &now = object_in(draft.now, "data");
+  if (std::ranges::all_of(kRecipientKeys,
+                          [&](const char* k) { return kinds::same(before, now, k); }))
+    return {};
+  Access access;
+  access.actor = s.caller.actor;
+  access.identity = s.caller.identity;
+  Status out;
+  any_user_of_secret(draft.ns, draft.name, s.view(), [&](const Object& subscription) {
+    Status st = may_watch_all_of(access, kinds::object_of(part_of(subscription, "spec")), draft.ns,
+                                 s.env.authorizer, s.view());
+    if (st) return false;
+    out = kinds::forbidden(
+        *draft.kind, draft.name,
+        fmt::format("it decides who receives the changes of the Subscription \"{}\", so it needs "
+                    "the right to watch them: {}",
+                    subscription.name(), st.error().message));
+    return true;
+  });
+  return out;
+}
+
+Status check_subscription_count(const Draft& draft, const View& view) {
+  if (view.count(*draft.kind, std::string(draft.ns)) < kMaxSubscriptionsInNamespace &&
+      view.count(*draft.kind, std::nullopt) < kMaxSubscriptions)
+    return {};
+  return kinds::forbidden(*draft.kind, draft.name,
+                          fmt::format("a namespace can have {} Subscriptions, and the cluster {}",
+                                      kMaxSubscriptionsInNamespace, kMaxSubscriptions));
+}
+
+bool gets_new_writer(const Draft& draft) {
+  if (!draft.before || value_in(draft.old, "spec") != value_in(draft.now, "spec")) return true;
+  auto adoption = [](const json::value& object) {
+    return text_in(object_in(object_in(object, "metadata"), "annotations"),
+                   subscriptions::kAdoptAnnotation);
+  };
+  return !adoption(draft.now).empty() && adoption(draft.now) != adoption(draft.old);
+}
+
+}  // namespace
+
+Status admit_for_subscriptions(const Scope& s, Draft* draft) {
+  if (!s.subresource.empty()) return {};
+  if (draft->kind == &kind_of_secrets()) return admit_recipient(s, *draft);
+  if (draft->kind != &subscriptions::kind() || !gets_new_writer(*draft)) return {};
+  View view = s.view();
+  if (Status st = draft->before ? Status() : check_subscription_count(*draft, view); !st) return st;
+  json::object writer = recorded(s.caller, view);
+  Status rights = check_writer(writer, object_in(draft->now, "spec"), draft->ns, s.env.authorizer,
+                               s.env.roles, view);
+  if (!rights) {
+    return kinds::forbidden(
+        *draft->kind, draft->name,
+        fmt::format("it has the rights of its writer: {}", rights.error().message));
+  }
+  json::object& status = make_object(draft->now.get_object(), "status");
+  if (!draft->before) status["position"] = s.tx->next_revision().value();
+  status["writer"] = std::move(writer);
+  return {};
+}
+
+std::optional<Status> authorize_delivery(const Access& a, const Authorizer& authorizer,
+                                         const Roles& roles, const View& view) {
+  if (a.actor != subscriptions::kActor || a.identity != nullptr || a.verb != wire::Verb::Get ||
+      a.past || a.ns.size() > kMaxNs || a.name.size() > kMaxName)
+    return std::nullopt;
+  auto check = [&](const Object& subscription) {
+    json::value spec = part_of(subscription, "spec"), status = part_of(subscription, "status");
+    return check_writer(object_in(status, "writer"), kinds::object_of(spec), a.ns, authorizer,
+                        roles, view);
+  };
+  if (a.kind == &subscriptions::kind()) {
+    Stored found = view.find(*a.kind, a.ns, a.name);
+    return found ? check(found.object(*a.kind)) : Status();
+  }
+  if (a.kind == &kind_of_secrets() &&
+      any_user_of_secret(a.ns, a.name, view, [&](const Object& o) { return check(o).ok(); }))
+    return Status();
+  return std::nullopt;
+}
+
+}  // namespace kubus::store

@@ -1,0 +1,24 @@
+// A Subscription has the rights of whoever last wrote its spec, for as long as they have them. The
+// store records that writer in the status, and decides with the present roles and users.
+#pragma once
+
+#include <optional>
+
+#include "services/store/auth/authorizer.h"
+
+namespace kubus::store {
+
+struct Draft;
+struct Scope;
+
+// Call for each create and change, after the fields have their owners. Records the writer of a
+// Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are
+// too many; or if a Secret would direct events elsewhere that the caller may not watch.
+Status admit_for_subscriptions(const Scope& s, Draft* draft);
+
+// The process that runs Subscriptions can get one, and its Secret, only while the writer has the
+// rights; it does so before each delivery. Returns nullopt for all other accesses.
+std::optional<Status> authorize_delivery(const Access& access, const Authorizer& authorizer,
+                                         const Roles& roles, const View& view);
+
+}  // namespace kubus::store

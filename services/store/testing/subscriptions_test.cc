@@ -1,0 +1,168 @@
+// The rules of Subscriptions, and the rights with which they run.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "services/store/testing/users_of_api.h"
+
+namespace kubus::store::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr const char* kWatchPods = R"({"apiGroups":[""],"resources":["pods"],"verbs":["watch"]})";
+constexpr const char* kSecrets = R"({"apiGroups":[""],"resources":["secrets"],"verbs":["*"]})";
+
+struct Subscriptions : ::testing::Test {
+  Subscriptions() {
+    for (const char* user : {"ann", "bob"}) {
+      w.grant(user, "default", fmt::format("{}-subscribes", user),
+              R"({"apiGroups":["kubus.io"],"resources":["subscriptions","subscriptions/status"],
+                  "verbs":["*"]})");
+    }
+  }
+  static std::string object(std::string_view filter, std::string_view target = kUrl) {
+    return fmt::format(
+        R"({{"metadata":{{"name":"s"}},"spec":{{{},"target":{{"type":"Webhook",{}}}}},
+                           "status":{{"writer":{{"name":"admin","actor":true}}}}}})",
+        filter, target);
+  }
+  Got subscribe(const std::string& user, std::string_view filter, std::string_view target = kUrl) {
+    return w.create_as(user, "subscriptions", "default", object(filter, target));
+  }
+  Got patch(const std::string& user, std::string_view resource, std::string_view name,
+            std::string_view text, const char* subresource = "") {
+    wire::RequestT r = StoreWorld::request(wire::Verb::Patch, resource, "default", name);
+    r.operations[0]->patch_type = wire::PatchType::Merge;
+    r.operations[0]->patch.assign(text.begin(), text.end());
+    r.operations[0]->subresource = subresource;
+    return w.as(user, std::move(r));
+  }
+  Got delivery() { return w.get("subscriptions", "default", "s", "subscriptions"); }
+  Got secret(const char* name) { return w.get("secrets", "default", name, "subscriptions"); }
+  std::string writer() { return w.get("subscriptions", "default", "s").text("status.writer.name"); }
+
+  static constexpr const char* kUrl = R"("url":"https://example.org/in")";
+  static constexpr const char* kPods = R"("kinds":["pods"])";
+  ApiWorld w;
+};
+
+TEST_F(Subscriptions, InvalidFiltersNameTheirField) {
+  for (auto [filter, message] : std::initializer_list<std::pair<const char*, const char*>>{
+           {R"("names":["a"])", "spec.kinds: Required"},
+           {R"("kinds":["pods","pots"])", "spec.kinds[1]"},
+           {R"("kinds":["pods","*"])", "only entry"},
+           {R"("kinds":["tokenreviews"])", "can be watched"},
+           {R"("kinds":["pods"],"namespaces":["a.b"])", "spec.namespaces[0]"},
+           {R"("kinds":["pods"],"names":["pod/a"])", "spec.names[0]"},
+           {R"("kinds":["pods"],"labels":"a in")", "spec.labels"},
+           {R"("kinds":["deploy"],"changed":["spec.replica"])", "replicas"},
+           {R"("kinds":["events"],"where":["typ=Warning"])", "spec.where[0]"},
+           {R"("kinds":["events"],"where":["type"])", "PATH=VALUE"},
+           {R"("kinds":["events"],"where":["!=a"])", "spec.where[0]"},
+           {R"("kinds":["secrets"],"where":["data.password=YQ=="])", "only the metadata"},
+           {R"("kinds":["pods"],"by":"bob")", "spec.by"}}) {
+    Got got = w.create("subscriptions", "default", object(filter));
+    EXPECT_EQ(got.code(), Code::kInvalid) << filter;
+    EXPECT_THAT(got.message(), HasSubstr(message));
+  }
+}
+
+TEST_F(Subscriptions, NeedTheRightToWatchEachKindInEachNamespace) {
+  EXPECT_THAT(subscribe("ann", kPods).message(), HasSubstr("cannot watch resource \"pods\""));
+  w.grant("ann", "default", "pods", kWatchPods);
+  for (const char* filter : {R"("kinds":["pods"],"namespaces":["*"])", R"("kinds":["*"])",
+                             R"("kinds":["pods"],"namespaces":["default","kube-system"])",
+                             R"("kinds":["pods","nodes"])", R"("kinds":["pods","secrets"])"})
+    EXPECT_EQ(subscribe("ann", filter).code(), Code::kForbidden) << filter;
+  Got created = subscribe("ann", kPods);
+  ASSERT_TRUE(created) << created.message();
+  EXPECT_EQ(std::to_string(created.at("status.position").to_number<uint64_t>()),
+            created.text("metadata.resourceVersion"));
+  EXPECT_TRUE(delivery());
+  ASSERT_TRUE(w.remove("rolebindings", "default", "pods"));
+  EXPECT_THAT(delivery().message(), HasSubstr("User \"ann\" cannot watch"));
+}
+
+TEST_F(Subscriptions, OnlyTheSpecAndAdoptionChangeTheWriter) {
+  w.grant("ann", "default", "pods", kWatchPods);
+  ASSERT_TRUE(subscribe("ann", kPods));
+  const char *forged = R"({"status":{"writer":{"name":"admin","actor":true}}})",
+             *moved = R"({"spec":{"target":{"url":"https://bob.example.org"}}})",
+             *adopted = R"({"metadata":{"annotations":{"kubus.io/adopt":"1"}}})";
+  EXPECT_TRUE(patch("bob", "subscriptions", "s", forged));
+  EXPECT_TRUE(patch("bob", "subscriptions", "s", forged, "status"));
+  EXPECT_TRUE(patch("bob", "subscriptions", "s", R"({"status":null})", "status"));
+  EXPECT_TRUE(patch("bob", "subscriptions", "s", R"({"metadata":{"labels":{"a":"b"}}})"));
+  EXPECT_EQ(patch("bob", "subscriptions", "s", moved).code(), Code::kForbidden);
+  EXPECT_EQ(patch("bob", "subscriptions", "s", adopted).code(), Code::kForbidden);
+  EXPECT_EQ(writer(), "ann");
+  w.grant("bob", "default", "pods-too", kWatchPods);
+  EXPECT_TRUE(patch("bob", "subscriptions", "s", moved));
+  EXPECT_EQ(writer(), "bob");
+  EXPECT_TRUE(patch("ann", "subscriptions", "s", adopted));
+  EXPECT_EQ(writer(), "ann");
+}
+
+TEST_F(Subscriptions, RightsEndWithTheUserEvenIfTheNameReturns) {
+  w.grant("ann", "default", "pods", kWatchPods);
+  const std::string user = fmt::format(
+      R"({{"metadata":{{"name":"ann"}},"spec":{{"tokenDigest":"{}"}}}})", std::string(64, 'a'));
+  ASSERT_TRUE(w.create("users", "", user));
+  ASSERT_TRUE(subscribe("ann", kPods));
+  EXPECT_TRUE(delivery());
+  ASSERT_TRUE(w.remove("users", "", "ann"));
+  ASSERT_TRUE(w.create("users", "", user));
+  EXPECT_THAT(delivery().message(), HasSubstr("was deleted"));
+}
+
+TEST_F(Subscriptions, RightsEndWithThePermissionToImpersonate) {
+  w.grant("ann", "default", "pods", kWatchPods);
+  w.grant("bob", "", "acts", R"({"apiGroups":[""],"resources":["users"],"verbs":["impersonate"]})");
+  wire::RequestT r = StoreWorld::request(wire::Verb::Create, "subscriptions", "default", "");
+  r.operations[0]->object = w.encode("subscriptions", parse(object(kPods)));
+  r.impersonate = identity("ann");
+  ASSERT_TRUE(w.as("bob", std::move(r)));
+  EXPECT_EQ(writer(), "ann");
+  EXPECT_TRUE(delivery());
+  ASSERT_TRUE(w.remove("clusterrolebindings", "", "acts"));
+  EXPECT_THAT(delivery().message(), HasSubstr("cannot impersonate"));
+}
+
+TEST_F(Subscriptions, TheirSecretIsReadAndRedirectedOnlyWithTheirRights) {
+  const char *chat = R"({"metadata":{"name":"chat"},"stringData":{"url":"https://example.org"}})",
+             *target = R"("secretName":"chat")";
+  ASSERT_TRUE(w.create("secrets", "default", chat));
+  ASSERT_TRUE(w.create("secrets", "default", R"({"metadata":{"name":"other"}})"));
+  w.grant("ann", "default", "pods", kWatchPods);
+  EXPECT_THAT(subscribe("ann", kPods, target).message(),
+              HasSubstr("cannot get resource \"secrets\""));
+  w.grant("ann", "default", "secrets", kSecrets);
+  ASSERT_TRUE(subscribe("ann", kPods, target));
+  EXPECT_TRUE(secret("chat"));
+  EXPECT_EQ(secret("other").code(), Code::kForbidden);
+
+  w.grant("bob", "default", "secrets-too", kSecrets);
+  EXPECT_THAT(
+      patch("bob", "secrets", "chat", R"({"stringData":{"url":"https://b.org"}})").message(),
+      HasSubstr("Subscription \"s\""));
+  EXPECT_FALSE(patch("bob", "secrets", "chat", R"({"stringData":{"token":"bob's"}})"));
+  EXPECT_TRUE(patch("bob", "secrets", "chat", R"({"stringData":{"note":"x"}})"));
+  EXPECT_TRUE(patch("ann", "secrets", "chat", R"({"stringData":{"url":"https://a.org"}})"));
+  ASSERT_TRUE(w.remove("secrets", "default", "chat"));
+  EXPECT_EQ(w.create_as("bob", "secrets", "default", chat).code(), Code::kForbidden);
+  EXPECT_TRUE(w.create_as("ann", "secrets", "default", chat));
+
+  ASSERT_TRUE(w.remove("rolebindings", "default", "secrets"));
+  EXPECT_EQ(delivery().code(), Code::kForbidden);
+  EXPECT_EQ(secret("chat").code(), Code::kForbidden);
+}
+
+TEST_F(Subscriptions, ANamespaceHasALimitedNumber) {
+  const char* one = R"({"metadata":{"generateName":"s-"},"spec":{"kinds":["pods"],
+                        "target":{"type":"NATS"}}})";
+  for (int i = 0; i < 250; ++i) ASSERT_TRUE(w.create("subscriptions", "default", one));
+  EXPECT_THAT(w.create("subscriptions", "default", one).message(), HasSubstr("250"));
+}
+
+}  // namespace
+}  // namespace kubus::store::testing
