@@ -62,7 +62,7 @@ class Questions {
   void ask(const std::string& component, const std::string& node = "") {
     static const std::set<std::string> kOfNode{"kubelet", "proxy",   "dns",
                                                "images",  "network", "ingress"},
-        kOfCluster{"store", "scheduler", "controllers", "cloud", "stream"};
+        kOfCluster{"store", "scheduler", "controllers", "cloud", "stream", "subscriptions"};
     std::string target = fmt::format("/metrics?component={}", component);
     if (kOfNode.contains(component)) {
       target += fmt::format("&node={}", node.empty() ? config_.node : node);

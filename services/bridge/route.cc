@@ -59,6 +59,20 @@ Revision Route::position() const {
   return queue_.empty() ? seen_ : delivered_;
 }
 
+void Route::catch_up(std::function<void()> done) {
+  client_.call(kit::events_after_request(lane_, Revision(UINT64_MAX)),
+               [this, alive = std::weak_ptr(alive_), done](Result<kit::Answer> answer) {
+                 if (alive.expired() || !answer || !kit::status_of(answer->outcome())) return;
+                 const wire::Outcome& now = answer->outcome();
+                 bool current = now.head() <= seen_.value() && now.oldest() <= seen_.value();
+                 if (feed_ && current && now.revision() > seen_.value()) {
+                   seen_ = Revision(now.revision());
+                   feed_->restart(seen_);
+                 }
+                 done();
+               });
+}
+
 // ---- what comes from the cluster ----
 
 void Route::follow() {

@@ -46,6 +46,9 @@ class Route {
   Status start();
   // Everything up to here is delivered or not wanted.
   Revision position() const;
+  // Moves the position to the cluster's revision if the lane has nothing newer, so that compaction
+  // doesn't pass it. Calls `done` unless that can't be checked.
+  void catch_up(std::function<void()> done);
   size_t waiting() const { return queue_.size(); }
   size_t waiting_bytes() const { return queue_bytes_; }
   // Why the target takes nothing; "" : it does.

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """A webhook of a test: appends each body that it takes to a file, a line each.
 
-usage: http_sink.py PORT FILE [--fail N]   answers 503 to every Nth request, without taking it
+usage: http_sink.py PORT FILE [--fail N | --address ADDRESS]   --fail: answers 503 to every Nth request, without taking it
 """
 import http.server
 import sys
 
 port, path = int(sys.argv[1]), sys.argv[2]
 fail = int(sys.argv[4]) if sys.argv[3:4] == ["--fail"] else 0
+address = sys.argv[4] if sys.argv[3:4] == ["--address"] else "127.0.0.1"
 requests = 0
 
 
@@ -30,4 +31,4 @@ class Sink(http.server.BaseHTTPRequestHandler):
         pass
 
 
-http.server.HTTPServer(("127.0.0.1", port), Sink).serve_forever()
+http.server.ThreadingHTTPServer((address, port), Sink).serve_forever()

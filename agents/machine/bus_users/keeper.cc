@@ -57,8 +57,10 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
       classes_(ports, client, {.kind = &schema::builtin_kind("storage.k8s.io", "storageclasses")}),
       volumes_(ports, client,
                {.kind = &schema::builtin_kind("", "persistentvolumes"),
-                .label_selector = std::string(storage::kCloudVolume)}) {
-  for (kit::Informer* informer : {&users_, &nodes_, &queues_, &classes_, &volumes_}) {
+                .label_selector = std::string(storage::kCloudVolume)}),
+      subscriptions_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "subscriptions")}) {
+  for (kit::Informer* informer :
+       {&users_, &nodes_, &queues_, &classes_, &volumes_, &subscriptions_}) {
     informer->on_progress([this] { on_progress(); });
     informer->start();
   }
@@ -76,7 +78,11 @@ Result<bool> UserKeeper::update_needs() {
   for (const auto& [key, c] : classes_.all())
     needs.volumes |=
         text_of(c.as<storage::v1::StorageClass>()->provisioner()) == storage::kNfsProvisioner;
-  if (needs == read_needs(layout_)) return false;
+  // During an upgrade, the store can be one without this kind.
+  Needs before = read_needs(layout_);
+  needs.subscriptions =
+      subscriptions_.synced() ? !subscriptions_.all().empty() : before.subscriptions;
+  if (needs == before) return false;
   Status s = write_needs(layout_, needs, disk_);
   return s ? Result<bool>(true) : s.error();
 }

@@ -345,6 +345,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(elected("scheduler", layout, {}));
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
+  if (read_needs(layout).subscriptions) {
+    out.push_back(elected("subscriptions", layout,
+                          {"--allow-addresses", c.subscription_addresses, "--machines",
+                           PlaneFiles(layout).machines()}));
+  }
   if (c.hollow > 0) {
     out.push_back(
         {.name = "hollow",

@@ -6,19 +6,22 @@ namespace kubus::machine {
 namespace {
 
 constexpr const char *kNeedsFile = "/bus/needs", *kNeedsQueues = "queues\n",
-                     *kNeedsVolumes = "volumes\n";
+                     *kNeedsVolumes = "volumes\n", *kNeedsSubscriptions = "subscriptions\n";
 
 }  // namespace
 
 Needs read_needs(const Layout& layout) {
   auto text = read_file(layout.dir + kNeedsFile);
   auto has = [&](const char* line) { return text && text->find(line) != std::string::npos; };
-  return {.queues = has(kNeedsQueues), .volumes = has(kNeedsVolumes)};
+  return {.queues = has(kNeedsQueues),
+          .volumes = has(kNeedsVolumes),
+          .subscriptions = has(kNeedsSubscriptions)};
 }
 
 Status write_needs(const Layout& layout, const Needs& needs, Disk& disk) {
-  std::string text =
-      std::string(needs.queues ? kNeedsQueues : "") + (needs.volumes ? kNeedsVolumes : "");
+  std::string text = std::string(needs.queues ? kNeedsQueues : "") +
+                     (needs.volumes ? kNeedsVolumes : "") +
+                     (needs.subscriptions ? kNeedsSubscriptions : "");
   return disk.write(layout.dir + kNeedsFile, text, kSecretMode);
 }
 

@@ -9,9 +9,10 @@
 namespace kubus::machine {
 
 struct Needs {
-  bool queues = false;   // kubus-cloud and the server of Queues
-  bool volumes = false;  // kubus-cloud
-  bool any() const { return queues || volumes; }
+  bool queues = false;                            // kubus-cloud and the server of Queues
+  bool volumes = false;                           // kubus-cloud
+  bool subscriptions = false;                     // kubus-subscriptions
+  bool any() const { return queues || volumes; }  // of kubus-cloud
   friend bool operator==(const Needs&, const Needs&) = default;
 };
 

@@ -25,6 +25,9 @@ as_user patch configmap leak -p '{"data":{"password":"changed"}}' >/dev/null
 expect "control-plane token" on b kubus secrets rotate --drop-old
 for host in b c; do cmp "$work"/{a,$host}/pki/secrets.keys; done
 expect "purged from 1" on c kubus purge configmap/leak --path data.password --yes
+on user python3 "$here/../http_sink.py" 8080 "$work/taken" --address 10.77.0.5 &
+as_user apply -f - >/dev/null <<<'{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: load},
+  spec: {kinds: [configmaps], labels: load, target: {type: Webhook, url: "http://10.77.0.5:8080", batch: 100}}}'
 
 step "the leader's machine fails"
 lost=$(leader a)
@@ -79,6 +82,8 @@ for host in a b c; do
 done
 stop_writes
 check_writes a
+undelivered() { jq -r '.[].data.name' "$work/taken" | sort -u | comm -13 - <(sort "$work/acknowledged") | awk 'END { print ":" NR " undelivered" }'; }
+eventually 60 ":0 undelivered" undelivered
 wait $watch # it has ended regularly
 refuse "" grep -ral battery-staple "$work"/[abc]/store
 expect consistent on b kubus store check

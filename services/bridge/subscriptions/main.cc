@@ -1,0 +1,38 @@
+#include "bus/host/candidate.h"
+#include "schemas/lib/base/range_list.h"
+#include "services/bridge/http/guarded_client.h"
+#include "services/bridge/subscriptions/subscriptions.h"
+
+int main(int argc, char** argv) {
+  using namespace kubus;
+  bus::HostProgram program("kubus-subscriptions", "Runs the cluster's Subscriptions");
+  program.options.text("allow-addresses", "RANGES",
+                       "Loopback, link-local and machines' addresses that targets may have: "
+                       "FIRST-LAST or a CIDR; several are separated by commas");
+  program.options.text("machines", "FILE", "The machines of a replicated control plane");
+  bus::declare_member_option(&program);
+  if (auto end = program.parse(argc, argv)) return *end;
+  std::string text = program.values().text("allow-addresses");
+  auto allowed = text.empty() ? std::vector<ip::Range>() : ip::parse_range_list(text);
+  if (!allowed) {
+    return program.fail(
+        Error(Code::kBadRequest, "--allow-addresses takes FIRST-LAST or a CIDR, not " + text), 2);
+  }
+  const bus::Credentials& credentials = program.credentials();
+  bus::Host host(program.host_options());
+  kit::Client client(host.ports(), {.cluster = ClusterName(credentials.cluster),
+                                    .actor = Actor(credentials.actor)});
+  bridge::ClusterNetwork network(host.ports(), client, *std::move(allowed),
+                                 program.values().text("machines"));
+  auto http = [&](const std::string& ca_pem) {
+    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem);
+  };
+  bridge::Subscriptions subscriptions(
+      host.ports(), client, bus::as_candidate(program, bridge::SubscriptionsOptions()),
+      [&](bridge::TargetContext context, const boost::json::value& target,
+          const bridge::SecretData& secret) {
+        context.http = http;
+        return bridge::make_target(std::move(context), target, secret);
+      });
+  return host.run();
+}

@@ -1,0 +1,355 @@
+#include "services/bridge/subscriptions/runner.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "bus/kit/requests.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/people.h"
+#include "services/common/subscriptions/filter.h"
+
+namespace kubus::bridge {
+namespace {
+
+namespace json = boost::json;
+
+constexpr bus::Duration kCheckEvery = std::chrono::seconds(5);
+// A restart repeats the deliveries of this period.
+constexpr bus::Duration kReportProgress = std::chrono::seconds(1);
+// Keeps the position of a quiet Subscription ahead of compaction.
+constexpr bus::Duration kCatchUpEvery = std::chrono::minutes(15);
+constexpr size_t kAllQueuesBytes = 32 << 20, kMinQueueBytes = 128 << 10, kMaxQueueBytes = 8 << 20;
+
+json::object table_of(const Object& object, std::string_view field) {
+  json::value part = codec::part_to_value(object.kind(), object.bytes(), field);
+  return part.is_object() ? std::move(part.get_object()) : json::object();
+}
+
+SecretData data_of(const Object& secret) {
+  SecretData out;
+  json::value whole = codec::to_value(secret.kind(), secret.bytes());
+  const json::object& data = object_in(whole, "data");
+  for (const auto& entry : data) {
+    if (auto plain = codec::from_base64(text_in(data, entry.key())))
+      out.emplace(entry.key(), as_text(*plain));
+  }
+  return out;
+}
+
+Result<Object> object_in_answer(const kit::Answer& answer, size_t i, const schema::KindInfo& kind) {
+  if (Status st = kit::status_of(answer.outcome(i)); !st) return st.error();
+  const auto* bytes = answer.outcome(i).object();
+  auto object = bytes ? Object::from(kind, answer.payload().part({bytes->data(), bytes->size()}))
+                      : std::nullopt;
+  if (!object) return Error(Code::kInternal, "the store's answer is malformed");
+  return *object;
+}
+
+bool is_by(std::string_view by, const kit::EventView& event) {
+  if (by.empty()) return true;
+  if (by == "people") return inquiry::by_person(event);
+  return inquiry::author_of(event) ==
+         (by == "programs" ? inquiry::Author::kProgram : inquiry::Author::kSystem);
+}
+
+// Delivering the statuses of Subscriptions or renewals of Leases would never end.
+bool is_wanted(const subscriptions::Filter& filter, const kit::EventView& event) {
+  return text_of(event->actor()) != subscriptions::kActor &&
+         inquiry::routine_of(event) != inquiry::Routine::kLeaseRenewal && is_by(filter.by, event) &&
+         filter.matches_rest(event);
+}
+
+json::array ready_condition(const json::object& before, std::string_view state,
+                            const std::string& error, const std::string& now) {
+  const char* ready = state == "Active" ? "True" : "False";
+  std::string_view since = now;
+  for (const json::value& old : array_in(before, "conditions")) {
+    if (text_in(old, "status") == ready) since = text_in(old, "lastTransitionTime");
+  }
+  json::array out;
+  out.push_back(json::object{{"type", "Ready"},
+                             {"status", ready},
+                             {"reason", state},
+                             {"message", error},
+                             {"lastTransitionTime", since}});
+  return out;
+}
+
+}  // namespace
+
+// Passes a delivery to the target after a check of the rights.
+class Runner::Gate final : public Sink {
+ public:
+  Gate(Runner& runner, std::unique_ptr<TargetSink> sink)
+      : runner_(runner), sink_(std::move(sink)) {}
+
+  std::optional<std::string> encode(const kit::EventView& event,
+                                    std::string_view source) const override {
+    runner_.report_within(kReportProgress);  // the lag grows
+    return sink_->encode(event, source);
+  }
+  void deliver(Items items, Done done) override {
+    runner_.check([this, alive = std::weak_ptr(alive_), items = std::move(items),
+                   done = std::move(done)](const Status& allowed) {
+      if (alive.expired()) return;
+      if (!allowed) return done({.taken = 0, .problem = allowed, .not_before = {}});
+      sink_->deliver(items, [&runner = runner_, done](const Delivery& delivery) {
+        if (delivery.taken > 0) {
+          runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
+          runner.position_due_ = true;
+        }
+        if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
+        runner.report_within(kReportProgress);
+        done(delivery);
+      });
+    });
+  }
+  size_t most_items() const override { return sink_->most_items(); }
+  size_t most_event_bytes() const override { return sink_->most_event_bytes(); }
+  std::string target() const override { return sink_->target(); }
+
+ private:
+  Runner& runner_;
+  std::unique_ptr<TargetSink> sink_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+Runner::Runner(const Shared& shared, Object subscription)
+    : shared_(shared), object_(std::move(subscription)), status_(table_of(object_, "status")) {
+  position_ = Revision(static_cast<uint64_t>(number_in(status_, "position")));
+  if (!position_) position_ = object_.revision();
+  test_ = object_in(status_, "test");
+  status_.erase("writer");
+  check({});
+  check_later();
+  catch_up_later();
+}
+
+void Runner::update(Object subscription) {
+  bool new_spec = subscription.generation() != object_.generation();
+  bool new_annotation = std::ranges::any_of(
+      std::array{subscriptions::kTestAnnotation, subscriptions::kAdoptAnnotation},
+      [&](std::string_view key) {
+        return subscription.annotation(key) != object_.annotation(key);
+      });
+  object_ = std::move(subscription);
+  if (new_spec) stop_route();
+  if (new_spec || new_annotation) check({});
+}
+
+// ---- the route ----
+
+Result<std::optional<Revision>> Runner::read(const std::string&) {
+  return std::optional(position_);
+}
+
+// The position is saved with the status, at its pace.
+void Runner::keep(const std::string&, Revision, std::function<void(Status)> done) {
+  done({});
+}
+
+void Runner::check(std::function<void(Status)> done) {
+  wire::RequestT request = kit::request_for(wire::Verb::Get, object_.key());
+  std::string secret = object_.field("spec.target.secretName").value_or("");
+  if (!secret.empty()) {
+    ObjectKey key{&schema::builtin_kind("", "secrets"), std::string(object_.ns()), secret};
+    request.operations.push_back(std::move(kit::request_for(wire::Verb::Get, key).operations[0]));
+  }
+  shared_.client.call(std::move(request),
+                      [this, alive = std::weak_ptr(alive_), generation = object_.generation(),
+                       done = std::move(done)](Result<kit::Answer> answer) {
+                        if (alive.expired()) return;
+                        if (answer && generation != object_.generation())
+                          answer = Error(Code::kConflict, "the Subscription has changed");
+                        Status allowed = answer ? on_checked(*answer) : Status(answer.error());
+                        if (allowed) run_test();
+                        if (done) done(allowed);
+                      });
+}
+
+Status Runner::on_checked(const kit::Answer& answer) {
+  auto stored = object_in_answer(answer, 0, object_.kind());
+  if (!stored && stored.error().code == Code::kForbidden) return block("Forbidden", stored.error());
+  if (!stored && stored.error().code == Code::kInvalid) return block("Invalid", stored.error());
+  if (!stored) return stored.error();
+  // The answer is about the rights for another spec, which update() is about to bring.
+  if (stored->uid() != object_.uid() || stored->generation() != object_.generation())
+    return Error(Code::kConflict, "the Subscription has changed");
+  SecretData data;
+  if (answer.reply().outcomes()->size() > 1) {
+    auto secret = object_in_answer(answer, 1, schema::builtin_kind("", "secrets"));
+    if (!secret && secret.error().code == Code::kNotFound) return block("Invalid", secret.error());
+    if (!secret) return secret.error();
+    data = data_of(*secret);
+  }
+  if (route_ && data == secret_) return {};
+  Status started = start_route(std::move(data));
+  return started ? started : block("Invalid", started.error());
+}
+
+void Runner::check_later() {
+  check_timer_ = shared_.ports.clock.after(
+      kCheckEvery, [this] { check([this](const Status&) { check_later(); }); });
+}
+
+Status Runner::start_route(SecretData secret) {
+  stop_route();
+  json::object spec = table_of(object_, "spec");
+  validation::FieldErrors errors;
+  auto filter = subscriptions::parse_filter(spec, object_.ns(), shared_.ports.kinds, &errors);
+  if (!errors.empty()) return errors.error("Subscription", object_.name());
+  RouteOptions options;
+  options.name = fmt::format("{}/{}", object_.ns(), object_.name());
+  options.filter = filter.events;
+  options.wanted = [filter](const kit::EventView& event) { return is_wanted(filter, event); };
+  options.source = cloudevents::source_of(shared_.client.options().cluster.value());
+  options.most_waiting_bytes = std::clamp(kAllQueuesBytes / std::max<size_t>(shared_.count, 1),
+                                          kMinQueueBytes, kMaxQueueBytes);
+  TargetContext context{.ports = shared_.ports,
+                        .client = shared_.client,
+                        .ns = std::string(object_.ns()),
+                        .name = std::string(object_.name()),
+                        .uid = std::string(object_.uid()),
+                        .filter = options.filter,
+                        .also = options.wanted};
+  // A target that lists objects does so outside of deliveries.
+  context.call = [this](wire::RequestT request, kit::Client::Done<kit::Answer> done) {
+    if (request.operations.front()->verb != wire::Verb::List)
+      return shared_.client.call(std::move(request), std::move(done));
+    auto held = std::make_shared<wire::RequestT>(std::move(request));
+    check([this, held, done = std::move(done)](const Status& allowed) {
+      allowed ? shared_.client.call(std::move(*held), done) : done(allowed.error());
+    });
+  };
+  auto sink = shared_.make_target(std::move(context), value_in(spec, "target"), secret);
+  if (!sink) return sink.error();
+  secret_ = std::move(secret);
+  sink_ = sink->get();
+  route_ =
+      std::make_unique<Route>(shared_.ports, shared_.client, static_cast<Positions&>(*this),
+                              std::move(options), std::make_unique<Gate>(*this, *std::move(sink)));
+  report_within({});
+  return route_->start();
+}
+
+void Runner::stop_route() {
+  if (route_) position_ = route_->position();
+  route_.reset();
+  sink_ = nullptr;
+  secret_.clear();
+  blocked_.clear();
+  testing_ = false;
+}
+
+Status Runner::block(std::string state, const Error& why) {
+  stop_route();
+  blocked_ = std::move(state);
+  blocked_by_ = why.message;
+  if (!pending_test().empty()) test_ = {{"id", pending_test()}, {"error", printable(why.message)}};
+  report_within({});
+  return why;
+}
+
+std::string_view Runner::pending_test() const {
+  std::string_view id = object_.annotation(subscriptions::kTestAnnotation).value_or("");
+  return id == text_in(test_, "id") ? "" : id;
+}
+
+void Runner::run_test() {
+  if (testing_ || pending_test().empty()) return;
+  testing_ = true;
+  sink_->test([this, id = std::string(pending_test())](const Status& result) {
+    testing_ = false;
+    test_ = {{"id", id}, {"error", result ? "" : printable(result.error().message)}};
+    report_within({});
+  });
+}
+
+void Runner::catch_up_later() {
+  catch_up_timer_ = shared_.ports.clock.after(kCatchUpEvery, [this] {
+    catch_up_later();
+    if (!route_) return;
+    route_->catch_up([this] {
+      position_due_ = true;
+      report_within({});
+    });
+  });
+}
+
+// ---- the status ----
+
+json::object Runner::next_status() const {
+  json::object out = status_;
+  std::string now = codec::format_time(shared_.ports.clock.wall_seconds());
+  std::string error = printable(route_ ? route_->trouble() : blocked_by_);
+  std::string state = !route_ ? blocked_ : error.empty() ? "Active" : "Failing";
+  if (state != text_in(status_, "state") || error != text_in(status_, "error")) {
+    out["state"] = state;
+    out["error"] = error;
+    out["conditions"] = ready_condition(status_, state, error, now);
+    if (!error.empty()) out["lastErrorTime"] = now;
+  }
+  if (!error.empty()) {
+    out["lastError"] = error;
+  } else if (!failure_.empty()) {
+    out["lastError"] = printable(failure_);
+    out["lastErrorTime"] = now;
+  }
+  out["observedGeneration"] = object_.generation();
+  out["lag"] = static_cast<int64_t>(route_ ? route_->waiting() : 0);
+  if (route_) out["target"] = sink_->target();
+  if (delivered_at_ != 0) out["lastDeliveryTime"] = codec::format_time(delivered_at_);
+  if (!test_.empty()) out["test"] = test_;
+  // Changes that were passed over move the position too, but they are no reason for a write.
+  if (position_due_ || out != status_)
+    out["position"] = static_cast<int64_t>((route_ ? route_->position() : position_).value());
+  return out;
+}
+
+void Runner::report_within(bus::Duration delay) {
+  bus::Instant at = shared_.ports.clock.now() + delay;
+  if (report_timer_ && report_at_ <= at) return;
+  report_at_ = at;
+  report_timer_ = shared_.ports.clock.after(delay, [this] {
+    report_timer_.reset();
+    report();
+  });
+}
+
+void Runner::report() {
+  if (!route_ && blocked_.empty()) return;  // the next check decides
+  if (writing_) return report_within(kReportProgress);
+  json::object next = next_status();
+  position_due_ = false;
+  failure_.clear();
+  if (next == status_) return;
+  writing_ = true;
+  kit::WriteOptions options;
+  options.fence = shared_.fence;
+  options.subresource = "status";
+  options.uid = object_.uid();
+  options.return_object = false;
+  shared_.client.merge_patch(
+      object_.key(), json::serialize(json::object{{"status", next}}), std::move(options),
+      [this, alive = std::weak_ptr(alive_), next](const Result<Object>& written) {
+        if (alive.expired()) return;
+        writing_ = false;
+        if (written) {
+          status_ = next;
+          return;
+        }
+        shared_.ports.log.warn(fmt::format("the status of {} isn't saved: {}", object_.key().str(),
+                                           written.error().message));
+        position_due_ = true;
+        report_within(kCheckEvery);
+      });
+}
+
+}  // namespace kubus::bridge

@@ -1,0 +1,78 @@
+// Runs one Subscription: a route to its target, for as long as the store confirms the writer's
+// rights, and its status. Loop thread only.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "services/bridge/route.h"
+#include "services/bridge/sinks/targets.h"
+
+namespace kubus::bridge {
+
+// make_target(), with the HTTP client of the process.
+using TargetFactory = std::function<Result<std::unique_ptr<TargetSink>>(
+    TargetContext, const boost::json::value& target, const SecretData& secret)>;
+
+class Runner : private Positions {
+ public:
+  struct Shared {
+    bus::Ports ports;
+    kit::Client& client;
+    TargetFactory make_target;
+    kit::Fence fence = {};
+    size_t count = 0;  // of Subscriptions, which share the memory for queues
+  };
+
+  // Continues at the position in the status. `shared` outlives the runner.
+  Runner(const Shared& shared, Object subscription);
+  Runner(const Runner&) = delete;
+
+  // Takes a newer version of the same object.
+  void update(Object subscription);
+  std::string_view uid() const { return object_.uid(); }
+
+ private:
+  class Gate;
+
+  Result<std::optional<Revision>> read(const std::string& route) override;
+  void keep(const std::string& route, Revision position, std::function<void(Status)> done) override;
+
+  // Reads the Subscription and its Secret with the writer's rights, and starts or stops the route
+  // accordingly. `done` may be empty; it isn't called if the runner is destroyed.
+  void check(std::function<void(Status)> done);
+  Status on_checked(const kit::Answer& answer);
+  void check_later();
+  Status start_route(SecretData secret);
+  void stop_route();
+  Status block(std::string state, const Error& why);
+  std::string_view pending_test() const;
+  void run_test();
+  void catch_up_later();
+
+  boost::json::object next_status() const;
+  void report_within(bus::Duration delay);
+  void report();
+
+  const Shared& shared_;
+  Object object_;
+  Revision position_;  // while there is no route
+  SecretData secret_;  // that the sink was created with
+  // Why there is no route: the state and its error. Empty before the first check.
+  std::string blocked_, blocked_by_;
+  std::string failure_;         // of a delivery since the last report
+  boost::json::object status_;  // as last written
+  boost::json::object test_;    // the latest result
+  int64_t delivered_at_ = 0;    // unix seconds; 0: not by this runner
+  bool testing_ = false, writing_ = false;
+  bool position_due_ = false;  // write the position even if nothing else changed
+  bus::Instant report_at_;
+  std::unique_ptr<bus::Timer> check_timer_, report_timer_, catch_up_timer_;
+  TargetSink* sink_ = nullptr;  // owned by the route
+  std::unique_ptr<Route> route_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kubus::bridge

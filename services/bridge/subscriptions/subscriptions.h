@@ -1,0 +1,38 @@
+// Runs the cluster's Subscriptions while this process is the elected one. Deterministic; HTTP comes
+// in through the targets. Loop thread only.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "bus/kit/election.h"
+#include "bus/kit/informer.h"
+#include "services/bridge/subscriptions/runner.h"
+#include "services/bridge/subscriptions/shared_bus.h"
+
+namespace kubus::bridge {
+
+struct SubscriptionsOptions {
+  std::string identity;  // of this process in the election
+  bus::Duration lease_ttl = std::chrono::seconds(15);
+};
+
+class Subscriptions {
+ public:
+  Subscriptions(bus::Ports ports, kit::Client& client, const SubscriptionsOptions& options,
+                TargetFactory make_target);
+  Subscriptions(const Subscriptions&) = delete;
+
+ private:
+  void run(const Object& subscription);
+
+  SharedBus bus_;
+  Runner::Shared shared_;
+  kit::Informer objects_;
+  bool elected_ = false;
+  std::map<ObjectKey, std::unique_ptr<Runner>> runners_;
+  kit::Election election_;
+};
+
+}  // namespace kubus::bridge
