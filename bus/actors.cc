@@ -2,10 +2,11 @@
 
 namespace kubus::bus {
 
+constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
+                     *kGateways = "gateway.networking.k8s.io";
+
 const std::vector<ActorInfo>& actors() {
   using enum Place;
-  constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
-                       *kGateways = "gateway.networking.k8s.io";
   static const LaneId kServices{"", "services"}, kSlices{"discovery.k8s.io", "endpointslices"};
   static const Permit kEvents{{"create", "patch", "update"}, {"events"}},
       kElections{{"*"}, {"leases"}, "kube-system"};
@@ -23,8 +24,7 @@ const std::vector<ActorInfo>& actors() {
       {"bridge", kControlPlane, Role::kBridge, Reach::kFollow},
       // Gets a Subscription and its Secret with the rights of the Subscription's writer.
       {.name = "subscriptions", .place = kControlPlane, .role = Role::kBridge, .reach = Reach::kRead,
-       .lanes = {{"", "secrets"}, {kKubus, "users"}, {kKubus, "nodecredentials"},
-                 {kKubus, "lastoutputs"}},
+       .lanes = {{"", "secrets"}, {kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "lastoutputs"}},
        .permits = {kElections, {{"patch"}, {"subscriptions/status"}, "", kKubus}}, .single = true},
       {.name = "admin", .place = kControlPlane, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},

@@ -15,7 +15,6 @@
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/outside.h"
 #include "services/store/errors/errors.h"
-#include "services/store/subscriptions/rights.h"
 
 namespace kubus::store {
 namespace {
@@ -94,7 +93,6 @@ class FixedRoles final : public Authorizer {
       : roles_(roles), own_node_(std::move(own_node)) {}
 
   Status authorize(const Access& a, const View& view) const override {
-    if (auto decided = authorize_delivery(a, *this, roles_, view)) return *decided;
     if (is_member(a.actor, view) && may(a, view)) return {};
     if (a.kind != nullptr) return forbidden(user_of(a), attributes_of(a));
     return Error(Code::kForbidden,

@@ -9,6 +9,7 @@
 #include "services/store/executor/computed.h"
 #include "services/store/executor/selection.h"
 #include "services/store/intake/incoming.h"
+#include "services/store/subscriptions/rights.h"
 
 namespace kubus::store {
 namespace {
@@ -167,6 +168,8 @@ Status authorize(const Scope& s) {
   access.selected_node = node;
   access.label_selector = text_of(s.op.label_selector());
   access.past = reads_past(s.op);
+  if (auto decided = authorize_delivery(access, s.env.authorizer, s.env.roles, s.view()))
+    return *decided;
   return s.env.authorizer.authorize(access, s.view());
 }
 

@@ -267,6 +267,14 @@ Status check_preconditions(const Scope& s, const schema::KindInfo& kind, std::st
 
 // ---- output ----
 
+static Status heed_subscriptions(const Scope& s, Draft* draft) {
+  if (!s.subresource.empty()) return {};
+  return admit_for_subscriptions(
+      {draft->kind, draft->ns, draft->name, draft->old, draft->now, s.caller.actor,
+       s.caller.identity, s.caller.impersonator, s.tx->next_revision()},
+      s.env.authorizer, s.env.roles, s.view());
+}
+
 Status create_object(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   Stage stage(s, kind, draft->ns, "");
@@ -281,7 +289,7 @@ Status create_object(Scope& s, Draft* draft) {
   draft->name = name;
   if (s.find(kind, draft->ns, name)) return already_exists(kind, name);
   own_fields(s, draft);
-  if (Status st = admit_for_subscriptions(s, draft); !st) return st;
+  if (Status st = heed_subscriptions(s, draft); !st) return st;
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   Revision next = s.tx->next_revision();
   meta["resourceVersion"] = std::to_string(next.value());
@@ -331,7 +339,7 @@ Status change_object(Scope& s, Draft* draft) {
   json::object rest = status ? take_rest(&draft->old) : json::object();
   own_fields(s, draft);
   if (status) give_back(std::move(rest), &draft->now);
-  if (Status st = admit_for_subscriptions(s, draft); !st) return st;
+  if (Status st = heed_subscriptions(s, draft); !st) return st;
   if (s.subresource.empty()) add_warnings(s, *draft);
   return store_change(s, draft);
 }

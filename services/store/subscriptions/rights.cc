@@ -3,18 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ratio>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/token/join.h"
 #include "services/common/subscriptions/filter.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/outside.h"
-#include "services/store/executor/write.h"
+#include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
 #include "services/store/state/batch.h"
 
 namespace kubus::store {
 namespace {
+
+namespace json = boost::json;
 
 constexpr uint64_t kMaxSubscriptions = 1000, kMaxSubscriptionsInNamespace = 250;
 // Credentials select the recipient too: many services have one address for all their customers.
@@ -52,7 +56,7 @@ std::string uid_behind(std::string_view name, bool actor, const View& view) {
   Object object = found.object(*key.kind);
   if (!token.empty()) {
     auto read = token::read_join_token(object);
-    if (!read || read->expired(view.time_ns() / kSecond)) return "";
+    if (!read || read->expired(view.time_ns() / std::nano::den)) return "";
   }
   return object.terminating() ? "" : std::string(object.uid());
 }
@@ -66,7 +70,7 @@ json::object recorded(const wire::Identity& identity, const View& view) {
           {"uid", uid_behind(subject.user, false, view)}};
 }
 
-json::object recorded(const Caller& caller, const View& view) {
+json::object recorded(const ObjectWrite& caller, const View& view) {
   if (caller.identity == nullptr)
     return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
   json::object out = recorded(*caller.identity, view);
@@ -155,21 +159,21 @@ bool any_user_of_secret(std::string_view ns, std::string_view secret, const View
   });
 }
 
-Status admit_recipient(const Scope& s, const Draft& draft) {
-  const json::object &before = object_in(draft.old, "data"), &now = object_in(draft.now, "data");
+Status admit_recipient(const ObjectWrite& write, const Authorizer& authorizer, const View& view) {
+  const json::object &before = object_in(write.old, "data"), &now = object_in(write.now, "data");
   if (std::ranges::all_of(kRecipientKeys,
                           [&](const char* k) { return kinds::same(before, now, k); }))
     return {};
   Access access;
-  access.actor = s.caller.actor;
-  access.identity = s.caller.identity;
+  access.actor = write.actor;
+  access.identity = write.identity;
   Status out;
-  any_user_of_secret(draft.ns, draft.name, s.view(), [&](const Object& subscription) {
-    Status st = may_watch_all_of(access, kinds::object_of(part_of(subscription, "spec")), draft.ns,
-                                 s.env.authorizer, s.view());
+  any_user_of_secret(write.ns, write.name, view, [&](const Object& subscription) {
+    Status st = may_watch_all_of(access, kinds::object_of(part_of(subscription, "spec")), write.ns,
+                                 authorizer, view);
     if (st) return false;
     out = kinds::forbidden(
-        *draft.kind, draft.name,
+        *write.kind, write.name,
         fmt::format("it decides who receives the changes of the Subscription \"{}\", so it needs "
                     "the right to watch them: {}",
                     subscription.name(), st.error().message));
@@ -178,42 +182,43 @@ Status admit_recipient(const Scope& s, const Draft& draft) {
   return out;
 }
 
-Status check_subscription_count(const Draft& draft, const View& view) {
-  if (view.count(*draft.kind, std::string(draft.ns)) < kMaxSubscriptionsInNamespace &&
-      view.count(*draft.kind, std::nullopt) < kMaxSubscriptions)
+Status check_subscription_count(const ObjectWrite& write, const View& view) {
+  if (view.count(*write.kind, std::string(write.ns)) < kMaxSubscriptionsInNamespace &&
+      view.count(*write.kind, std::nullopt) < kMaxSubscriptions)
     return {};
-  return kinds::forbidden(*draft.kind, draft.name,
+  return kinds::forbidden(*write.kind, write.name,
                           fmt::format("a namespace can have {} Subscriptions, and the cluster {}",
                                       kMaxSubscriptionsInNamespace, kMaxSubscriptions));
 }
 
-bool gets_new_writer(const Draft& draft) {
-  if (!draft.before || value_in(draft.old, "spec") != value_in(draft.now, "spec")) return true;
+bool gets_new_writer(const ObjectWrite& write) {
+  if (write.old.is_null() || value_in(write.old, "spec") != value_in(write.now, "spec"))
+    return true;
   auto adoption = [](const json::value& object) {
     return text_in(object_in(object_in(object, "metadata"), "annotations"),
                    subscriptions::kAdoptAnnotation);
   };
-  return !adoption(draft.now).empty() && adoption(draft.now) != adoption(draft.old);
+  return !adoption(write.now).empty() && adoption(write.now) != adoption(write.old);
 }
 
 }  // namespace
 
-Status admit_for_subscriptions(const Scope& s, Draft* draft) {
-  if (!s.subresource.empty()) return {};
-  if (draft->kind == &kind_of_secrets()) return admit_recipient(s, *draft);
-  if (draft->kind != &subscriptions::kind() || !gets_new_writer(*draft)) return {};
-  View view = s.view();
-  if (Status st = draft->before ? Status() : check_subscription_count(*draft, view); !st) return st;
-  json::object writer = recorded(s.caller, view);
-  Status rights = check_writer(writer, object_in(draft->now, "spec"), draft->ns, s.env.authorizer,
-                               s.env.roles, view);
+Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& authorizer,
+                               const Roles& roles, const View& view) {
+  if (write.kind == &kind_of_secrets()) return admit_recipient(write, authorizer, view);
+  if (write.kind != &subscriptions::kind() || !gets_new_writer(write)) return {};
+  if (Status st = !write.old.is_null() ? Status() : check_subscription_count(write, view); !st)
+    return st;
+  json::object writer = recorded(write, view);
+  Status rights =
+      check_writer(writer, object_in(write.now, "spec"), write.ns, authorizer, roles, view);
   if (!rights) {
     return kinds::forbidden(
-        *draft->kind, draft->name,
+        *write.kind, write.name,
         fmt::format("it has the rights of its writer: {}", rights.error().message));
   }
-  json::object& status = make_object(draft->now.get_object(), "status");
-  if (!draft->before) status["position"] = s.tx->next_revision().value();
+  json::object& status = make_object(write.now.get_object(), "status");
+  if (write.old.is_null()) status["position"] = write.revision.value();
   status["writer"] = std::move(writer);
   return {};
 }

@@ -2,19 +2,29 @@
 // store records that writer in the status, and decides with the present roles and users.
 #pragma once
 
+#include <boost/json/fwd.hpp>
 #include <optional>
 
 #include "services/store/auth/authorizer.h"
 
 namespace kubus::store {
 
-struct Draft;
-struct Scope;
+// A create, or a change of an object's main resource.
+struct ObjectWrite {
+  const schema::KindInfo* kind;
+  std::string_view ns, name;
+  const boost::json::value& old;  // null: a create
+  boost::json::value& now;
+  std::string_view actor;
+  const wire::Identity *identity, *impersonator;  // null: none
+  Revision revision;                              // that the write will get
+};
 
 // Call for each create and change, after the fields have their owners. Records the writer of a
 // Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are
 // too many; or if a Secret would direct events elsewhere that the caller may not watch.
-Status admit_for_subscriptions(const Scope& s, Draft* draft);
+Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& authorizer,
+                               const Roles& roles, const View& view);
 
 // The process that runs Subscriptions can get one, and its Secret, only while the writer has the
 // rights; it does so before each delivery. Returns nullopt for all other accesses.
