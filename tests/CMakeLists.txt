@@ -58,6 +58,7 @@ e2e_test(e2e_backup ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup.sh)
 e2e_test(e2e_operations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operations.sh)
 e2e_test(e2e_problems ${CMAKE_CURRENT_SOURCE_DIR}/e2e/problems.sh SKIP)
 e2e_test(e2e_subscriptions ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscriptions.sh SKIP)
+e2e_test(e2e_targets ${CMAKE_CURRENT_SOURCE_DIR}/e2e/targets.sh SKIP)
 e2e_test(e2e_durable ${CMAKE_CURRENT_SOURCE_DIR}/e2e/durable.sh)
 e2e_test(e2e_pod_parts ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_parts.sh SKIP)
 e2e_test(e2e_pod ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod.sh SKIP)
@@ -117,7 +118,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_client_faults e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
+  e2e_client_faults e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

@@ -1,0 +1,26 @@
+// The target of a Subscription: "url\nTEXT", "template\nTEXT", or "spec\nJSON". A template that is
+// accepted must give valid JSON.
+#include <boost/json.hpp>
+
+#include "services/common/targets/spec.h"
+#include "tests/fuzz/input.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace kubus;
+  namespace json = boost::json;
+  fuzz::Input in(data, size);
+  std::string_view what = in.line();
+  boost::system::error_code malformed;
+  if (what == "url") {
+    auto url = targets::parse_url(std::string(in.rest()));
+    KUBUS_CHECK(!url || url->target.starts_with('/'));
+  } else if (what == "spec") {
+    (void)targets::parse(json::parse(in.rest(), malformed));
+  } else if (auto body = targets::JsonTemplate::parse(in.rest())) {
+    static const json::value kValues =
+        json::parse(R"({"text":"\"ä\\\n{{name}}","revision":7,"changes":[{"path":"a"},{}]})");
+    json::parse(body->render(kValues), malformed, {}, {.max_depth = 64});
+    KUBUS_CHECK(!malformed);
+  }
+  return 0;
+}
