@@ -105,4 +105,4 @@ eventually 60 'Resolved: `deployment/web` in `shop` (Crashing' cat "$got/chat"
 eventually 30 "[]" alerts
 equal 1 grep -c Resolved "$got/chat"
 # shellcheck disable=SC2046  # the command of the message
-expect Crashing kubus $(sed -n 's/.*Resolved.*`kubus \(why [^`]*\)`.*/\1/p' "$got/chat")
+expect "exit code 1" kubus $(sed -n 's/.*Resolved.*`kubus \(why [^`]*\)`.*/\1/p' "$got/chat")
