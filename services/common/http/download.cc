@@ -61,6 +61,16 @@ bool accept_authority(X509_STORE_CTX* chain,
   return true;
 }
 
+// They take almost 1 MB, and a process can have a client for each Subscription, so clients share
+// them. Returns null if they can't be read.
+std::shared_ptr<X509_STORE> system_authorities(bool reread) {
+  thread_local std::shared_ptr<X509_STORE> shared;
+  if (shared && !reread) return shared;
+  shared.reset(X509_STORE_new(), X509_STORE_free);
+  if (shared && X509_STORE_set_default_paths(shared.get()) != 1) shared.reset();
+  return shared;
+}
+
 struct ClientConnection {
   ClientConnection(asio::io_context& loop, asio::ssl::context& tls, std::string to)
       : server(std::move(to)), stream(loop, tls) {}
@@ -85,8 +95,11 @@ struct Downloader::Impl {
     asio::ssl::context fresh(asio::ssl::context::tls_client);
     if (options.authority == Authority::kAny) return {};  // a new context verifies nothing
     SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
-    if (options.authority == Authority::kSystem && fresh.set_default_verify_paths(code))
-      return failed("the system's authorities");
+    if (options.authority == Authority::kSystem) {
+      std::shared_ptr<X509_STORE> store = system_authorities(options.rereads_files);
+      if (!store) return Error(Code::kUnavailable, "can't read the system's authorities");
+      SSL_CTX_set1_cert_store(fresh.native_handle(), store.get());
+    }
     if (!options.ca_pem.empty() &&
         fresh.add_certificate_authority(asio::buffer(options.ca_pem), code))
       return failed("the certificate of the authority");
