@@ -12,6 +12,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
@@ -65,11 +66,9 @@ Finding finding_of_brake(const boost::json::object& brake) {
 std::optional<Check> check_writes(Session& session) {
   constexpr std::chrono::seconds kTimeout{2};
   auto stats = request_stats(session, "store", {"0"}, kTimeout);
-  const auto* store = stats && !stats->empty() ? stats->begin()->second.if_object() : nullptr;
-  const auto* braked = store != nullptr ? store->if_contains("braked") : nullptr;
-  if (braked == nullptr) return std::nullopt;
+  if (!stats || stats->empty()) return std::nullopt;
   Check out{"writes", {}, "nothing writes without end"};
-  for (const boost::json::value& brake : braked->as_array())
+  for (const boost::json::value& brake : array_in(stats->begin()->second, "braked"))
     out.problems.push_back(finding_of_brake(brake.as_object()));
   return out;
 }
