@@ -43,9 +43,19 @@ void ReferenceCache::fetch(const std::string& ns, const std::set<RefKey>& keys,
     if (entry.is_current() && entry.object) continue;
     if (!ports_.bus.connected() && recall(ns, key)) continue;
     ++fetch->missing;
-    client_.get(key_of(ns, key), [this, alive = std::weak_ptr(alive_), key, sent = ++ticks_,
-                                  fetch](const Result<Object>& object) {
-      if (!alive.expired()) on_read(key, sent, object, *fetch);
+    // Pods that start together share a read: a reply for each could overflow the bus's buffer.
+    if (entry.pending && entry.pods > 0 && entry.pending->sent > entry.invalidated) {
+      entry.pending->fetches.push_back(fetch);
+      continue;
+    }
+    entry.pending = std::make_shared<Read>(Read{++ticks_, {fetch}});
+    client_.get(key_of(ns, key), [this, alive = std::weak_ptr(alive_), ns, key,
+                                  read = entry.pending](const Result<Object>& object) {
+      if (alive.expired()) return;
+      if (auto& pending = entries_[{ns, key}].pending; pending == read) pending.reset();
+      for (const auto& waiting : read->fetches) {
+        if (!alive.expired()) on_read(key, read->sent, object, *waiting);
+      }
     });
   }
   finish_one(*fetch);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "agents/kubelet/offline/last_known.h"
 #include "agents/kubelet/pods/references.h"
@@ -36,11 +37,17 @@ class ReferenceCache {
   void invalidate_all();
 
  private:
+  struct Fetch;
+  struct Read {
+    uint64_t sent = 0;
+    std::vector<std::shared_ptr<Fetch>> fetches;
+  };
   // `read` and `invalidated` are values of `ticks_`: a notice may overtake the reply to a read.
   struct Entry {
     Object object;
     uint64_t read = 0, invalidated = 0;
     int pods = 0, fetches = 0;
+    std::shared_ptr<Read> pending;  // the latest, until its reply
     bool is_current() const { return pods > 0 && read > invalidated; }
   };
   struct Fetch {
