@@ -2,6 +2,8 @@
 #include "bus/nats/nats_bus.h"
 
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
@@ -11,6 +13,7 @@
 #include "bus/host/loop_clock.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/thread_workers.h"
+#include "bus/nats/spare_reader.h"
 #include "bus/nats/test_server.h"
 
 namespace kubus::bus {
@@ -148,6 +151,26 @@ TEST(NatsBus, ABusyLoopKeepsItsConnectionAndItsMessages) {
     store.loop.poll();
   EXPECT_EQ(std::ranges::count(a.received, text), kMessages);
   EXPECT_EQ(std::ranges::count(a.received, "down"), 1);
+}
+
+TEST(SpareReader, ReadsALimitedAmountForABusyLoop) {
+  int ends[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  const std::string backlog(32 << 10, 'x');  // stays unread, like an endless supply
+  ASSERT_EQ(::write(ends[0], backlog.data(), backlog.size()), std::ssize(backlog));
+  std::atomic<int> reads = 0;
+  {
+    auto read = [&] {
+      ++reads;
+      reads.notify_one();
+      return size_t{1} << 20;
+    };
+    SpareReader reader(ends[1], read, [] {});
+    for (int seen = 0; seen < 128; seen = reads) reads.wait(seen);
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));  // time to read too much
+  }
+  EXPECT_EQ(reads, 128);
+  for (int end : ends) ::close(end);
 }
 
 TEST(NatsBus, ARefusalIsLoggedWithItsSubject) {

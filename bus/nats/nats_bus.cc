@@ -435,9 +435,11 @@ void NatsBus::Impl::read_socket() {
 }
 
 void NatsBus::Impl::start_spare_reader() {
-  auto read = [this, c = connection.get()] {
+  auto read = [this, c = connection.get(), descriptor = watched] {
     std::lock_guard alone(reading);
+    int bytes = std::min(unread_bytes(descriptor), kIoBytes);
     natsConnection_ProcessReadEvent(c);
+    return static_cast<size_t>(bytes);
   };
   auto wake_loop = [gate = gate, weak = weak_from_this()] {
     gate->post([weak] {

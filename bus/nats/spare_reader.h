@@ -22,9 +22,9 @@ inline int unread_bytes(int descriptor) {
 
 class SpareReader {
  public:
-  // Both functions run on its own thread. `read` reads once. `wake_loop` must lead to note_turn().
-  // The descriptor must stay open until it is destroyed.
-  SpareReader(int descriptor, std::function<void()> read, std::function<void()> wake_loop)
+  // Both functions run on its own thread. `read` reads once, and returns about how many bytes.
+  // `wake_loop` must lead to note_turn(). The descriptor must stay open until it is destroyed.
+  SpareReader(int descriptor, std::function<size_t()> read, std::function<void()> wake_loop)
       : descriptor_(descriptor),
         read_(std::move(read)),
         wake_loop_(std::move(wake_loop)),
@@ -48,8 +48,10 @@ class SpareReader {
  private:
   using Steady = std::chrono::steady_clock;
   static constexpr std::chrono::milliseconds kIdleCheck{250}, kBusyCheck{25}, kBusyAfter{50};
-  // A loop that is away for longer counts as stopped.
+  // A loop that is away for longer, or for more bytes, counts as stopped. Nothing else limits the
+  // requests and replies that wait for it.
   static constexpr std::chrono::seconds kMaxAbsence{10};
+  static constexpr size_t kMaxBytes = size_t{128} << 20;
   static constexpr int kMinBytes = 16 << 10;  // the kernel has room for more
 
   void run() {
@@ -68,18 +70,20 @@ class SpareReader {
 
   void read_until_turn_after(Steady::time_point turn) {
     const Steady::time_point until = Steady::now() + kMaxAbsence;
+    size_t bytes = 0;
     while (!over_ && turn_.load() == turn) {
-      if (Steady::now() >= until) return void(missed_turn_ = turn);
+      if (Steady::now() >= until || bytes >= kMaxBytes) return void(missed_turn_ = turn);
       pollfd readable{descriptor_, POLLIN, 0};
       if (::poll(&readable, 1, static_cast<int>(kBusyCheck.count())) <= 0) continue;
       if (unread_bytes(descriptor_) == 0) return;  // the loop handles the end of the connection
-      read_();
+      bytes += read_();
       if (!woken_.exchange(true)) wake_loop_();
     }
   }
 
   const int descriptor_;
-  const std::function<void()> read_, wake_loop_;
+  const std::function<size_t()> read_;
+  const std::function<void()> wake_loop_;
   std::atomic<Steady::time_point> turn_{Steady::now()};
   Steady::time_point missed_turn_;  // the last turn before it gave up
   std::atomic<bool> over_ = false, woken_ = false;

@@ -36,7 +36,6 @@ class RouteWatch {
  private:
   struct Target {
     PlaneMachine machine;
-    bus::Instant since;  // its first probe
     std::deque<std::shared_ptr<void>> probes = {};
   };
 
@@ -51,7 +50,7 @@ class RouteWatch {
   RouteWatchEdges edges_;
   std::map<std::string, bus::Instant> heard_;  // by member
   std::map<std::string, Target> targets_;      // machines that haven't answered a probe
-  bool missed_messages_ = false, was_connected_ = false;
+  bool missed_heads_ = false, lost_requests_ = false, was_connected_ = false;
   std::unique_ptr<bus::Timer> timer_, link_timer_;
   std::unique_ptr<bus::Subscription> statuses_, states_;
 };

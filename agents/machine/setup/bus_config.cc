@@ -22,8 +22,13 @@ namespace {
 
 // For clients behind slow networks, and for simulated nodes, which run at a low priority.
 constexpr int kPatientDeadlineMs = 10'000;
+// A server's deadline also holds for its link and its routes. The link ends only if a write moves
+// nothing in that time; a route, because of TLS, whenever a write takes longer. Each second costs
+// a second's events in memory for each subscriber that doesn't read.
+constexpr int kLinkedDeadlineMs = 2000, kRoutedDeadlineMs = 3000;
 // Events reach the server for other machines over a link, so a full buffer there delays nobody.
-constexpr size_t kRemoteBufferBytes = size_t{32} << 20;
+// A kubelet may ask for a ConfigMap of 1 MiB for each of its 110 Pods at once.
+constexpr size_t kRemoteBufferBytes = size_t{128} << 20;
 
 std::string url_of(const std::string& address, uint16_t port) {
   return "nats://" + address + ":" + std::to_string(port);
@@ -167,6 +172,8 @@ Status add_other_servers(const ClusterConfig& config, const Layout& layout,
   if (!password) return password.error();
   server->name = *plane ? "main-" + (*plane)->member : "main";
   server->accepts = {config.link_port, *password};
+  server->write_deadline_ms =
+      std::max(server->write_deadline_ms, *plane ? kRoutedDeadlineMs : kLinkedDeadlineMs);
   std::optional<bus::StreamConfig> stream = server->stream;
   if (stream && !*plane) stream->store_dir.clear();
   if (*plane) {

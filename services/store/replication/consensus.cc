@@ -11,8 +11,8 @@ namespace {
 using std::chrono::milliseconds;
 using wire::RaftType;
 
-// To one member, without its confirmation.
-constexpr unsigned kEntriesInFlight = 64;
+// To one member, without its confirmation. They must cross a route within its write deadline.
+constexpr unsigned kEntriesInFlight = 32;
 // libraft sends a member whose position is unknown at most one message in this time.
 constexpr unsigned kHeartbeatMs = 50;
 constexpr size_t kAppendBytes = 512 << 10;
