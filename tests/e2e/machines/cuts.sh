@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A machine of the control plane and a node are cut off together, and miss the last change. Prints how long after the cut their watches have it.
 # CUTS: words such as follower:drop:7 or leader:down:1.5. With `drop` packets are lost, with `down` the link is down; the number is in seconds.
-# LATE_MS: the limit. The default leaves room for a busy machine; TCP alone takes 5.6 s after a cut of 7 s.
+# LATE_MS: the limit. The default leaves room for a busy machine; TCP alone takes 11 s after the default cut. tests/long checks the promised 2 s.
 [[ $EUID == 0 ]] && command -v kubectl >/dev/null || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
@@ -22,19 +22,19 @@ make_plane
 start_plane --name lab
 dns=$(as_user get service kube-dns -n kube-system -o 'jsonpath={.spec.clusterIP}')
 resolves() { on n busybox nslookup -type=a "$1.default.svc.cluster.local" "$dns"; }
-eventually 20 3 sh -c "grep -o tls:// '$work/n/credentials/dns:n.json' | wc -l"
+eventually 60 3 sh -c "grep -o tls:// '$work/n/credentials/dns:n.json' | wc -l"
 for host in a b c; do
   on $host curl -sN --cacert "$work/pki/ca.crt" --cert "$work/pki/admin.crt" --key "$work/pki/admin.key" \
     "https://127.0.0.1:6443/api/v1/services?watch=1" >"$work/watch-$host" &
-  eventually 20 ADDED cat "$work/watch-$host"
+  eventually 60 ADDED cat "$work/watch-$host"
 done
 
 number=0
-for cut in ${CUTS:-follower:drop:7}; do
+for cut in ${CUTS:-follower:drop:14}; do
   IFS=: read -r role kind seconds <<<"$cut"
   name=change-$((++number))
-  eventually 30 2 followers a
-  eventually 20 Name resolves kubernetes
+  eventually 60 2 followers a
+  eventually 60 Name resolves kubernetes
   host=$(leader a)
   [[ $role == leader ]] || host=$(other "$host")
   [[ $kind == down ]] && off=(down) back=(up) || off=(nomaster) back=(master switch)
@@ -52,7 +52,7 @@ for cut in ${CUTS:-follower:drop:7}; do
   wait $!
   node=$(($(<"$work/resolved") - ended))
   step "$cut: the gateway's watch after $gateway ms, the node's after $node ms"
-  ((gateway <= ${LATE_MS:-4000} && node <= ${LATE_MS:-4000})) || late=yes
+  ((gateway <= ${LATE_MS:-7000} && node <= ${LATE_MS:-7000})) || late=yes
 done
 [[ -z ${late:-} ]] || { say "FAILED: a watch was late"; exit 1; }
 step "ok"

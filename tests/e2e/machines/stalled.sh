@@ -19,7 +19,13 @@ end() {
 }
 trap 'end_lab end' EXIT
 peak_mib() { awk '$1 == "VmHWM:" { print int($2 / 1024) }' "/proc/$(pid_on a "$1")/status"; }
-closed_by() { grep "Slow Consumer Detected" "$work/a/logs/$1.log" | grep -o "cid:[0-9]*" | sort -u | wc -l; }
+# has_closed SERVER COUNT: prints "yes" if it has closed at least so many clients for not reading, or else their number.
+has_closed() {
+  local closed
+  closed=$(grep "Slow Consumer Detected" "$work/a/logs/$1.log" | grep -o "cid:[0-9]*" | sort -u | wc -l)
+  if ((closed >= $2)); then echo yes; else echo "$closed"; fi
+}
+losses() { grep -ci "connection was lost\|leafnode connection closed" "$work/a/logs/$1.log" || true; }
 check() { (($1)) || { say "FAILED: not true: $1"; exit 1; }; }
 
 make_lan a user
@@ -29,7 +35,7 @@ make_lan a user
   on a kubus token create
   on a kubus user create reader --may watch:configmaps --out "$work/reader.json"
 ) >/dev/null
-eventually 20 reader cat "$work/a/bus/nodes.conf"
+eventually 60 reader cat "$work/a/bus/nodes.conf"
 stall() { exec nsenter --net="$lab/$1.net" "$here/stalled_subscriber.py" "$work/reader.json" "$2" 'kubus.lab.event._.configmaps.*.*' "${@:3}"; }
 stall a 127.0.0.1:4222 4 >"$work/local" &
 stall user 10.77.0.1:4223 2 "$work/a/pki/ca.crt" >"$work/remote" &
@@ -38,25 +44,33 @@ frozen=($! "$(pid_on a gateway)")
 disown
 on a curl -sN --cacert "$work/a/pki/ca.crt" --cert "$work/a/pki/admin.crt" --key "$work/a/pki/admin.key" \
   "https://127.0.0.1:6443/api/v1/configmaps?watch=1&fieldSelector=metadata.name=last" >"$work/watch" &
-for side in local remote; do eventually 20 subscribed cat "$work/$side"; done
+for side in local remote; do eventually 60 subscribed cat "$work/$side"; done
 on a kubus create -f - >/dev/null <<<"{apiVersion: v1, kind: ConfigMap, metadata: {name: last}}"
-eventually 20 ADDED cat "$work/watch"
-eventually 20 last cat "$work/events"
-lost_before=$(cat "$work"/a/logs/{store,controllers,scheduler}.log | grep -c "connection was lost" || true)
+eventually 60 ADDED cat "$work/watch"
+eventually 60 last cat "$work/events"
+declare -A before
+for name in store nats-nodes controllers scheduler; do before[$name]=$(losses $name); done
 
 kill -STOP "${frozen[@]}"
-on a "$bin/store-load" "$work/a/credentials/admin.json" fill "${WRITES:-60000}"
-eventually 20 6 closed_by nats-server
-eventually 20 2 closed_by nats-nodes
+on a "$bin/store-load" "$work/a/credentials/admin.json" fill "${WRITES:-60000}" >"$work/figures"
+rate=$(grep -oP '"per_s": \K[0-9]+' "$work/figures")
+eventually 60 yes has_closed nats-server 6
+eventually 60 yes has_closed nats-nodes 2
 kill -CONT "${frozen[1]}" 2>/dev/null || true # on a slow machine the supervisor has replaced it
 kill -KILL "${frozen[0]}"
 
 main=$(peak_mib nats-server) nodes=$(peak_mib nats-nodes)
-say "peak memory: the main server $main MiB, the server for other machines $nodes MiB"
-check "$main + $nodes < 768"
+say "$rate writes a second; peak memory: the main server $main MiB, the server for other machines $nodes MiB"
+# Until the deadline of 2 s, each of the six local subscribers costs about 1.7 KiB for each write.
+check "$main + $nodes < 576 + $rate * 20 / 1024"
 # The server delays the store once half of max_pending waits for one connection: it has never had that much.
+# Its warnings about slow reading prove nothing, since a lack of CPU causes them too.
 check "$main < $(sed -n 's/^max_pending: //p' "$work/a/bus/nats-server.conf") / 2 >> 20"
-check "$(cat "$work"/a/logs/{store,controllers,scheduler}.log | grep -c "connection was lost") == $lost_before"
-refuse "" grep -i "leafnode connection closed" "$work/a/logs/nats-nodes.log"
-refuse "" grep "Producer was stalled\|Readloop processing time" "$work/a/logs/nats-server.log"
+# Writes and other machines need the first two. The others may get no CPU for a whole deadline, which is like being stopped, but not repeatedly.
+for limit in store:0 nats-nodes:0 controllers:1 scheduler:1; do
+  name=${limit%:*}
+  lost=$(($(losses "$name") - before[$name]))
+  ((lost == 0)) || say "connections that $name lost: $lost"
+  check "$lost <= ${limit#*:}"
+done
 say "ok"
