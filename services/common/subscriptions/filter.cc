@@ -17,6 +17,8 @@ namespace json = boost::json;
 using validation::FieldErrors;
 
 constexpr size_t kMaxEntries = 64, kMaxEntryBytes = 512, kMaxSelectorBytes = 4096;
+// The store authorizes each kind in each namespace, before every delivery.
+constexpr size_t kMaxScopes = 100;
 
 bool equals(const json::value& v, std::string_view text) {
   if (v.is_null()) return text.empty() || text == "0" || text == "false";
@@ -100,11 +102,41 @@ void read_scope(const json::object& spec, std::string_view ns, const schema::Reg
   if (array_in(spec, "namespaces").empty()) out->namespaces.emplace_back(ns);
   each_entry(spec, "namespaces", errors, [&](const std::string& name) -> std::string {
     if (name == "*") return array_in(spec, "namespaces").size() == 1 ? "" : kAlone;
-    out->namespaces.push_back(name);
+    if (std::ranges::count(out->namespaces, name) == 0) out->namespaces.push_back(name);
     return validation::check_dns1123_label(name);
   });
   if (std::ranges::all_of(out->events.kinds, &schema::KindInfo::namespaced))
     out->events.namespaces = out->namespaces;
+  if (size_t scopes = out->events.kinds.size() * out->namespaces.size(); scopes > kMaxScopes) {
+    errors->forbidden("spec.namespaces",
+                      fmt::format("kinds times namespaces can be {} at most, not {}; use \"*\" or "
+                                  "several Subscriptions",
+                                  kMaxScopes, scopes));
+  }
+}
+
+// A Problem has a message when it opens and one when it ends. A filter on something that changes in
+// between would pass only one of them.
+void check_problem_filter(const Filter& filter, FieldErrors* errors) {
+  auto of_problems = [](const schema::KindInfo* k) {
+    return k->group == "kubus.io" &&
+           (k->resource == "problems" || k->resource == "clusterproblems");
+  };
+  const kit::EventFilter& events = filter.events;
+  if (std::ranges::none_of(events.kinds, of_problems)) return;
+  if (!events.labels.everything())
+    errors->forbidden("spec.labels",
+                      "Problems have no labels; use a condition such as spec.subject.name=web");
+  if (!events.only.empty() || !events.changed.empty()) return;
+  for (size_t i = 0; i < filter.where.size(); ++i) {
+    const std::string& path = filter.where[i].path;
+    if (path.starts_with("spec.subject.") || path == "metadata.name" ||
+        path == "metadata.namespace")
+      continue;
+    errors->forbidden(fmt::format("spec.where[{}]", i),
+                      "this can change while a Problem is open, so its start or end would be "
+                      "missed; compare spec.subject, or select only \"created\"");
+  }
 }
 
 }  // namespace
@@ -167,6 +199,7 @@ Filter parse_filter(const json::object& spec, std::string_view ns, const schema:
   } else {
     errors->invalid("spec.labels", json::value(labels), selector.error().message);
   }
+  check_problem_filter(out, errors);
   return out;
 }
 

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <ratio>
 
 #include "schemas/lib/base/strings.h"
@@ -23,6 +25,8 @@ namespace json = boost::json;
 constexpr uint64_t kMaxSubscriptions = 1000, kMaxSubscriptionsInNamespace = 250;
 // Credentials select the recipient too: many services have one address for all their customers.
 constexpr std::array kRecipientKeys = {"url", "token", "username", "password"};
+// On a Secret: who last changed these keys while a Subscription used it. Only the store writes it.
+constexpr std::string_view kChosenByAnnotation = "kubus.io/recipient-chosen-by";
 
 const schema::KindInfo& kind_of_secrets() {
   static const schema::KindInfo& kSecrets = schema::builtin_kind("", "secrets");
@@ -100,7 +104,9 @@ class RecordedIdentity {
 Status may_watch_all_of(Access access, const json::object& spec, std::string_view ns,
                         const Authorizer& authorizer, const View& view) {
   validation::FieldErrors errors;
-  subscriptions::Filter filter = subscriptions::parse_filter(spec, ns, view.kinds(), &errors);
+  json::object scope;  // checking the paths of the other filters is slow
+  for (const char* key : {"kinds", "namespaces", "names"}) kinds::carry(spec, scope, key);
+  subscriptions::Filter filter = subscriptions::parse_filter(scope, ns, view.kinds(), &errors);
   if (!errors.empty()) return errors.error("Subscription", "");
   if (filter.events.kinds.empty()) filter.events.kinds.push_back(nullptr);
   if (filter.namespaces.empty()) filter.namespaces.emplace_back();
@@ -117,8 +123,10 @@ Status may_watch_all_of(Access access, const json::object& spec, std::string_vie
   return {};
 }
 
+// `secret`: one that the writer must be allowed to get; "" if none.
 Status check_writer(const json::object& writer, const json::object& spec, std::string_view ns,
-                    const Authorizer& authorizer, const Roles& roles, const View& view) {
+                    std::string_view secret, const Authorizer& authorizer, const Roles& roles,
+                    const View& view) {
   const json::object& impersonator = object_in(writer, "impersonator");
   for (const json::object* user : {&writer, &impersonator}) {
     std::string_view name = text_in(*user, "name"), uid = text_in(*user, "uid");
@@ -138,48 +146,90 @@ Status check_writer(const json::object& writer, const json::object& spec, std::s
   if (Status st = may_watch_all_of(access, spec, ns, authorizer, view); !st) return st;
   access.kind = &kind_of_secrets();
   access.ns = ns;
-  access.name = secret_in_spec(spec);
+  access.name = secret;
   return access.name.empty() ? Status() : authorizer.authorize(access, view);
 }
 
-// Calls `visit` for the Subscriptions that name a Secret, until it returns true. Returns whether it
-// did.
-bool any_user_of_secret(std::string_view ns, std::string_view secret, const View& view,
-                        const std::function<bool(const Object&)>& visit) {
+Status check_chooser(const json::object& spec, std::string_view ns, const Authorizer& authorizer,
+                     const Roles& roles, const View& view) {
+  std::string_view name = secret_in_spec(spec);
+  Stored found = name.empty() ? Stored() : view.find(kind_of_secrets(), ns, name);
+  if (!found) return {};
+  Object secret = found.object(kind_of_secrets());
+  auto text = secret.annotation(kChosenByAnnotation);
+  if (!text) return {};
+  boost::system::error_code malformed;  // then there is no known writer
+  json::value chooser = json::parse(*text, malformed);
+  Status st = check_writer(kinds::object_of(chooser), spec, ns, "", authorizer, roles, view);
+  if (st) return st;
+  return Error(Code::kForbidden,
+               fmt::format("\"{}\" chose the recipient in the Secret {} and has lost a right: {}; "
+                           "check the Secret, then give it a new annotation {}",
+                           text_in(chooser, "name"), name, st.error().message,
+                           subscriptions::kAdoptAnnotation));
+}
+
+std::vector<Object> users_of_secret(std::string_view ns, std::string_view secret,
+                                    const View& view) {
   ListQuery query;
   query.kind = &subscriptions::kind();
   query.ns = std::string(ns);
   query.limit = 0;
   query.max_bytes = SIZE_MAX;
   ListPage page;
-  if (!view.list(query, &page)) return false;
-  return std::ranges::any_of(page.items, [&](const Stored& stored) {
+  std::vector<Object> out;
+  if (!view.list(query, &page)) return out;
+  for (const Stored& stored : page.items) {
     Object object = stored.object(*query.kind);
-    return object.field("spec.target.secretName") == secret && visit(object);
-  });
+    if (object.field("spec.target.secretName") == secret) out.push_back(std::move(object));
+  }
+  return out;
+}
+
+std::string_view annotation_in(const json::value& object, std::string_view key) {
+  return text_in(object_in(object_in(object, "metadata"), "annotations"), key);
+}
+
+bool is_adopted(const ObjectWrite& write) {
+  std::string_view now = annotation_in(write.now, subscriptions::kAdoptAnnotation);
+  return !now.empty() && now != annotation_in(write.old, subscriptions::kAdoptAnnotation);
+}
+
+// "" removes the record.
+void set_chooser(json::value& secret, std::string_view chooser) {
+  if (annotation_in(secret, kChosenByAnnotation) == chooser) return;
+  json::object& meta = make_object(secret.get_object(), "metadata");
+  json::object& annotations = make_object(meta, "annotations");
+  if (chooser.empty())
+    annotations.erase(kChosenByAnnotation);
+  else
+    annotations[kChosenByAnnotation] = chooser;
+  if (annotations.empty()) meta.erase("annotations");
 }
 
 Status admit_recipient(const ObjectWrite& write, const Authorizer& authorizer, const View& view) {
   const json::object &before = object_in(write.old, "data"), &now = object_in(write.now, "data");
-  if (std::ranges::all_of(kRecipientKeys,
-                          [&](const char* k) { return kinds::same(before, now, k); }))
+  auto unchanged = [&](const char* key) { return kinds::same(before, now, key); };
+  if (std::ranges::all_of(kRecipientKeys, unchanged) && !is_adopted(write)) {
+    set_chooser(write.now, annotation_in(write.old, kChosenByAnnotation));
     return {};
+  }
   Access access;
   access.actor = write.actor;
   access.identity = write.identity;
-  Status out;
-  any_user_of_secret(write.ns, write.name, view, [&](const Object& subscription) {
+  std::vector<Object> users = users_of_secret(write.ns, write.name, view);
+  for (const Object& subscription : users) {
     Status st = may_watch_all_of(access, kinds::object_of(part_of(subscription, "spec")), write.ns,
                                  authorizer, view);
-    if (st) return false;
-    out = kinds::forbidden(
+    if (st) continue;
+    return kinds::forbidden(
         *write.kind, write.name,
         fmt::format("it decides who receives the changes of the Subscription \"{}\", so it needs "
                     "the right to watch them: {}",
                     subscription.name(), st.error().message));
-    return true;
-  });
-  return out;
+  }
+  set_chooser(write.now, users.empty() ? "" : json::serialize(recorded(write, view)));
+  return {};
 }
 
 Status check_subscription_count(const ObjectWrite& write, const View& view) {
@@ -192,13 +242,8 @@ Status check_subscription_count(const ObjectWrite& write, const View& view) {
 }
 
 bool gets_new_writer(const ObjectWrite& write) {
-  if (write.old.is_null() || value_in(write.old, "spec") != value_in(write.now, "spec"))
-    return true;
-  auto adoption = [](const json::value& object) {
-    return text_in(object_in(object_in(object, "metadata"), "annotations"),
-                   subscriptions::kAdoptAnnotation);
-  };
-  return !adoption(write.now).empty() && adoption(write.now) != adoption(write.old);
+  return write.old.is_null() || value_in(write.old, "spec") != value_in(write.now, "spec") ||
+         is_adopted(write);
 }
 
 }  // namespace
@@ -210,8 +255,9 @@ Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& autho
   if (Status st = !write.old.is_null() ? Status() : check_subscription_count(write, view); !st)
     return st;
   json::object writer = recorded(write, view);
+  const json::object& spec = object_in(write.now, "spec");
   Status rights =
-      check_writer(writer, object_in(write.now, "spec"), write.ns, authorizer, roles, view);
+      check_writer(writer, spec, write.ns, secret_in_spec(spec), authorizer, roles, view);
   if (!rights) {
     return kinds::forbidden(
         *write.kind, write.name,
@@ -228,19 +274,19 @@ std::optional<Status> authorize_delivery(const Access& a, const Authorizer& auth
   if (a.actor != subscriptions::kActor || a.identity != nullptr || a.verb != wire::Verb::Get ||
       a.past || a.ns.size() > kMaxNs || a.name.size() > kMaxName)
     return std::nullopt;
-  auto check = [&](const Object& subscription) {
-    json::value spec = part_of(subscription, "spec"), status = part_of(subscription, "status");
-    return check_writer(object_in(status, "writer"), kinds::object_of(spec), a.ns, authorizer,
-                        roles, view);
-  };
-  if (a.kind == &subscriptions::kind()) {
-    Stored found = view.find(*a.kind, a.ns, a.name);
-    return found ? check(found.object(*a.kind)) : Status();
-  }
-  if (a.kind == &kind_of_secrets() &&
-      any_user_of_secret(a.ns, a.name, view, [&](const Object& o) { return check(o).ok(); }))
-    return Status();
-  return std::nullopt;
+  constexpr std::string_view kFor = "subscription=";
+  bool of_secret = a.kind == &kind_of_secrets() && a.label_selector.starts_with(kFor);
+  if (!of_secret && a.kind != &subscriptions::kind()) return std::nullopt;
+  std::string_view name = of_secret ? a.label_selector.substr(kFor.size()) : a.name;
+  Stored found = name.size() > kMaxName ? Stored() : view.find(subscriptions::kind(), a.ns, name);
+  if (!found) return of_secret ? std::nullopt : std::optional(Status());
+  Object subscription = found.object(subscriptions::kind());
+  json::value whole_spec = part_of(subscription, "spec"), status = part_of(subscription, "status");
+  const json::object& spec = kinds::object_of(whole_spec);
+  if (of_secret && secret_in_spec(spec) != a.name) return std::nullopt;
+  Status st = check_writer(object_in(status, "writer"), spec, a.ns, secret_in_spec(spec),
+                           authorizer, roles, view);
+  return st ? check_chooser(spec, a.ns, authorizer, roles, view) : st;
 }
 
 }  // namespace kubus::store

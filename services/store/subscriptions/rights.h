@@ -23,11 +23,14 @@ struct ObjectWrite {
 // Call for each create and change, after the fields have their owners. Records the writer of a
 // Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are
 // too many; or if a Secret would direct events elsewhere that the caller may not watch.
+// Records in such a Secret who directed them.
 Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& authorizer,
                                const Roles& roles, const View& view);
 
 // The process that runs Subscriptions can get one, and its Secret, only while the writer has the
-// rights; it does so before each delivery. Returns nullopt for all other accesses.
+// rights, and whoever last chose the recipient in the Secret may watch; it does so before each
+// delivery. The Get of the Secret names the Subscription, as the label selector subscription=NAME.
+// Returns nullopt for all other accesses.
 std::optional<Status> authorize_delivery(const Access& access, const Authorizer& authorizer,
                                          const Roles& roles, const View& view);
 

@@ -38,7 +38,11 @@ struct Subscriptions : ::testing::Test {
     return w.as(user, std::move(r));
   }
   Got delivery() { return w.get("subscriptions", "default", "s", "subscriptions"); }
-  Got secret(const char* name) { return w.get("secrets", "default", name, "subscriptions"); }
+  Got secret(const char* name, const char* selector = "subscription=s") {
+    wire::RequestT r = StoreWorld::request(wire::Verb::Get, "secrets", "default", name);
+    r.operations[0]->label_selector = selector;
+    return w.call(std::move(r), "subscriptions");
+  }
   std::string writer() { return w.get("subscriptions", "default", "s").text("status.writer.name"); }
 
   static constexpr const char* kUrl = R"("url":"https://example.org/in")";
@@ -60,11 +64,50 @@ TEST_F(Subscriptions, InvalidFiltersNameTheirField) {
            {R"("kinds":["events"],"where":["type"])", "PATH=VALUE"},
            {R"("kinds":["events"],"where":["!=a"])", "spec.where[0]"},
            {R"("kinds":["secrets"],"where":["data.password=YQ=="])", "only the metadata"},
+           {R"("kinds":["problems"],"where":["spec.reason=Crashing"])", "while a Problem is open"},
+           {R"("kinds":["problems"],"labels":"app=web")", "Problems have no labels"},
            {R"("kinds":["pods"],"by":"bob")", "spec.by"}}) {
     Got got = w.create("subscriptions", "default", object(filter));
     EXPECT_EQ(got.code(), Code::kInvalid) << filter;
     EXPECT_THAT(got.message(), HasSubstr(message));
   }
+}
+
+TEST_F(Subscriptions, ProblemsAreFilteredByTheirSubjectOrAtTheirStart) {
+  for (const char* filter :
+       {R"("kinds":["problems"],"where":["spec.subject.kind=Deployment"])",
+        R"("kinds":["problems"],"where":["spec.reason=Crashing"],"only":["created"])"}) {
+    ASSERT_TRUE(w.create("subscriptions", "default", object(filter))) << filter;
+    ASSERT_TRUE(w.remove("subscriptions", "default", "s"));
+  }
+}
+
+TEST_F(Subscriptions, InvalidTargetsNameTheirField) {
+  for (auto [target, field] : std::initializer_list<std::pair<const char*, const char*>>{
+           {R"("batch":2)", "spec.target.url: Required"},
+           {R"("url":"ftp://example.org")", "spec.target.url"},
+           {R"("secretName":"A B")", "spec.target.secretName"},
+           {R"("secretName":"a","headers":{"Host":"b"})", "spec.target.headers[Host]"},
+           {R"("secretName":"a","template":"{}")", "spec.target.template"}}) {
+    Got got = w.create("subscriptions", "default", object(kPods, target));
+    EXPECT_EQ(got.code(), Code::kInvalid) << target;
+    EXPECT_THAT(got.message(), HasSubstr(field));
+  }
+}
+
+TEST_F(Subscriptions, KindsTimesDistinctNamespacesAreLimited) {
+  std::string distinct, repeated;
+  for (int i = 0; i < 60; ++i) {
+    distinct += fmt::format(R"("n{}",)", i);
+    repeated += R"("default",)";
+  }
+  auto create = [&](const std::string& list) {
+    return w.create(
+        "subscriptions", "default",
+        object(fmt::format(R"("kinds":["pods","services"],"namespaces":[{}"a"])", list)));
+  };
+  EXPECT_THAT(create(distinct).message(), HasSubstr("100 at most, not 122"));
+  EXPECT_TRUE(create(repeated));
 }
 
 TEST_F(Subscriptions, NeedTheRightToWatchEachKindInEachNamespace) {
@@ -115,6 +158,19 @@ TEST_F(Subscriptions, RightsEndWithTheUserEvenIfTheNameReturns) {
   EXPECT_THAT(delivery().message(), HasSubstr("was deleted"));
 }
 
+TEST_F(Subscriptions, RightsEndWithTheServiceAccount) {
+  const char *robot = "system:serviceaccount:default:robot",
+             *account = R"({"metadata":{"name":"robot"}})";
+  ASSERT_TRUE(w.create("serviceaccounts", "default", account));
+  w.grant(robot, "default", "all", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+  ASSERT_TRUE(subscribe(robot, kPods));
+  EXPECT_TRUE(delivery());
+  ASSERT_TRUE(w.remove("serviceaccounts", "default", "robot"));
+  EXPECT_THAT(delivery().message(), HasSubstr("was deleted"));
+  ASSERT_TRUE(w.create("serviceaccounts", "default", account));
+  EXPECT_THAT(delivery().message(), HasSubstr("was deleted"));
+}
+
 TEST_F(Subscriptions, RightsEndWithThePermissionToImpersonate) {
   w.grant("ann", "default", "pods", kWatchPods);
   w.grant("bob", "", "acts", R"({"apiGroups":[""],"resources":["users"],"verbs":["impersonate"]})");
@@ -140,6 +196,8 @@ TEST_F(Subscriptions, TheirSecretIsReadAndRedirectedOnlyWithTheirRights) {
   ASSERT_TRUE(subscribe("ann", kPods, target));
   EXPECT_TRUE(secret("chat"));
   EXPECT_EQ(secret("other").code(), Code::kForbidden);
+  EXPECT_EQ(secret("chat", "").code(), Code::kForbidden);
+  EXPECT_EQ(secret("chat", "subscription=other").code(), Code::kForbidden);
 
   w.grant("bob", "default", "secrets-too", kSecrets);
   EXPECT_THAT(
@@ -155,6 +213,27 @@ TEST_F(Subscriptions, TheirSecretIsReadAndRedirectedOnlyWithTheirRights) {
   ASSERT_TRUE(w.remove("rolebindings", "default", "secrets"));
   EXPECT_EQ(delivery().code(), Code::kForbidden);
   EXPECT_EQ(secret("chat").code(), Code::kForbidden);
+}
+
+TEST_F(Subscriptions, WhoeverChoseTheRecipientMustKeepTheRightToWatch) {
+  for (const char* user : {"ann", "bob"}) {
+    w.grant(user, "default", fmt::format("{}-pods", user), kWatchPods);
+    w.grant(user, "default", fmt::format("{}-secrets", user), kSecrets);
+  }
+  ASSERT_TRUE(w.create("secrets", "default", R"({"metadata":{"name":"chat"}})"));
+  ASSERT_TRUE(subscribe("ann", kPods, R"("secretName":"chat")"));
+  ASSERT_TRUE(patch("bob", "secrets", "chat", R"({"stringData":{"url":"https://b.org"}})"));
+  EXPECT_TRUE(delivery());
+  ASSERT_TRUE(w.remove("rolebindings", "default", "bob-pods"));
+  EXPECT_THAT(delivery().message(), HasSubstr("\"bob\" chose the recipient"));
+  EXPECT_EQ(secret("chat").code(), Code::kForbidden);
+
+  const char* adopted = R"({"metadata":{"annotations":{"kubus.io/adopt":"1"}}})";
+  EXPECT_TRUE(patch("bob", "secrets", "chat", R"({"metadata":{"annotations":null}})"));
+  EXPECT_EQ(patch("bob", "secrets", "chat", adopted).code(), Code::kForbidden);
+  EXPECT_FALSE(delivery());
+  EXPECT_TRUE(patch("ann", "secrets", "chat", adopted));
+  EXPECT_TRUE(delivery());
 }
 
 TEST_F(Subscriptions, ANamespaceHasALimitedNumber) {
