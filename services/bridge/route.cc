@@ -20,6 +20,9 @@ constexpr int kMostDoublings = 16;
 constexpr bus::Duration kMostPatience = std::chrono::minutes(5);
 constexpr bus::Duration kAskAgain = seconds(1);
 constexpr bus::Duration kKeepIdle = seconds(5);
+// A sink pauses after a delivery to gather more for the next one. With a full queue that only makes
+// the route fall behind, until the history has lost what it needs.
+constexpr bus::Duration kPauseWhenFull = seconds(1);
 constexpr size_t kBatchBytes = 1 << 20;
 
 bus::LaneId object_of(const wire::Event& e) {
@@ -101,6 +104,7 @@ void Route::on_event(const kit::EventView& event) {
     ++stats_.pauses;
     paused_ = true;
     feed_.reset();
+    if (retry_ && trouble_.empty()) pump_after(kPauseWhenFull);
   }
   pump();
 }
@@ -202,7 +206,8 @@ void Route::on_delivered(size_t offered, const Delivery& delivery) {
     fail(delivery);
   } else {
     attempts_ = 0;
-    if (delivery.not_before) pump_after(*delivery.not_before);
+    if (auto pause = delivery.not_before)
+      pump_after(paused_ ? std::min(*pause, kPauseWhenFull) : *pause);
     if (!trouble_.empty()) {
       auto away = (ports_.clock.now() - trouble_since_) / seconds(1);
       ports_.log.info("route " + options_.name + ": " + sink_->target() + " takes events again, " +

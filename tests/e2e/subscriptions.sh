@@ -55,6 +55,18 @@ equal one,two,three, maps
 k annotate subscription maps kubus.io/adopt=1 >/dev/null
 eventually 20 one,two,three,four, maps
 
+say "It continues after an undo of its deletion, and after a restore"
+k delete subscription maps >/dev/null
+kubus undo subscription/maps -n shop --yes >/dev/null
+k create configmap five >/dev/null
+eventually 20 four,five, maps
+kubus backup "$work/backup.kubus" >/dev/null
+kubus down --force >/dev/null
+kubus restore "$work/backup.kubus" --replace >/dev/null
+kubus up >/dev/null
+k create configmap six >/dev/null
+eventually 60 five,six, maps
+
 say "One on everything doesn't feed itself, and the process ends with the last one"
 expect created subscribe all 'kinds: ["*"], namespaces: ["*"]'
 eventually 20 Active state all

@@ -66,6 +66,13 @@ bool is_wanted(const subscriptions::Filter& filter, const kit::EventView& event)
          filter.matches_rest(event);
 }
 
+// The text after an HTTP status can differ at each retry, as with a request id. Reporting each
+// would keep the cluster from rest.
+bool is_same_answer(std::string_view a, std::string_view b) {
+  size_t answer = a.find("the target answers ");
+  return answer != a.npos && a.substr(0, a.find(':', answer)) == b.substr(0, b.find(':', answer));
+}
+
 json::array ready_condition(const json::object& before, std::string_view state,
                             const std::string& error, const std::string& now) {
   const char* ready = state == "Active" ? "True" : "False";
@@ -161,6 +168,7 @@ void Runner::check(std::function<void(Status)> done) {
   if (!secret.empty()) {
     ObjectKey key{&schema::builtin_kind("", "secrets"), std::string(object_.ns()), secret};
     request.operations.push_back(std::move(kit::request_for(wire::Verb::Get, key).operations[0]));
+    request.operations.back()->label_selector = fmt::format("subscription={}", object_.name());
   }
   shared_.client.call(std::move(request),
                       [this, alive = std::weak_ptr(alive_), generation = object_.generation(),
@@ -289,6 +297,9 @@ json::object Runner::next_status() const {
   json::object out = status_;
   std::string now = codec::format_time(shared_.ports.clock.wall_seconds());
   std::string error = printable(route_ ? route_->trouble() : blocked_by_);
+  if (number_in(status_, "observedGeneration") == object_.generation() &&
+      is_same_answer(error, text_in(status_, "error")))
+    error = text_in(status_, "error");
   std::string state = !route_ ? blocked_ : error.empty() ? "Active" : "Failing";
   if (state != text_in(status_, "state") || error != text_in(status_, "error")) {
     out["state"] = state;

@@ -21,7 +21,9 @@ using ::testing::ElementsAre;
 
 struct Receiver {
   bool down = false;
-  std::vector<std::string> names;  // of the objects, in order of arrival; "lost" for a loss
+  int status = 0, requests = 0;        // the HTTP status of refusals, if any
+  std::optional<bus::Duration> pause;  // after each delivery, as in a chat
+  std::vector<std::string> names;      // of the objects, in order of arrival; "lost" for a loss
   int samples = 0;
   SecretData secret;
 };
@@ -31,17 +33,20 @@ class ReceiverSink final : public TargetSink {
   ReceiverSink(bus::Clock& clock, Receiver& receiver) : clock_(clock), receiver_(receiver) {}
   void deliver(Items items, Done done) override {
     delivery_ = clock_.after(milliseconds(5), [this, items, done] {
-      if (receiver_.down) return done({0, Error(Code::kUnavailable, "refused"), {}});
-      const bus::LaneId& object = items.front()->object;
-      receiver_.names.push_back(object.resource.empty() ? "lost" : object.name);
-      done({1, {}, {}});
+      std::string why = receiver_.status == 0 ? "refused"
+                                              : fmt::format("the target answers {}: request {}",
+                                                            receiver_.status, ++receiver_.requests);
+      if (receiver_.down) return done({0, Error(Code::kUnavailable, why), {}});
+      for (const auto& item : items)
+        receiver_.names.push_back(item->object.resource.empty() ? "lost" : item->object.name);
+      done({items.size(), {}, receiver_.pause});
     });
   }
   void test(std::function<void(Status)> done) override {
     ++receiver_.samples;
     sample_ = clock_.after(milliseconds(5), [done] { done({}); });
   }
-  size_t most_items() const override { return 1; }
+  size_t most_items() const override { return receiver_.pause ? 4096 : 1; }
   size_t most_event_bytes() const override { return 1 << 20; }
   std::string target() const override { return "receiver"; }
 
@@ -167,6 +172,36 @@ TEST_F(SubscriptionsTest, OneOnEverythingComesToRest) {
   c.world.run_for(seconds(300));
   EXPECT_THAT(receiver.names, ElementsAre("one"));
   EXPECT_EQ(status_writes(), writes);
+}
+
+TEST_F(SubscriptionsTest, AFailingTargetComesToRest) {
+  subscribe(kMaps);
+  start();
+  receiver.down = true;
+  receiver.status = 500;
+  put("one");
+  c.world.run_for(seconds(5));
+  size_t writes = status_writes();
+  c.world.run_for(seconds(300));
+  EXPECT_EQ(status_writes(), writes);
+  receiver.status = 401;
+  c.world.run_for(seconds(60));
+  EXPECT_THAT(status("error"), ::testing::StartsWith("the target answers 401: request"));
+}
+
+TEST_F(SubscriptionsTest, AFullQueueEndsTheTargetsPause) {
+  subscribe(kMaps);
+  start();
+  receiver.pause = seconds(30);
+  put("first");
+  c.world.run_for(seconds(1));
+  const std::string large = fmt::format(R"("a":"{}")", std::string(200 << 10, 'x'));
+  put("large", "d", large);
+  c.world.run_for(seconds(5));
+  EXPECT_THAT(receiver.names, ElementsAre("first"));
+  for (int i = 0; i < 60; ++i) put(fmt::format("m{}", i), "d", large);
+  c.world.run_for(seconds(10));
+  EXPECT_GT(receiver.names.size(), 10U);
 }
 
 TEST_F(SubscriptionsTest, WaitsForItsSecretAndFollowsIt) {
