@@ -61,4 +61,4 @@ async def answer(judge: Judge, data: bytes) -> bytes:
             "patch": json.dumps(verdict.patch).encode() if verdict.patch else None})
     except Exception as problem:
         log.exception("the admission subscriber failed")
-        return codec.encode("wire.AdmissionResponse", {"id": asked.get("id"), "allowed": False, "message": str(problem) or repr(problem)})
+        return codec.encode("wire.AdmissionResponse", {"id": asked.get("id"), "allowed": False, "message": f"it failed: {problem!r}"})

@@ -94,7 +94,7 @@ class Feed(Generic[T]):
         self._store, self._kind, self._namespace, self._name = store, kind, namespace, name
         self._existing, self._synced = existing, synced
         lane = f"{kind.resource or '*'}.{kind.group}/{namespace}/{name}"
-        self._file = None if position is None else PositionFile(position, lane)
+        self._file = PositionFile(position, lane) if position else None
         self._position = after
         self._stale = False  # whether the reader may know objects that no position stands for
         if self._file and self._file.path.exists():
