@@ -307,6 +307,18 @@ TEST(Plan, RestartDelaysGrow) {
   }
 }
 
+TEST(Plan, ARunThatEndedWithItsSandboxIsNoCrash) {
+  DesiredPod pod = pod_of({container("c")});
+  auto restarts_at_once = [&](const char* in, int ran) {
+    ContainerStatus run = exited("c", "1", in, 137, 0, 3);
+    run.started_at = run.finished_at - ran * kSecond;
+    return !plan_of(pod, seen({sandbox("s")}, {run}), prepared({"c"})).actions.empty();
+  };
+  EXPECT_TRUE(restarts_at_once("former", 60));
+  EXPECT_FALSE(restarts_at_once("former", 1));
+  EXPECT_FALSE(restarts_at_once("s", 60));
+}
+
 TEST(Plan, ALongRunResetsTheDelay) {
   DesiredPod pod = pod_of({container("c")});
   ContainerStatus c = exited("c", "1", "s", 1, 0, 9);
