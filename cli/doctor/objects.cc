@@ -5,6 +5,7 @@
 #include "cli/doctor/checks.h"
 #include "schemas/core/v1/componentstatus_generated.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/diagnosis/diagnose.h"
@@ -64,6 +65,21 @@ Check check_deletions(const std::vector<explanation::Explanation>& deletions) {
   return out;
 }
 
+// One that doesn't deliver can't report that itself. Its error can quote the target's answer, so it
+// stays out of the report.
+Check check_subscriptions(const std::vector<Object>& subscriptions) {
+  Check out{"subscriptions", {}, fmt::format("{} checked", subscriptions.size())};
+  for (const Object& one : subscriptions) {
+    std::string state = one.field("status.state").value_or("");
+    if (state.empty() || state == "Active") continue;
+    out.problems.push_back(
+        {fmt::format("subscription/{} in {} doesn't deliver: {}", one.name(), one.ns(),
+                     printable(state)),
+         fmt::format("`kubus get subscription {} -n {}` shows the error", one.name(), one.ns())});
+  }
+  return out;
+}
+
 }  // namespace
 
 std::vector<Object> other_working_nodes(Session& session, const ClusterConfig& config) {
@@ -108,8 +124,14 @@ std::vector<Check> check_objects(Session& session) {
   for (const explanation::Explanation& problem : all->problems)
     (problem.subject.kind->resource == "nodes" ? nodes : applications)
         .problems.push_back(finding_of(problem));
-  return {check_components(components->items), nodes, applications,
-          check_deletions(all->deletions)};
+  std::vector<Check> out{check_components(components->items), nodes, applications,
+                         check_deletions(all->deletions)};
+  // The store of an earlier release doesn't have the kind.
+  auto subscriptions =
+      session.list_all(schema::builtin_kind("kubus.io", "subscriptions"), "", "", "");
+  if (subscriptions && !subscriptions->items.empty())
+    out.push_back(check_subscriptions(subscriptions->items));
+  return out;
 }
 
 }  // namespace kubus::cli

@@ -76,6 +76,10 @@ void Route::catch_up(std::function<void()> done) {
                });
 }
 
+void Route::retry_now() {
+  if (retry_ && !trouble_.empty()) pump_after({});
+}
+
 // ---- what comes from the cluster ----
 
 void Route::follow() {

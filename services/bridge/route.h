@@ -49,6 +49,8 @@ class Route {
   // Moves the position to the cluster's revision if the lane has nothing newer, so that compaction
   // doesn't pass it. Calls `done` unless that can't be checked.
   void catch_up(std::function<void()> done);
+  // Ends the pause after a failed delivery, if there is one.
+  void retry_now();
   size_t waiting() const { return queue_.size(); }
   size_t waiting_bytes() const { return queue_bytes_; }
   // Why the target takes nothing; "" : it does.

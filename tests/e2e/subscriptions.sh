@@ -40,6 +40,7 @@ kill "$sink"
 k create configmap one >/dev/null
 k create configmap two >/dev/null
 eventually 20 "Failing 2" state maps
+refuse "subscription/maps in shop doesn't deliver: Failing" kubus doctor
 refuse "" grep horse <(k get subscriptions -o yaml)
 kubus down --force >/dev/null
 start_sink

@@ -111,6 +111,7 @@ class Runner::Gate final : public Sink {
         if (delivery.taken > 0) {
           runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
           runner.position_due_ = true;
+          runner.sample_failure_.clear();
         }
         if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
         runner.report_within(kReportProgress);
@@ -253,6 +254,7 @@ void Runner::stop_route() {
   sink_ = nullptr;
   secret_.clear();
   blocked_.clear();
+  sample_failure_.clear();
   testing_ = false;
 }
 
@@ -276,6 +278,8 @@ void Runner::run_test() {
   sink_->test([this, id = std::string(pending_test())](const Status& result) {
     testing_ = false;
     test_ = {{"id", id}, {"error", result ? "" : printable(result.error().message)}};
+    sample_failure_ = text_in(test_, "error");
+    if (result) route_->retry_now();
     report_within({});
   });
 }
@@ -297,6 +301,7 @@ json::object Runner::next_status() const {
   json::object out = status_;
   std::string now = codec::format_time(shared_.ports.clock.wall_seconds());
   std::string error = printable(route_ ? route_->trouble() : blocked_by_);
+  if (error.empty()) error = sample_failure_;
   if (number_in(status_, "observedGeneration") == object_.generation() &&
       is_same_answer(error, text_in(status_, "error")))
     error = text_in(status_, "error");

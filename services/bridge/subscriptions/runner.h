@@ -63,6 +63,7 @@ class Runner : private Positions {
   // Why there is no route: the state and its error. Empty before the first check.
   std::string blocked_, blocked_by_;
   std::string failure_;         // of a delivery since the last report
+  std::string sample_failure_;  // until the target accepts something
   boost::json::object status_;  // as last written
   boost::json::object test_;    // the latest result
   int64_t delivered_at_ = 0;    // unix seconds; 0: not by this runner

@@ -8,6 +8,7 @@
 
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/subscriptions/filter.h"
 
 namespace kubus::bridge {
@@ -44,7 +45,9 @@ class ReceiverSink final : public TargetSink {
   }
   void test(std::function<void(Status)> done) override {
     ++receiver_.samples;
-    sample_ = clock_.after(milliseconds(5), [done] { done({}); });
+    sample_ = clock_.after(milliseconds(5), [this, done] {
+      done(receiver_.down ? Status(Error(Code::kUnavailable, "refused")) : Status());
+    });
   }
   size_t most_items() const override { return receiver_.pause ? 4096 : 1; }
   size_t most_event_bytes() const override { return 1 << 20; }
@@ -219,6 +222,41 @@ TEST_F(SubscriptionsTest, WaitsForItsSecretAndFollowsIt) {
   c.world.run_for(milliseconds(500));
   EXPECT_EQ(receiver.secret.at("url"), "b");
   EXPECT_THAT(receiver.names, ElementsAre("one", "two"));
+}
+
+TEST_F(SubscriptionsTest, ASampleSetsTheStateAndEndsThePauseAfterFailures) {
+  auto send_sample = [&](const char* id) {
+    Object stored = c.store.find({&subscriptions::kind(), "d", "s"});
+    boost::json::value now = codec::to_value(stored.kind(), stored.bytes());
+    now.at("metadata").as_object()["annotations"] = boost::json::object{{"kubus.io/test", id}};
+    c.store.put(subscriptions::kind(), "d", now);
+    c.world.run_for(milliseconds(1500));
+  };
+  subscribe(kMaps);
+  start();
+  receiver.down = true;
+  send_sample("t1");
+  EXPECT_EQ(status("state"), "Failing");
+  put("one");
+  c.world.run_for(seconds(35));
+  receiver.down = false;
+  send_sample("t2");
+  EXPECT_THAT(receiver.names, ElementsAre("one"));
+  EXPECT_EQ(status("state"), "Active");
+}
+
+TEST_F(SubscriptionsTest, NamesSelectProblemsByTheirObject) {
+  subscribe(R"("kinds":["problems","configmaps"],"names":["web"])");
+  start();
+  for (const char* name : {"db", "web"}) {
+    put(name);
+    c.store.put(kit::testing::kind("problems", "kubus.io"), "d",
+                parse(fmt::format(R"({{"metadata":{{"name":"deployment.{0}"}},
+                                      "spec":{{"subject":{{"name":"{0}"}}}}}})",
+                                  name)));
+  }
+  c.world.run_for(seconds(2));
+  EXPECT_THAT(receiver.names, ElementsAre("web", "deployment.web"));
 }
 
 TEST_F(SubscriptionsTest, SendsASampleOnce) {

@@ -115,18 +115,20 @@ void read_scope(const json::object& spec, std::string_view ns, const schema::Reg
   }
 }
 
+bool is_problem_kind(const schema::KindInfo* k) {
+  return k->group == "kubus.io" && (k->resource == "problems" || k->resource == "clusterproblems");
+}
+
 // A Problem has a message when it opens and one when it ends. A filter on something that changes in
 // between would pass only one of them.
 void check_problem_filter(const Filter& filter, FieldErrors* errors) {
-  auto of_problems = [](const schema::KindInfo* k) {
-    return k->group == "kubus.io" &&
-           (k->resource == "problems" || k->resource == "clusterproblems");
-  };
   const kit::EventFilter& events = filter.events;
-  if (std::ranges::none_of(events.kinds, of_problems)) return;
+  if (!filter.by.empty() && filter.by != "system" &&
+      std::ranges::all_of(events.kinds, is_problem_kind))
+    errors->forbidden("spec.by", "only the system opens and resolves Problems");
   if (!events.labels.everything())
     errors->forbidden("spec.labels",
-                      "Problems have no labels; use a condition such as spec.subject.name=web");
+                      "Problems have no labels; select them by the names of their objects");
   if (!events.only.empty() || !events.changed.empty()) return;
   for (size_t i = 0; i < filter.where.size(); ++i) {
     const std::string& path = filter.where[i].path;
@@ -153,13 +155,17 @@ bool Condition::holds(const json::value& object) const {
 bool Filter::matches_rest(const kit::EventView& event) const {
   std::string_view ns = text_of(event->namespace_());
   if (!ns.empty() && !namespaces.empty() && std::ranges::count(namespaces, ns) == 0) return false;
-  if (where.empty()) return true;
+  bool named = subjects.empty() || std::ranges::count(subjects, text_of(event->name())) > 0;
+  if (!named && (event.kind() == nullptr || !is_problem_kind(event.kind()))) return false;
+  if (named && where.empty()) return true;
   std::optional<Object> object = event.object();
   if (const auto* meta = event->metadata(); !object && meta != nullptr && event.kind() != nullptr)
     object = Object::from(*event.kind(), event.payload().part({meta->data(), meta->size()}));
   // The values of a pruned version are unknown: a message too many is better than a lost one.
   if (!object) return true;
   json::value value = codec::to_value(object->kind(), object->bytes());
+  std::string_view subject = text_in(object_in(object_in(value, "spec"), "subject"), "name");
+  if (!named && !subject.empty() && std::ranges::count(subjects, subject) == 0) return false;
   return std::ranges::all_of(where, [&](const Condition& c) { return c.holds(value); });
 }
 
@@ -199,7 +205,10 @@ Filter parse_filter(const json::object& spec, std::string_view ns, const schema:
   } else {
     errors->invalid("spec.labels", json::value(labels), selector.error().message);
   }
-  check_problem_filter(out, errors);
+  if (std::ranges::any_of(out.events.kinds, is_problem_kind)) {
+    out.subjects.swap(out.events.names);
+    check_problem_filter(out, errors);
+  }
   return out;
 }
 

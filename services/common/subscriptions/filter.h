@@ -31,6 +31,8 @@ struct Condition {
 struct Filter {
   kit::EventFilter events;              // without kinds: all
   std::vector<std::string> namespaces;  // empty: all
+  // In place of events.names if Problems are among the kinds: they match by their subject too.
+  std::vector<std::string> subjects;
   std::vector<Condition> where;
   std::string by;  // not checked by matches()
 

@@ -66,6 +66,7 @@ TEST_F(Subscriptions, InvalidFiltersNameTheirField) {
            {R"("kinds":["secrets"],"where":["data.password=YQ=="])", "only the metadata"},
            {R"("kinds":["problems"],"where":["spec.reason=Crashing"])", "while a Problem is open"},
            {R"("kinds":["problems"],"labels":"app=web")", "Problems have no labels"},
+           {R"("kinds":["problems"],"by":"people")", "only the system"},
            {R"("kinds":["pods"],"by":"bob")", "spec.by"}}) {
     Got got = w.create("subscriptions", "default", object(filter));
     EXPECT_EQ(got.code(), Code::kInvalid) << filter;
