@@ -157,6 +157,11 @@ Status add_target(const OptionValues& options, const TargetOption& chosen, Plan*
     if (auto url = targets::parse_url(value); !url) return url.error();
     plan->own_url = value;
   } else if (value != "-") {
+    if (option == "slack") {
+      return usage_error(
+          "a chat's URL is a credential, and --secret would leave it in the Subscription, which "
+          "others can read; add it to that Secret as the key url, and use --slack-secret");
+    }
     target["url"] = value;
   }
   if (!has_secret && (option == "slack" || (option == "webhook" && value != "-"))) {
@@ -278,9 +283,12 @@ Status adopt_own_secret(Session& session, const Plan& plan) {
 }
 
 // Returns "created", "configured" or "unchanged". Notes go to standard error.
-Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run) {
+Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run, bool may_replace) {
   auto checked = apply_manifest(session, plan.subscription, {.force = true, .dry_run = true});
-  if (!checked || dry_run) return checked;
+  if (!checked) return checked;
+  if (Status s = may_replace ? Status() : check_is_not_replaced(session, plan); !s)
+    return s.error();
+  if (dry_run) return checked;
   bool is_new = !plan.own_secret.empty() && !session.get(plan.secret_key(plan.own_secret));
   Result<bool> new_key = plan.own_secret.empty() ? false : write_own_secret(session, plan);
   if (!new_key) {
@@ -375,9 +383,7 @@ Status run(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
   if (Status s = check_secret(**session, *plan); !s) return s;
-  if (Status s = options.given("name") ? Status() : check_is_not_replaced(**session, *plan); !s)
-    return s;
-  auto outcome = write_plan(**session, *plan, dry_run);
+  auto outcome = write_plan(**session, *plan, dry_run, options.given("name"));
   if (!outcome) return outcome.error();
   if (Status s = report(call, *plan, *outcome); !s) return s;
   return test ? send_sample(**session, call, plan->subscription.key) : Status();

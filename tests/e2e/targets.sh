@@ -43,6 +43,7 @@ say "Mistakes are named"
 refuse "there is no Secret chat in the namespace shop" subscribe problems --slack-secret chat
 k create secret generic wrong --from-literal link=x >/dev/null
 refuse "needs the key url; its keys: link" subscribe problems --slack-secret wrong
+refuse "use --slack-secret" subscribe problems --slack "$to/chat" --secret wrong
 refuse 'a message has no "txet"' subscribe pods --json "$to/json" --template <(echo '{"a": "{{txet}}"}')
 expect "type: NATS" subscribe pods --nats pods --dry-run -o yaml
 equal "" k get subscriptions -o name
@@ -56,7 +57,7 @@ for url in http://127.0.0.1:8000/refused http://localhost:8000/refused 'http://[
 done
 [[ ! -e $got/refused ]]
 k create secret generic token --from-literal token=hush >/dev/null
-expect accepted subscribe nodes --name probe --slack "$to/to/$to/same" --secret token --test
+expect accepted subscribe nodes --name probe --webhook "$to/to/$to/same" --secret token --test
 expect "authorization=Bearer hush" cat "$got/same"
 k delete subscription probe >/dev/null
 eventually_gone 30 k get secret subscription-probe
@@ -66,12 +67,13 @@ k create secret generic chat --from-literal "url=$to/chat" >/dev/null
 expect "$to accepted a sample" subscribe problems --slack-secret chat --test --kubeconfig "$KUBUS_STATE/kubeconfig"
 expect unchanged subscribe problems --slack-secret chat
 refuse "exists with other settings" subscribe problems --slack "$to/other"
+refuse "spec.by" subscribe problems --slack-secret chat --by person
 expect accepted subscribe problems --alertmanager http://alerts.shop.svc:9093 --alert-label team=shop --test
 expect "subscription-deployments-webhook" subscribe deployments --by people --webhook "$to/hook"
 kubus get secret subscription-deployments-webhook -n shop -o 'jsonpath={.data.signing-key}' | base64 -d >"$got/key"
 expect accepted subscribe --test --name deployments-webhook
 expect accepted subscribe deployments --by people --otlp "$to" --test
-expect accepted subscribe deployments --by people --slack "$to/changes" --test
+expect accepted subscribe deployments,secrets --by people --slack "$to/changes" --test
 expect accepted subscribe deployments --by people --json "$to/json" --test --template <(echo '{"say": "{{text}}", "all": "{{{changes}}}"}')
 expect accepted subscribe deployments --by people --nats changes --test
 kubus user create reader --may subscription:shop --out "$work/reader.json" >/dev/null
@@ -97,6 +99,7 @@ eventually 30 '"all": [{"path": "spec.replicas", "before": 1, "after": 2}]' cat 
 eventually 30 "message kubus.default.subscription.shop.changes.apps.deployments.shop.web" cat "$got/nats"
 kubus annotate deployment web -n shop 'note=<!channel> "*now*"' >/dev/null
 eventually 30 '(none) → `&lt;!channel&gt; \"*now*\"`' cat "$got/changes"
+equal "" sed -n /ownerReferences/p "$got/changes"
 
 say "After a restart, the problem is resolved once"
 kill_component subscriptions

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/beast/core.hpp>
@@ -9,6 +10,11 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <future>
+
+#include "schemas/lib/base/range_list.h"
+#include "services/bridge/http/guarded_client.h"
+#include "services/common/http/name_lookup.h"
 
 namespace kubus::bridge {
 namespace {
@@ -140,6 +146,11 @@ TEST_F(BeastClientTest, NobodyThereIsAnError) {
   EXPECT_FALSE(post({.url = *url, .body = "x"}).ok());
 }
 
+TEST_F(BeastClientTest, AMalformedAnswerIsCalledThat) {
+  server.answer = [](const auto&) { return "HTTP/1.1 200 OK\r\nContent-Type: a\n\nok\r\n\r\n"; };
+  EXPECT_TRUE(post(to("/")).error().message.ends_with("the answer isn't valid HTTP/1.1"));
+}
+
 TEST_F(BeastClientTest, ALongAnswerIsNotReadToItsEnd) {
   server.answer = [](const auto&) {
     std::string body(200'000, 'x');
@@ -177,6 +188,46 @@ TEST_F(BeastClientTest, NothingIsToldAfterItsEnd) {
   loop.restart();
   loop.run_for(std::chrono::milliseconds(50));
   EXPECT_FALSE(told);
+}
+
+TEST_F(BeastClientTest, ASubscriptionGetsNoTextFromInsideTheCluster) {
+  server.answer = [](const auto&) { return "HTTP/1.1 400 No\r\nContent-Length: 4\r\n\r\nrows"; };
+  std::vector<ip::Address> machines;
+  Network network(*ip::parse_range_list("127.0.0.1/32"), [&] { return machines; });
+  network.set_complete();
+  client = std::move(make_guarded_client(loop, network, "").value());
+  HttpPost request = to("/");
+  request.url.host = "localhost";
+  EXPECT_EQ(post(request).value().text, "rows");
+  machines.push_back(*ip::parse_address("127.0.0.1"));
+  HttpAnswer answer = post(request).value();
+  EXPECT_EQ(answer.status, 400);
+  EXPECT_EQ(answer.text, "");
+  client.reset();
+}
+
+TEST(NameLookup, ASlowNameDelaysNoOtherAndHasOneThread) {
+  using kubus::http::NameLookup;
+  asio::io_context loop;
+  std::promise<void> release;
+  auto calls = std::make_shared<std::atomic<int>>(0);
+  auto resolve = [calls, released = release.get_future().share()](const std::string& name) {
+    ++*calls;
+    if (name == "slow") released.wait();
+    return NameLookup::Found();
+  };
+  std::string order;
+  auto note = [&](char c) { return [&order, c](const NameLookup::Found&) { order += c; }; };
+  std::optional<NameLookup> given_up(std::in_place, loop, "slow", note('g'), resolve);
+  given_up.reset();
+  loop.restart();  // it ran out of work
+  NameLookup slow(loop, "slow", note('s'), resolve), quick(loop, "quick", note('q'), resolve);
+  loop.run_one();
+  EXPECT_EQ(order, "q");
+  release.set_value();
+  loop.run_one();
+  EXPECT_EQ(order, "qs");
+  EXPECT_EQ(*calls, 2);
 }
 
 TEST_F(BeastClientTest, ATlsServerMustProveItself) {

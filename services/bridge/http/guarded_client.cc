@@ -41,8 +41,24 @@ Status redirect(std::string location, HttpPost* request) {
 
 class GuardedClient final : public HttpClient {
  public:
-  GuardedClient(const Network& network, std::unique_ptr<http::Downloader> client)
-      : network_(network), client_(std::move(client)) {}
+  explicit GuardedClient(const Network& network) : network_(network) {}
+
+  Status open(boost::asio::io_context& loop, const std::string& ca_pem) {
+    using Authority = http::DownloadOptions::Authority;
+    http::DownloadOptions options;
+    options.authority = ca_pem.empty() ? Authority::kSystem : Authority::kGiven;
+    options.rereads_files = false;
+    options.keeps_connection = true;
+    options.ca_pem = ca_pem;
+    options.permits = [this](const std::string& address) {
+      was_inside_ = was_inside_ || network_.is_inside(address);
+      return network_.permits(address);
+    };
+    auto client = http::Downloader::create(loop, std::move(options));
+    if (!client) return Error(Code::kInvalid, client.error().message);
+    client_ = *std::move(client);
+    return {};
+  }
 
   void post(HttpPost request, Done done) override { send(std::move(request), 0, std::move(done)); }
 
@@ -61,7 +77,8 @@ class GuardedClient final : public HttpClient {
   void send(HttpPost post, int redirects, Done done) {
     auto request = request_for(post);
     auto then = [this, post = std::move(post), redirects,
-                 done = std::move(done)](const Result<http::ClientAnswer>& got) mutable {
+                 done = std::move(done)](Result<http::ClientAnswer> got) mutable {
+      if (got && was_inside_) got->body.clear();
       if (!got || got->status / 100 == 5) ++turn_;
       if (!got && redirects > 0)
         return done(
@@ -77,6 +94,9 @@ class GuardedClient final : public HttpClient {
 
   const Network& network_;
   size_t turn_ = 0;  // after a failure, the next endpoint of a Service is tried
+  // NetworkPolicies don't hold for a Pod's own machine, so bodies of answers could reveal what the
+  // Subscription's readers can't reach. Stays set, because requests can overlap.
+  bool was_inside_ = false;
   std::unique_ptr<http::Downloader> client_;
 };
 
@@ -85,16 +105,9 @@ class GuardedClient final : public HttpClient {
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
                                                         const std::string& ca_pem) {
-  using Authority = http::DownloadOptions::Authority;
-  http::DownloadOptions options;
-  options.authority = ca_pem.empty() ? Authority::kSystem : Authority::kGiven;
-  options.rereads_files = false;
-  options.keeps_connection = true;
-  options.ca_pem = ca_pem;
-  options.permits = [&network](const std::string& address) { return network.permits(address); };
-  auto client = http::Downloader::create(loop, std::move(options));
-  if (!client) return Error(Code::kInvalid, client.error().message);
-  return std::unique_ptr<HttpClient>(std::make_unique<GuardedClient>(network, *std::move(client)));
+  auto client = std::make_unique<GuardedClient>(network);
+  if (Status s = client->open(loop, ca_pem); !s) return s.error();
+  return std::unique_ptr<HttpClient>(std::move(client));
 }
 
 }  // namespace kubus::bridge

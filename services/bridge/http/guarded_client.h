@@ -1,5 +1,6 @@
 // The HTTP client of Subscriptions. It connects only to addresses that the Network permits, finds
-// Services by their names, and follows redirects. Loop thread only.
+// Services by their names, and follows redirects. Answers from inside the cluster have no text.
+// Loop thread only.
 #pragma once
 
 #include <memory>

@@ -44,15 +44,22 @@ void add_address(const json::value& text, std::vector<ip::Address>* out) {
   if (address) out->push_back(unmapped(*address));
 }
 
+std::vector<ip::Range> pod_ranges_of(const json::value& node) {
+  std::vector<ip::Range> out;
+  for (const json::value& cidr : array_in(object_in(node, "spec"), "podCIDRs")) {
+    if (auto range = cidr.is_string() ? ip::parse_range(cidr.get_string()) : std::nullopt)
+      out.push_back(*range);
+  }
+  return out;
+}
+
 std::vector<ip::Address> node_addresses(const json::value& node) {
   std::vector<ip::Address> out;
   for (const json::value& entry : array_in(object_in(node, "status"), "addresses"))
     add_address(value_in(entry, "address"), &out);
   // A node has the first addresses of its Pods' range, on its bridge and its tunnel.
-  for (const json::value& cidr : array_in(object_in(node, "spec"), "podCIDRs")) {
-    if (auto range = cidr.is_string() ? ip::parse_range(cidr.get_string()) : std::nullopt)
-      out.insert(out.end(), {range->first, range->first + 1});
-  }
+  for (const ip::Range& range : pod_ranges_of(node))
+    out.insert(out.end(), {range.first, range.first + 1});
   return out;
 }
 
@@ -143,6 +150,7 @@ void Network::set(std::string_view resource, const std::string& ns, const std::s
       map[key] = parse(object);
   };
   if (resource == "nodes") update(nodes_, name, node_addresses);
+  if (resource == "nodes") update(pod_ranges_, name, pod_ranges_of);
   if (resource == "services") update(services_, Key(ns, name), service_of);
   if (resource == "endpointslices") update(slices_, Key(ns, name), slice_of);
 }
@@ -200,6 +208,21 @@ Status Network::permits(const std::string& address) const {
     }
   }
   return {};
+}
+
+bool Network::is_inside(const std::string& address) const {
+  auto parsed = ip::parse_address(address.substr(0, address.find('%')));
+  if (!parsed) return false;
+  ip::Address dialled = unmapped(*parsed);
+  auto in_range = [&](const auto& node) { return is_in(node.second, dialled); };
+  auto in_service = [&](const auto& service) {
+    return std::ranges::count(service.second.addresses, dialled) > 0;
+  };
+  auto in_slice = [&](const auto& slice) {
+    return std::ranges::count(slice.second.backends, dialled, &Backend::address) > 0;
+  };
+  return is_machine(dialled) || std::ranges::any_of(pod_ranges_, in_range) ||
+         std::ranges::any_of(services_, in_service) || std::ranges::any_of(slices_, in_slice);
 }
 
 Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& named,

@@ -35,6 +35,8 @@ class Network {
   // Returns kForbidden for loopback, link-local, unspecified and multicast addresses, for those of
   // the cluster's machines, and for those of Services that lead to one of these, unless allowed.
   Status permits(const std::string& address) const;
+  // Returns whether it is an address of a Pod, a Service, an endpoint or a machine.
+  bool is_inside(const std::string& address) const;
   // Returns a ready endpoint for "[HOSTNAME.]NAME.NAMESPACE.svc[.cluster.local]", and nullopt for
   // other hosts. `turn` selects among several. Returns kUnavailable if there is none.
   Result<std::optional<Endpoint>> find_service(const Endpoint& named, size_t turn) const;
@@ -73,6 +75,7 @@ class Network {
   std::vector<ip::Range> allowed_;
   std::function<std::vector<ip::Address>()> local_;
   std::map<std::string, std::vector<ip::Address>> nodes_;
+  std::map<std::string, std::vector<ip::Range>> pod_ranges_;  // by node
   std::map<Key, Service> services_;
   std::map<Key, Slice> slices_;
   bool complete_ = false;

@@ -148,8 +148,9 @@ std::vector<FieldChange> changes_of(const kit::EventView& event, const Object& b
   std::erase_if(changes, [](const FieldChange& c) { return c.path == kLastAppliedPath; });
   auto rank = [&](const FieldChange& c) {
     auto holds = [&](const std::string& path) { return inquiry::within(c.path, path); };
-    if (std::ranges::any_of(preferred, holds)) return 0;
-    return holds("status") ? 3 : holds("metadata") ? 2 : 1;
+    int part = holds("status") ? 3 : holds("metadata") ? 2 : 1;
+    // Removals mostly follow from another change, as a strategy's parameters from its type.
+    return std::pair(std::ranges::any_of(preferred, holds) ? 0 : part, !c.after);
   };
   std::ranges::stable_sort(changes, {}, rank);
   return changes;

@@ -10,6 +10,21 @@
 
 namespace kubus::bridge {
 
+namespace {
+
+// `kubus subscribe` can name the owner of its Secret only after the Subscription has started.
+bool adopts_own_secret(const kit::EventView& event) {
+  if (event->type() != wire::EventType::Modified || text_of(event->resource()) != "secrets" ||
+      !text_of(event->name()).starts_with("subscription-"))
+    return false;
+  auto paths = strings_of(event->changed());
+  return !paths.empty() && std::ranges::all_of(paths, [](const std::string& path) {
+    return inquiry::within(path, "metadata.ownerReferences");
+  });
+}
+
+}  // namespace
+
 // Collects the results of several requests.
 struct MessageSource::Gathering {
   Done done;
@@ -24,6 +39,7 @@ struct MessageSource::Gathering {
 };
 
 std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
+  if (adopts_own_secret(event)) return std::nullopt;
   if (event->type() == wire::EventType::Modified && is_problem(event.kind()) &&
       context_.filter.changed.empty())
     return std::nullopt;

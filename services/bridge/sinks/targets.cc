@@ -32,7 +32,8 @@ constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
 struct Endpoint {
   Url url;
   std::vector<std::pair<std::string, std::string>> headers;
-  std::string signing_key;  // decoded; "" if requests aren't signed
+  std::string signing_key;    // decoded; "" if requests aren't signed
+  bool confidential = false;  // the URL or a header is from the Secret
 };
 
 Error unusable(const targets::Target& target, std::string_view why) {
@@ -78,6 +79,7 @@ Result<Endpoint> endpoint_for(const targets::Target& target, const SecretData& s
     out.headers.emplace_back("Authorization",
                              fmt::format("Basic {}", codec::base64(as_bytes(both))));
   }
+  out.confidential = !target.url || !token.empty() || !user.empty();
   if (!secret.contains("signing-key")) return out;
   std::string text = secret_value(secret, "signing-key");
   constexpr std::string_view kPrefix = "whsec_";
@@ -162,18 +164,38 @@ class HttpTarget : public MessageSink {
 
   // `items` is empty for messages that don't come from the route.
   void post(const Items& items, Messages messages, Done done) {
-    HttpPost request{.url = endpoint_.url,
-                     .headers = endpoint_.headers,
-                     .token_file = {},
-                     .body = body_of(items, messages)};
-    request.headers.emplace_back("Content-Type", content_type());
-    sign(messages, &request);
-    client_->post(std::move(request),
-                  [this, count = messages.size(), done = std::move(done)](
-                      const Result<HttpAnswer>& answer) { done(judge(count, answer)); });
+    std::optional<Message> only;
+    if (messages.size() == 1) only = messages.front();
+    auto then = [this, items, only = std::move(only), count = messages.size(),
+                 done = std::move(done)](const Result<HttpAnswer>& answer) {
+      if (only && answer && answer->status == kPayloadTooLarge)
+        return post_shortened(items, *only, done);
+      done(judge(count, answer));
+    };
+    client_->post(request_for(items, messages, kMaxCloudEventBytes), std::move(then));
   }
 
  private:
+  // Leaves out the object and the values: a message that is too large would block all later ones.
+  void post_shortened(const Items& items, Message message, Done done) {
+    message.changes.clear();
+    if (target_.body) message.event.reset();
+    client_->post(request_for(items, {&message, 1}, 0),
+                  [this, done = std::move(done)](const Result<HttpAnswer>& answer) {
+                    done(judge(1, answer));
+                  });
+  }
+
+  HttpPost request_for(const Items& items, Messages messages, size_t max_event_bytes) const {
+    HttpPost request{.url = endpoint_.url,
+                     .headers = endpoint_.headers,
+                     .token_file = {},
+                     .body = body_of(items, messages, max_event_bytes)};
+    request.headers.emplace_back("Content-Type", content_type());
+    sign(messages, &request);
+    return request;
+  }
+
   std::string content_type() const {
     if (target_.type == Type::kOtlp) return "application/x-protobuf";
     if (target_.type != Type::kWebhook) return "application/json";
@@ -181,7 +203,7 @@ class HttpTarget : public MessageSink {
                        target_.batch > 1 ? cloudevents::kBatchMediaType : cloudevents::kMediaType);
   }
 
-  std::string body_of(const Items& items, Messages messages) const {
+  std::string body_of(const Items& items, Messages messages, size_t max_event_bytes) const {
     int64_t now = context().ports.clock.wall_ns();
     if (target_.type == Type::kSlack) return slack_body(messages);
     if (target_.type == Type::kAlertmanager) return alerts_body(messages, target_.labels, now);
@@ -189,9 +211,8 @@ class HttpTarget : public MessageSink {
     if (target_.body) return template_body(messages.front(), *target_.body);
     std::vector<std::string> events;
     for (size_t i = 0; i < messages.size(); ++i) {
-      events.push_back(items.empty()
-                           ? cloudevent_of(messages[i], kMaxCloudEventBytes)
-                           : cloudevent_text(*items[i], messages[i], kMaxCloudEventBytes));
+      events.push_back(items.empty() ? cloudevent_of(messages[i], max_event_bytes)
+                                     : cloudevent_text(*items[i], messages[i], max_event_bytes));
     }
     return target_.batch > 1 ? cloudevents::batch(events) : std::move(events.front());
   }
@@ -213,10 +234,8 @@ class HttpTarget : public MessageSink {
     if (answer->status / 100 == 2) return {.taken = count};
     if (answer->status == kPayloadTooLarge && count > 1) accepted_items_ = count / 2;
     std::string line = printable(answer->text.substr(0, answer->text.find_first_of("\r\n")));
-    // Servers quote the path in errors, and it can be a credential.
-    const std::string& path = endpoint_.url.target;
-    bool hidden = line.empty() ||
-                  (!target_.url && path.size() > 1 && line.find(path.substr(0, 12)) != line.npos);
+    // Servers quote credentials in errors, in any encoding.
+    bool hidden = line.empty() || endpoint_.confidential;
     Delivery out;
     out.problem = Error(Code::kUnavailable, fmt::format("the target answers {}{}{}", answer->status,
                                                         hidden ? "" : ": ", hidden ? "" : line));
@@ -276,6 +295,7 @@ class AlertTarget final : public HttpTarget {
     };
     start_next();
   }
+  std::string trouble() const override { return trouble_; }
 
  private:
   void refresh_after(bus::Duration delay) {
@@ -291,23 +311,35 @@ class AlertTarget final : public HttpTarget {
     if (!std::exchange(refresh_due_, false)) return std::exchange(waiting_, nullptr)();
     source().read_open_problems([this](Result<std::vector<Message>> open) {
       if (!open) return end_refresh(open.error());
-      if (open->empty()) return end_refresh({});
-      post({}, *open, [this](const Delivery& delivery) { end_refresh(delivery.problem); });
+      open_ = *std::move(open);
+      refresh_from(0);
+    });
+  }
+
+  void refresh_from(size_t first) {
+    size_t count = std::min(open_.size() - first, most_items());
+    if (count == 0) return end_refresh({});
+    post({}, Messages(open_).subspan(first, count), [this, first, count](const Delivery& delivery) {
+      bool too_many = most_items() < count;
+      if (!delivery.problem && !too_many) return end_refresh(delivery.problem);
+      refresh_from(first + delivery.taken);
     });
   }
 
   void end_refresh(const Status& status) {
-    if (!status && !refresh_failed_)
-      context().ports.log.warn(fmt::format("subscription {}/{}: can't refresh the alerts: {}",
-                                           context().ns, context().name, status.error().message));
-    refresh_failed_ = !status;
+    open_.clear();
+    std::string trouble =
+        status ? "" : fmt::format("{}; open alerts aren't refreshed", status.error().message);
+    if (std::exchange(trouble_, trouble) != trouble && context().on_trouble) context().on_trouble();
     busy_ = false;
     refresh_after(status ? kAlertRefresh : kAlertRetry);
     start_next();
   }
 
   std::function<void()> waiting_;  // starts a delivery
-  bool busy_ = false, refresh_due_ = false, refresh_failed_ = false;
+  bool busy_ = false, refresh_due_ = false;
+  std::vector<Message> open_;  // during a refresh
+  std::string trouble_;
   std::unique_ptr<bus::Timer> timer_;
 };
 

@@ -30,6 +30,8 @@ struct TargetContext {
   std::function<void(wire::RequestT, kit::Client::Done<kit::Answer>)> call = {};
   // Returns the HTTP client. `ca_pem`: the Secret's authorities; "" for the system's.
   std::function<Result<std::unique_ptr<HttpClient>>(const std::string& ca_pem)> http = {};
+  // Called from the loop when TargetSink::trouble() has changed.
+  std::function<void()> on_trouble = {};
 };
 
 class TargetSink : public Sink {
@@ -37,6 +39,8 @@ class TargetSink : public Sink {
   // Sends a sample once, also while a delivery is under way. `done` is called once, never before
   // this has returned or after the sink is destroyed.
   virtual void test(std::function<void(Status)> done) = 0;
+  // Returns why the sink's work between deliveries fails; "" if it doesn't.
+  virtual std::string trouble() const { return ""; }
 };
 
 // `target` is spec.target; `secret` is empty if it names none. Returns kInvalid with a message for

@@ -5,7 +5,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "bus/kit/testing/cluster.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
@@ -30,6 +33,7 @@ struct Receiver {
   std::vector<HttpPost> posts;      // those that it accepted
   std::vector<bus::Instant> times;  // of all requests
   HttpAnswer answer{200, {}, ""};
+  size_t max_bytes = SIZE_MAX;
   json::value body(size_t i) const { return json::parse(posts.at(i).body); }
 };
 
@@ -38,8 +42,10 @@ class ReceiverClient : public HttpClient {
   ReceiverClient(bus::Clock& clock, Receiver& receiver) : clock_(clock), receiver_(receiver) {}
   void post(HttpPost request, Done done) override {
     receiver_.times.push_back(clock_.now());
-    if (receiver_.answer.status == 200) receiver_.posts.push_back(std::move(request));
-    timers_.push_back(clock_.after(milliseconds(5), [this, done] { done(receiver_.answer); }));
+    HttpAnswer answer = receiver_.answer;
+    if (request.body.size() > receiver_.max_bytes) answer = {413, {}, ""};
+    if (answer.status == 200) receiver_.posts.push_back(std::move(request));
+    timers_.push_back(clock_.after(milliseconds(5), [answer, done] { done(answer); }));
   }
 
  private:
@@ -54,6 +60,7 @@ struct TargetsTest : ::testing::Test {
     context.http = [this](const std::string&) -> Result<std::unique_ptr<HttpClient>> {
       return std::unique_ptr<HttpClient>(std::make_unique<ReceiverClient>(ports.clock, receiver));
     };
+    context.on_trouble = [this] { ++troubles; };
     return make_target(std::move(context), json::parse(target), secret);
   }
   void start(const char* target, const SecretData& secret = {}) {
@@ -86,6 +93,7 @@ struct TargetsTest : ::testing::Test {
   testing::Disk disk;
   testing::MemoryPositions positions{ports.workers, disk};
   Receiver receiver;
+  int troubles = 0;
   std::optional<Route> route;
 };
 
@@ -156,6 +164,109 @@ TEST_F(TargetsTest, AnAlertFiresAcrossARestartUntilItsProblemIsResolved) {
   resolve_problem();
   c.world.run_for(seconds(100));
   EXPECT_FALSE(last_is_firing());
+}
+
+TEST_F(TargetsTest, AlertsAreRefreshedInPartsAndAFailureIsReported) {
+  constexpr size_t kOpen = 130;
+  for (size_t i = 0; i < kOpen; ++i) {
+    c.store.put(problems, "shop",
+                json::parse(fmt::format(R"({{"metadata":{{"name":"pod.p{0}"}},)"
+                                        R"("spec":{{"subject":{{"kind":"Pod","name":"p{0}"}}}}}})",
+                                        i)));
+  }
+  receiver.max_bytes = 10'000;
+  auto sink = make(kAlerts, {});
+  c.world.run_for(seconds(2));
+  std::set<std::string> names;
+  for (size_t i = 0; i < receiver.posts.size(); ++i) {
+    json::value alerts = receiver.body(i);
+    for (const json::value& alert : alerts.as_array())
+      names.insert(string_in(alert.at("labels"), "name"));
+  }
+  EXPECT_EQ(names.size(), kOpen);
+  EXPECT_EQ(troubles, 0);
+  receiver.answer = {401, {}, ""};
+  c.world.run_for(seconds(60));
+  EXPECT_EQ((*sink)->trouble(), "the target answers 401; open alerts aren't refreshed");
+  EXPECT_EQ(troubles, 1);
+  receiver.answer = {200, {}, ""};
+  c.world.run_for(seconds(10));
+  EXPECT_EQ((*sink)->trouble(), "");
+  EXPECT_EQ(troubles, 2);
+}
+
+TEST_F(TargetsTest, AMessageThatIsTooLargeIsShortened) {
+  receiver.max_bytes = 10'000;
+  int round = 0;
+  for (const char* target :
+       {R"({"type":"Webhook","url":"http://a.example"})",
+        R"({"type":"JSON","url":"http://a.example","template":"\"{{{.}}}\""})"}) {
+    start(target);
+    receiver.posts.clear();
+    c.put("configmaps", "shop",
+          fmt::format(R"({{"metadata":{{"name":"large{}"}},"data":{{"k":"{}"}}}})", ++round,
+                      std::string(20'000, 'x')));
+    c.put("configmaps", "shop",
+          fmt::format(R"({{"metadata":{{"name":"small{}"}},"data":{{"k":"whole"}}}})", round));
+    c.world.run_for(seconds(5));
+    ASSERT_EQ(receiver.posts.size(), 2U) << target;
+    EXPECT_THAT(receiver.posts[0].body, HasSubstr("created configmap/large"));
+    EXPECT_THAT(receiver.posts[1].body, HasSubstr("whole"));
+  }
+}
+
+TEST_F(TargetsTest, AnswersAreNotShownIfTheyCouldQuoteTheSecret) {
+  receiver.answer = {401, {}, "invalid: hush"};
+  auto error_with = [&](const char* target, const SecretData& secret) {
+    std::string out;
+    auto sink = make(target, secret);
+    (*sink)->test([&](const Status& s) { out = s ? "" : s.error().message; });
+    c.world.run_for(seconds(1));
+    return out;
+  };
+  const char* with_url = R"({"type":"Webhook","url":"http://a.example","secretName":"s"})";
+  const char* hidden = "the target answers 401";
+  EXPECT_EQ(error_with(with_url, {{"token", "hush"}}), hidden);
+  EXPECT_EQ(error_with(with_url, {{"username", "u"}, {"password", "hush"}}), hidden);
+  EXPECT_EQ(error_with(R"({"type":"Slack","secretName":"s"})", {{"url", "http://a/?k=hush"}}),
+            hidden);
+  EXPECT_THAT(error_with(with_url, {{"signing-key", "a2V5"}}), HasSubstr("invalid"));
+}
+
+kit::EventView modification(const Object& now, std::vector<std::string> paths,
+                            kit::Client& client) {
+  wire::EventT event;
+  event.type = wire::EventType::Modified;
+  event.revision = now.revision().value();
+  event.actor = "admin";
+  event.resource = now.kind().resource;
+  event.namespace_ = now.ns();
+  event.name = now.name();
+  event.changed = std::move(paths);
+  event.object.assign(now.bytes().begin(), now.bytes().end());
+  flatbuffers::FlatBufferBuilder builder;
+  builder.Finish(wire::CreateEvent(builder, &event));
+  return kit::EventView::from(Payload::copy_of({builder.GetBufferPointer(), builder.GetSize()}),
+                              client.kinds())
+      .value();
+}
+
+TEST_F(TargetsTest, NewValuesComeBeforeRemovals) {
+  ObjectKey key{&schema::builtin_kind("", "configmaps"), "shop", "m"};
+  c.put("configmaps", "shop", R"({"metadata":{"name":"m"},"data":{"a":"1","z":"1"}})");
+  Object before = c.store.find(key);
+  c.put("configmaps", "shop", R"({"metadata":{"name":"m"},"data":{"z":"2"}})");
+  Message message = message_of(modification(c.store.find(key), {}, client), before, "c");
+  EXPECT_THAT(message.sentence.plain(), HasSubstr("in shop: data.z"));
+}
+
+TEST_F(TargetsTest, TheOwnerOfASubscriptionsSecretIsNoNews) {
+  c.put("secrets", "shop", R"({"metadata":{"name":"subscription-s"}})");
+  Object secret = c.store.find({&schema::builtin_kind("", "secrets"), "shop", "subscription-s"});
+  auto sink = make(kSlack, {});
+  EXPECT_FALSE((*sink)->encode(modification(secret, {"metadata.ownerReferences"}, client), ""));
+  EXPECT_TRUE(
+      (*sink)->encode(modification(secret, {"metadata.ownerReferences", "data.url"}, client), ""));
 }
 
 TEST_F(TargetsTest, ChangesOfSecretsHaveNoValues) {
@@ -300,6 +411,14 @@ TEST(Network, AnAdministratorAllowsSingleAddresses) {
   for (const char* address : {"127.0.0.2", "::ffff:127.0.0.2", "192.0.2.2", "10.96.0.3"})
     EXPECT_TRUE(network.permits(address).ok()) << address;
   EXPECT_FALSE(network.permits("127.0.0.1").ok());
+}
+
+TEST(Network, KnowsWhatIsInsideTheCluster) {
+  Network network = network_with("203.0.113.0/24");
+  for (const char* address : {"10.244.1.77", "::ffff:10.244.1.77", "10.96.0.2", "192.0.2.30"})
+    EXPECT_TRUE(network.is_inside(address)) << address;
+  for (const char* address : {"10.244.2.1", "203.0.113.1"})
+    EXPECT_FALSE(network.is_inside(address)) << address;
 }
 
 TEST(Network, FindsReadyEndpointsOfServices) {

@@ -237,6 +237,7 @@ Status Runner::start_route(SecretData secret) {
       allowed ? shared_.client.call(std::move(*held), done) : done(allowed.error());
     });
   };
+  context.on_trouble = [this] { report_within(kReportProgress); };
   auto sink = shared_.make_target(std::move(context), value_in(spec, "target"), secret);
   if (!sink) return sink.error();
   secret_ = std::move(secret);
@@ -301,6 +302,7 @@ json::object Runner::next_status() const {
   json::object out = status_;
   std::string now = codec::format_time(shared_.ports.clock.wall_seconds());
   std::string error = printable(route_ ? route_->trouble() : blocked_by_);
+  if (route_ && error.empty()) error = printable(sink_->trouble());
   if (error.empty()) error = sample_failure_;
   if (number_in(status_, "observedGeneration") == object_.generation() &&
       is_same_answer(error, text_in(status_, "error")))

@@ -16,6 +16,7 @@
 #include <optional>
 
 #include "schemas/lib/base/strings.h"
+#include "services/common/http/name_lookup.h"
 
 namespace kubus::http {
 
@@ -141,7 +142,6 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
         options_(owner_->options),
         handlers_(std::move(handlers)),
         wanted_(max_body),
-        resolver_(owner_->loop),
         deadline_(owner_->loop) {}
 
   void start(Result<ClientRequest> request);
@@ -151,7 +151,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
   void drop() {
     handlers_ = {};
-    resolver_.cancel();
+    lookup_.reset();
     deadline_.cancel();
     if (!connection_) return;
     error_code ignored;
@@ -200,7 +200,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   const DownloadOptions& options_;
   Downloader::Handlers handlers_;
   size_t wanted_;  // further bytes of the body
-  tcp::resolver resolver_;
+  std::optional<NameLookup> lookup_;
   asio::steady_timer deadline_;
   ClientRequest request_;
   std::shared_ptr<ClientConnection> connection_;
@@ -248,16 +248,17 @@ void Transfer::connect() {
     SSL_set_tlsext_host_name(connection_->stream.native_handle(), request_.host.c_str());
   const std::string& host = request_.via_host.empty() ? request_.host : request_.via_host;
   auto address = asio::ip::make_address(host, is_name);
-  if (!is_name)  // the resolver would start a thread
-    return connect_to({tcp::endpoint(
-        address, static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10)))});
-  resolver_.async_resolve(
-      host, request_.port,
-      [self = shared_from_this(), host](error_code code, const tcp::resolver::results_type& found) {
-        if (!self->handlers_.end) return;
-        if (code) return self->fail(self->options_.steps.resolve + " " + host, code);
-        self->connect_to({found.begin(), found.end()});
-      });
+  auto port = static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10));
+  if (!is_name) return connect_to({tcp::endpoint(address, port)});
+  auto looked_up = [self = shared_from_this(), host, port](const NameLookup::Found& found) {
+    self->lookup_.reset();
+    if (found.error) return self->fail(self->options_.steps.resolve + " " + host, found.error);
+    std::vector<tcp::endpoint> endpoints;
+    endpoints.reserve(found.addresses.size());
+    for (const auto& each : found.addresses) endpoints.emplace_back(each, port);
+    self->connect_to(std::move(endpoints));
+  };
+  lookup_.emplace(owner_->loop, host, std::move(looked_up));
 }
 
 void Transfer::connect_to(std::vector<tcp::endpoint> endpoints) {
@@ -351,6 +352,10 @@ void Transfer::fail(const std::string& step, const error_code& code) {
   // A connection that was kept may have been closed meanwhile: that says nothing about the server.
   if (reused_ && !parser_->got_some()) return connect();
   std::string why = step + ": " + code.message();
+  using beast::http::error;
+  if (code == error::bad_line_ending || code == error::bad_version || code == error::bad_status ||
+      code == error::bad_reason || code == error::bad_field || code == error::bad_value)
+    why += "; the answer isn't valid HTTP/1.1";
   long fault = SSL_get_verify_result(connection_->stream.native_handle());
   if (fault != X509_V_OK && options_.authority != Authority::kAny) {
     why.append(": ").append(X509_verify_cert_error_string(fault));
