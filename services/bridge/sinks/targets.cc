@@ -92,7 +92,10 @@ Result<Endpoint> endpoint_for(const targets::Target& target, const SecretData& s
 }
 
 std::string cloudevent_text(const Item& item, const Message& message, size_t max_bytes) {
-  return message.type == Message::Type::kLost ? item.text : cloudevent_of(message, max_bytes);
+  if (message.type != Message::Type::kLost) return cloudevent_of(message, max_bytes);
+  boost::json::value loss = boost::json::parse(item.text);
+  loss.at("data").as_object()["message"] = json_of(message);
+  return boost::json::serialize(loss);
 }
 
 // What all targets share: `done` runs from the loop, and items become messages.

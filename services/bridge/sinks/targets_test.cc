@@ -269,6 +269,17 @@ TEST_F(TargetsTest, TheOwnerOfASubscriptionsSecretIsNoNews) {
       (*sink)->encode(modification(secret, {"metadata.ownerReferences", "data.url"}, client), ""));
 }
 
+TEST_F(TargetsTest, ALossHasAMessageLikeEveryCloudEvent) {
+  auto sink = make(R"({"type":"Webhook","url":"http://a.example"})", {});
+  Item loss{{}, {}, R"({"id":"l","data":{"after":2,"until":9,"reason":"restored"}})"};
+  (*sink)->deliver({std::make_shared<const Item>(loss)}, [](const Delivery&) {});
+  c.world.run_for(seconds(1));
+  json::value data = receiver.body(0).at("data");
+  EXPECT_EQ(number_in(data, "until"), 9);
+  EXPECT_EQ(text_in(object_in(data, "message"), "type"), "lost");
+  EXPECT_THAT(string_in(object_in(data, "message"), "text"), HasSubstr("restored"));
+}
+
 TEST_F(TargetsTest, ChangesOfSecretsHaveNoValues) {
   start(R"({"type":"JSON","url":"http://a.example","template":"\"{{{.}}}\""})");
   c.put("secrets", "shop", R"({"metadata":{"name":"s"},"data":{"k":"b2xk"}})");
