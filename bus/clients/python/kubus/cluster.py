@@ -127,7 +127,8 @@ class Cluster:
     async def _write(self, verb: str, kind: Kind, namespace: str, name: str, cause: Cause, **operation: Any) -> Written:
         given = [] if cause is None else [cause] if isinstance(cause, Event | int) else cause
         causes = [one if isinstance(one, int) else one.revision for one in given]
-        outcome = await self._store.ask(verb, kind, causes=causes[-_MAX_CAUSES:], namespace=kind.namespace(namespace), name=name, **operation)
+        outcome = await self._store.ask(verb, kind, causes=causes[-_MAX_CAUSES:], namespace=kind.namespace(namespace), name=name,
+                                        fieldValidation="Strict", **operation)
         # Other subresources answer with kinds of their own.
         content = kind.decode(outcome.get("object")) if operation.get("subresource", "") in ("", "status") else None
         return Written(content, outcome["revision"], outcome.get("warnings", []))

@@ -111,6 +111,8 @@ export class Cluster {
   ): Promise<WriteResult<ObjectOf<K>>> {
     const kind = findKind(kindName);
     if (!kind.known) throw new KubusError('BadRequest', `the library lacks the kind ${kindName}; use apply`);
+    const { kind: stated = kind.known.kind } = object as { kind?: string };
+    if (stated !== kind.known.kind) throw new KubusError('BadRequest', `kind is ${stated}, not ${kind.known.kind}`);
     const { name, namespace } = (object as Input<AnyObject>).metadata ?? {};
     return this.write(
       kind,

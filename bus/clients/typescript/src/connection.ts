@@ -23,6 +23,17 @@ export interface RequestOptions {
   signal?: AbortSignal;
 }
 
+/** Tries all servers at once, so that a dead machine delays nothing. */
+async function firstToAccept(servers: string[], options: nats.NodeConnectionOptions): Promise<string> {
+  const attempts = servers.map(async (server) => {
+    await (await nats.connect({ ...options, servers: server, reconnect: false })).close();
+    return server;
+  });
+  return Promise.any(attempts).catch(({ errors }: AggregateError) => {
+    throw errors.find((error) => error instanceof nats.AuthorizationError) ?? errors[0];
+  });
+}
+
 async function dial(credentials: Credentials): Promise<nats.NatsConnection> {
   const servers = serversOf(credentials).join(', ');
   const options = {
@@ -39,11 +50,12 @@ async function dial(credentials: Credentials): Promise<nats.NatsConnection> {
   const end = performance.now() + CONNECT_TIMEOUT_MS;
   for (;;) {
     try {
-      const first = await nats.connect(options);
-      if (serversOf(credentials).length === 1) return first;
-      // That connection has dropped the servers that it couldn't reach. One that waits keeps them, but would report no error.
-      await first.close();
-      return await nats.connect({ ...options, waitOnFirstConnect: true });
+      const all = serversOf(credentials);
+      if (all.length === 1) return await nats.connect(options);
+      // A connection drops the servers that it can't reach. One that waits keeps them, but would report no error.
+      const first = await firstToAccept(all, options);
+      const ordered = [first, ...all.filter((server) => server !== first)];
+      return await nats.connect({ ...options, servers: ordered, noRandomize: true, waitOnFirstConnect: true });
     } catch (error) {
       if (error instanceof nats.AuthorizationError) {
         throw new KubusError(
