@@ -152,6 +152,40 @@ void Route::on_present(const Present& present) {
     seen_ = delivered_ = present.revision;
     return follow();
   }
+  if (options_.reads_restored_history && !fresh_ && present.oldest > seen_)
+    return read_restored(present);
+  skip_gap(present);
+}
+
+// A feed can't cross a restore, but the history before it can still be read, a page at a time.
+void Route::read_restored(const Present& present) {
+  wire::RequestT request = kit::events_after_request(lane_, seen_);
+  request.operations[0]->forward = true;
+  client_.call(std::move(request), [this, alive = std::weak_ptr(alive_),
+                                    present](Result<kit::Answer> answer) {
+    if (alive.expired()) return;
+    Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+    if (!s && s.error().code != Code::kExpired) {
+      ports_.log.warn("route " + options_.name + ": " + s.error().message);
+      ask_again_ = ports_.clock.after(kAskAgain, [this] { ask_present(); });
+      return;
+    }
+    const Revision before = seen_;
+    const auto* events = s ? answer->outcome().events() : nullptr;
+    for (uint32_t i = 0; events != nullptr && i < events->size(); ++i) {
+      const auto* bytes = events->Get(i)->bytes();
+      if (bytes == nullptr) break;
+      auto event = kit::EventView::from(answer->payload().part({bytes->data(), bytes->size()}),
+                                        ports_.kinds);
+      if (!event || event->revision() > present.oldest) break;
+      on_event(*event);
+      if (paused_) return;  // following again expires, and leads here
+    }
+    seen_ > before&& seen_ < present.oldest ? read_restored(present) : skip_gap(present);
+  });
+}
+
+void Route::skip_gap(const Present& present) {
   // As far back as there is something; if that was tried and is gone as well, the present.
   Revision until = present.oldest > seen_ ? present.oldest : present.revision;
   const char* reason = bus::is_jump(seen_.value(), until.value() + 1) ? "restored" : "compacted";

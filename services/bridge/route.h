@@ -30,6 +30,8 @@ struct RouteOptions {
   bus::Duration slowest_retry = std::chrono::seconds(30);
   // A further condition for events that match `filter`. Not set: all of them.
   std::function<bool(const kit::EventView&)> wanted = {};
+  // After a restore, first deliver what the restored history has after the position.
+  bool reads_restored_history = false;
 };
 
 struct RouteStats {
@@ -70,6 +72,8 @@ class Route {
   void on_kept(Revision position, const Status& status);
   void on_present(const Present& present);
   void ask_present();
+  void read_restored(const Present& present);
+  void skip_gap(const Present& present);
   void follow();
   void lose(Revision until, const std::string& reason);
   void push(std::shared_ptr<const Item> item);

@@ -61,12 +61,16 @@ k delete subscription maps >/dev/null
 kubus undo subscription/maps -n shop --yes >/dev/null
 k create configmap five >/dev/null
 eventually 20 four,five, maps
+kill "$sink"
+k create configmap waiting >/dev/null
 kubus backup "$work/backup.kubus" >/dev/null
 kubus down --force >/dev/null
 kubus restore "$work/backup.kubus" --replace >/dev/null
+start_sink
 kubus up >/dev/null
 k create configmap six >/dev/null
-eventually 60 five,six, maps
+eventually 60 five,waiting,six, maps
+expect '"reason":"restored"' cat "$work/taken"
 
 say "One on everything doesn't feed itself, and the process ends with the last one"
 expect created subscribe all 'kinds: ["*"], namespaces: ["*"]'

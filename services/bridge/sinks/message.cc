@@ -268,6 +268,13 @@ Message loss_message(std::string_view cloudevent, const std::string& cluster) {
   m.warning = true;
   m.cluster = cluster;
   m.reason = string_in(data, "reason");
+  if (m.reason == "restored") {
+    m.command = "kubus get problems -A";
+    m.sentence.words("The cluster ").value(cluster).words(" was restored from a backup. ");
+    m.sentence.words("Later changes are undone, and Problems that opened since get no further ");
+    m.sentence.words("message. Open now: ").value(m.command);
+    return m;
+  }
   m.sentence
       .words(fmt::format("Changes after revision {} and up to {} can't be reported: ",
                          number_in(data, "after"), number_in(data, "until")))

@@ -100,6 +100,13 @@ struct TargetsTest : ::testing::Test {
 constexpr const char* kSlack = R"({"type":"Slack","url":"https://chat.example/x"})";
 constexpr const char* kAlerts = R"({"type":"Alertmanager","url":"http://a.example:9093/"})";
 
+TEST(Messages, ARestoreSaysHowToSeeWhatIsStillOpen) {
+  cloudevents::Loss loss{Revision(5), Revision(2'000'000), 1, "shop/s", "restored"};
+  std::string text = loss_message(cloudevents::encode(loss, "/kubus/c"), "c").sentence.plain();
+  EXPECT_THAT(text, StartsWith("The cluster c was restored from a backup."));
+  EXPECT_THAT(text, HasSubstr("kubus get problems -A"));
+}
+
 TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
   start(kSlack);
   put_problem("Crashing");

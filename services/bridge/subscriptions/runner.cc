@@ -218,6 +218,7 @@ Status Runner::start_route(SecretData secret) {
   options.name = fmt::format("{}/{}", object_.ns(), object_.name());
   options.filter = filter.events;
   options.wanted = [filter](const kit::EventView& event) { return is_wanted(filter, event); };
+  options.reads_restored_history = true;
   options.source = cloudevents::source_of(shared_.client.options().cluster.value());
   options.most_waiting_bytes = std::clamp(kAllQueuesBytes / std::max<size_t>(shared_.count, 1),
                                           kMinQueueBytes, kMaxQueueBytes);
