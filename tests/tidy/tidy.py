@@ -34,7 +34,7 @@ BANS = [
       "bus/host", "bus/nats", "services/common/bytestream", "services/common/http/name_lookup.h", "agents/kubelet/cri", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "cli/doctor/answers.cc", "cli/doctor/network.cc", "cli/doctor/probes.cc"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["agents/machine/supervisor/stop_pods.cc",
-      "tests", "bus/nats/test_server.cc", "cli/doctor/answers.cc"]),
+      "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "cli/doctor/answers.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc",
       "services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
