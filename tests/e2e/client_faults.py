@@ -85,7 +85,9 @@ def check(driver: str, resets: str) -> None:
     for got, wanted in itertools.zip_longest(changes, lines("written")):
         assert got == wanted, f"{driver} has {got} in place of {wanted}"
     markers = [event["type"] for event in events if event["type"] in ("Reset", "Synced")]
-    assert markers == ["Synced"] + ["Reset", "Synced"] * int(resets), f"{driver} has {markers}"
+    # The second reset is the restore's. A list that the restored store answers before its jump is durable needs a further one.
+    counts = (2, 3) if resets == "2" else (int(resets),)
+    assert any(markers == ["Synced"] + ["Reset", "Synced"] * n for n in counts), f"{driver} has {markers}"
     known: dict[str, Any] = {}
     for event in events:
         if event["type"] == "Reset":

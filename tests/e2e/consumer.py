@@ -96,6 +96,8 @@ class Consumer:
             sequence = int(reply.split(".")[-4])
             if sequence <= self.last:
                 self.repeats += 1
+            elif sequence > self.last + 1:
+                continue  # earlier ones were lost with a connection; all come again, since they aren't acknowledged
             else:
                 self.last = sequence
                 print(sequence, revision_of(body), flush=True)
