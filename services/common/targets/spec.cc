@@ -54,7 +54,8 @@ const json::object& entries_in(const json::value& target, const char* field, Fie
 void take_headers(const json::value& target, Target* out, FieldErrors* errors) {
   const json::object& headers = entries_in(target, "headers", errors);
   for (const auto& header : headers) {
-    std::string name(header.key()), value = string_in(headers, name);
+    std::string name(header.key());
+    std::string value = string_in(headers, name);
     if (!consists_of_alnum_and("-_", name))
       errors->invalid("headers", json::string(name), "must consist of letters, digits, - and _");
     else if (std::ranges::count(kOwnHeaders, to_lower(name)) > 0)

@@ -25,7 +25,9 @@ as_user patch configmap leak -p '{"data":{"password":"changed"}}' >/dev/null
 expect "control-plane token" on b kubus secrets rotate --drop-old
 for host in b c; do cmp "$work"/{a,$host}/pki/secrets.keys; done
 expect "purged from 1" on c kubus purge configmap/leak --path data.password --yes
-on user python3 "$here/../http_sink.py" 8080 "$work/taken" --address 10.77.0.5 &
+on user python3 "$here/../http_sink.py" 8080 "$work/taken" --address 10.77.0.5 2>"$work/sink.log" &
+end_user() { processes_of user | xargs -r kill; }
+trap 'end_lab end_user' EXIT
 as_user apply -f - >/dev/null <<<'{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: load},
   spec: {kinds: [configmaps], labels: load, target: {type: Webhook, url: "http://10.77.0.5:8080", batch: 100}}}'
 
