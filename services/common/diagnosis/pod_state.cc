@@ -198,7 +198,6 @@ class PodReader {
       // Another obstacle, or the restart of the machine.
       const auto* sandbox = condition_in(status_, "PodReadyToStartContainers", "True");
       bool new_sandbox = sandbox && sandbox->last_transition_time().value_or(0) >= ended;
-      if (condition_in(status_, "PodReadyToStartContainers", "False") && restarts_always(c)) return;
       if (!waits.empty() || new_sandbox || text_of(end->reason()) == "Unknown") return;
       if (!memory && !loops && moment_.patient) return;
     }
