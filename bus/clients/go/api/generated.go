@@ -3744,7 +3744,7 @@ type SubscriptionSpec struct {
 type SubscriptionStatus struct {
 	Writer             *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
 	Position           int64               `json:"position,omitempty" fb:"1"`
-	Lag                int64               `json:"lag,omitempty" fb:"2"`
+	Lag                *int64              `json:"lag,omitempty" fb:"2"`
 	State              string              `json:"state,omitempty" fb:"3"`
 	Error              string              `json:"error,omitempty" fb:"4"`
 	LastError          string              `json:"lastError,omitempty" fb:"5"`
