@@ -65,6 +65,9 @@ void ServiceRules::check_node(const Object& node, const Object& before) {
     return;
   }
   if (!within_) return;
+  // A kubelet that freezes between its start and its first heartbeat looks like a returned cable.
+  const bus::sim::Host* agent = cluster_.process("kubelet-" + name).host();
+  if (agent != nullptr && agent->paused()) return;
   auto machine = std::ranges::find(cluster_.machines(), name, &Machine::name);
   auto running = std::ranges::count_if((*machine)->runtime->containers(), [](const auto& c) {
     return c.second.state == kubelet::ContainerState::kRunning;
