@@ -16,7 +16,7 @@ constexpr size_t kRingEvents = 10'000;
 // After an event for many watchers, further ones are collected for a moment. Each watcher then gets
 // several in one write, which costs the gateway and the client little more than one.
 constexpr size_t kManyWatchers = 32;
-constexpr bus::Duration kPausePerWatcher = std::chrono::microseconds(20);
+constexpr bus::Duration kPausePerWatcher = std::chrono::microseconds(10);
 constexpr bus::Duration kMaxDeliveryPause = std::chrono::milliseconds(10);
 
 wire::RequestT content_request(const schema::KindInfo& kind, const wire::Event& event) {
