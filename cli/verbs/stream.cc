@@ -3,10 +3,10 @@
 
 #include <cstdio>
 #include <ctime>
-#include <filesystem>
 #include <limits>
 #include <optional>
 
+#include "agents/machine/setup/bus_config.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/kit/requests.h"
@@ -115,10 +115,12 @@ Status print_state(Session& session, bus::Duration timeout_of_others) {
 
 // Writes the config and makes the supervisor read it, if one runs. Other machines of the control
 // plane adopt the change.
-Status apply(const Layout& layout, ClusterConfig config) {
+Status apply(const Layout& layout, ClusterConfig config, bool deletes = false) {
   config.stream_changed =
       std::max(config.stream_changed + 1, static_cast<uint64_t>(::time(nullptr)) * 1000);
+  if (deletes) config.stream_deleted = config.stream_changed;
   if (Status s = write_config(layout, config); !s) return s;
+  machine::remove_deleted_streams(config, layout);
   if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
   return {};
 }
@@ -157,7 +159,6 @@ Status rebuild(const Invocation& call) {
 
 Status enable(const Invocation& call, const Layout& layout, ClusterConfig config) {
   config.stream = true;
-  config.stream_deleted = false;
   if (call.options.has("max-bytes"))
     config.stream_max_bytes = static_cast<uint64_t>(call.options.number("max-bytes"));
   if (Status s = apply(layout, config); !s) return s;
@@ -177,13 +178,9 @@ Status enable(const Invocation& call, const Layout& layout, ClusterConfig config
 }
 
 Status disable(const Invocation& call, const Layout& layout, ClusterConfig config) {
-  config.stream_deleted = call.options.flag("delete");
-  if (!config.stream && !(config.stream_deleted && exists(layout.jetstream())))
-    return Error(Code::kBadRequest, "this cluster has no stream");
+  if (!config.stream) return Error(Code::kBadRequest, "this cluster has no stream");
   config.stream = false;
-  if (Status s = apply(layout, config); !s) return s;
-  if (std::error_code ignored; config.stream_deleted)
-    std::filesystem::remove_all(layout.jetstream(), ignored);
+  if (Status s = apply(layout, config, call.options.flag("delete")); !s) return s;
   std::printf("disabled the stream\n");
   return {};
 }

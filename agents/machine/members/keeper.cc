@@ -98,8 +98,11 @@ void MemberKeeper::share_stream_setting() {
   StreamSetting latest = options_.status.stream = {
       config->stream_changed, config->stream, config->stream_max_bytes, config->stream_deleted};
   for (const PlaneMachine& machine : options_.machines.machines) {
-    if (const MachineStatus* status = roster_.machine(machine.name))
-      latest = std::max(latest, status->stream);
+    const MachineStatus* status = roster_.machine(machine.name);
+    if (status == nullptr) continue;
+    uint64_t deleted = std::max(latest.deleted, status->stream.deleted);
+    latest = std::max(latest, status->stream);
+    latest.deleted = deleted;
   }
   if (latest == options_.status.stream) return;
   config->stream_changed = latest.changed;

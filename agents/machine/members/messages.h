@@ -34,7 +34,7 @@ struct StreamSetting {
   uint64_t changed = 0;
   bool enabled = false;
   uint64_t max_bytes = 0;
-  bool deleted = false;
+  uint64_t deleted = 0;
   friend auto operator<=>(const StreamSetting&,
                           const StreamSetting&) = default;  // later is greater
 };

@@ -90,9 +90,16 @@ Status set_stream_password(const ClusterConfig& config, const Layout& layout, bu
                     kSecretMode);
 }
 
+// After a deletion the stream has a new folder, so it starts empty also where a server or a whole
+// machine has missed the time without a stream.
+std::string stream_folder(const ClusterConfig& config, const Layout& layout) {
+  if (config.stream_deleted == 0) return layout.jetstream();
+  return layout.jetstream() + "-" + std::to_string(config.stream_deleted);
+}
+
 Result<bus::StreamConfig> stream_of(const ClusterConfig& config, const Layout& layout,
                                     const std::vector<KnownUser>& outside) {
-  bus::StreamConfig out{.store_dir = layout.jetstream(),
+  bus::StreamConfig out{.store_dir = stream_folder(config, layout),
                         .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
                                   {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};
   for (bus::BusUser& user : out.users) {
@@ -194,6 +201,17 @@ size_t bus_memory_bytes(const ClusterConfig& config) {
   return std::clamp<size_t>(std::bit_floor(memory_limit() / kShare), kMinBytes, kMaxBytes);
 }
 
+void remove_deleted_streams(const ClusterConfig& config, const Layout& layout) {
+  if (config.stream_deleted == 0) return;
+  const std::filesystem::path first = layout.jetstream();
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(first.parent_path(), ignored)) {
+    const std::string& path = entry.path().native();
+    if (path.starts_with(first.native()) && path != stream_folder(config, layout))
+      std::filesystem::remove_all(entry.path(), ignored);
+  }
+}
+
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   bus::ServerConfig server{
       .cluster = ClusterName(config.name), .listen = config.listen, .port = config.bus_port};
@@ -230,9 +248,8 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     auto stream = stream_of(config, layout, *outside);
     if (!stream) return stream.error();
     server.stream = *std::move(stream);
-  } else if (std::error_code ignored; config.stream_deleted) {
-    std::filesystem::remove_all(layout.jetstream(), ignored);
   }
+  remove_deleted_streams(config, layout);
   for (bus::BusUser& user : users) {
     user.serves_metrics = user.role != bus::Role::kReplay;
     if (Status s = set_password(config, layout, &user); !s) return s;

@@ -9,6 +9,9 @@ namespace kubus::machine {
 // Returns the memory from which on the main server collects its garbage eagerly.
 size_t bus_memory_bytes(const ClusterConfig& config);
 
+// Removes the files of event streams from before the last `stream disable --delete`.
+void remove_deleted_streams(const ClusterConfig& config, const Layout& layout);
+
 // Also creates missing credentials. The server reads the file when it starts and on SIGHUP.
 Status write_bus_config(const ClusterConfig& config, const Layout& layout);
 

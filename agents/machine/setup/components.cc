@@ -310,6 +310,9 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.back().reload_key = routed_bus_key(layout);
     out.back().restarts_on_request = true;
     out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
+  } else if (c.stream_deleted != 0) {
+    // A server takes the stream's folder only at its start.
+    out.back().environment["KUBUS_STREAM_DELETED"] = std::to_string(c.stream_deleted);
   }
   if (c.nodes_port != 0) {
     // A server takes a link only at its start: the changed environment restarts it.
@@ -322,7 +325,9 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                    .reload_signal = SIGHUP,
                    .niceness = kFirst,
                    .batched = true});
-    if (c.stream) out.back().environment["KUBUS_STREAM"] = replicated ? "here" : "linked";
+    if (c.stream)
+      out.back().environment["KUBUS_STREAM"] =
+          replicated ? std::to_string(c.stream_deleted) : "linked";
   }
   if (replicated) {
     out.push_back(keeper("member", layout));

@@ -31,7 +31,7 @@ struct ClusterConfig {
   int node_grace_seconds = 40;    // without a heartbeat, until the node counts as lost
   bool stream = false;            // whether events go to the optional JetStream stream
   uint64_t stream_max_bytes = 0;  // of that stream, which then drops its oldest events; 0: no limit
-  bool stream_deleted = false;    // while there is no stream, its files are removed
+  uint64_t stream_deleted = 0;    // Unix milliseconds of the last deletion of its files; 0: never
   uint64_t stream_changed = 0;    // Unix milliseconds; of several machines, the latest change wins
   std::string proxy_mode = "nftables";  // how the node forwards packets to Services
   // How Pods reach those of other machines: "auto", "vxlan", or "none" for a CNI plugin that the

@@ -13,7 +13,7 @@ write() {
   eventually 60 "" grep -q "^$(revision_of "$1" "$2") " "$work/seen.txt"
 }
 manifest() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $1}}" >"$work/$1.yaml" && echo "$work/$1.yaml"; }
-copies() { on "$1" kubus stream status | grep -c "revisions 1 to"; }
+copies() { on "$1" kubus stream status | grep -c "revisions 1 to.*${2:-}"; }
 
 make_lan a b c user
 on a kubus up --address 10.77.0.1 --stream-events >/dev/null
@@ -42,16 +42,20 @@ mv "$work/stop.new" "$work/stop"
 wait "$consumer"
 diff /dev/null <(awk '$1 != "repeats" && ($1 != NR || $2 != NR)' "$work/seen.txt")
 
-step "a machine that was away adopts the setting"
+step "a machine that was away adopts the setting, and the deletion before it"
 expect disabled on "$alive" kubus stream disable --delete
+on "$alive" kubus stream enable --max-bytes 100000000 >"$work/enabled" &
+enabling=$!
+eventually 30 true jq .streamEvents "$work/$alive/config.json"
 power_on "$lost"
 on "$lost" kubus up >/dev/null
+wait "$enabling"
 for host in a b c; do
-  eventually 30 false jq .streamEvents "$work/$host/config.json"
+  eventually 30 100000000 jq .streamMaxBytes "$work/$host/config.json"
   eventually 30 "" test ! -e "$work/$host/bus/stream"
 done
-on "$lost" kubus stream enable >/dev/null
 eventually 30 3 copies "$alive"
+eventually 30 3 copies "$alive" ", 0 durable consumers"
 expect rebuilt on "$alive" kubus stream rebuild
 eventually 30 3 copies "$alive"
 say ok
