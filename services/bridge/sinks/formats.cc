@@ -34,8 +34,7 @@ bool is_of_problem(const Message& m) {
 
 std::string chat_line(const Message& m) {
   const char* sign = m.warning ? "🔴 " : m.type == Message::Type::kResolved ? "✅ " : "";
-  return fmt::format("{}{}{}", sign, m.sentence.chat(),
-                     m.link.empty() ? "" : fmt::format(" <{}|Open>", m.link));
+  return fmt::format("{}{}", sign, m.sentence.chat());
 }
 
 // "12 × pod created in shop: a, b, c, d, e, …"
@@ -100,12 +99,10 @@ json::object alert_of(const Message& m, const json::object& more_labels, int64_t
       m.type == Message::Type::kResolved
           ? m.time_ns
           : std::max(now_ns, m.time_ns) + std::chrono::nanoseconds(kAlertLifetime).count();
-  json::object out{{"labels", std::move(labels)},
-                   {"annotations", std::move(annotations)},
-                   {"startsAt", time_text(is_of_problem(m) ? m.start_ns : m.time_ns)},
-                   {"endsAt", time_text(end)}};
-  if (!m.link.empty()) out["generatorURL"] = m.link;
-  return out;
+  return {{"labels", std::move(labels)},
+          {"annotations", std::move(annotations)},
+          {"startsAt", time_text(is_of_problem(m) ? m.start_ns : m.time_ns)},
+          {"endsAt", time_text(end)}};
 }
 
 // ---- OTLP: the numbers are those of opentelemetry/proto/{logs,common,resource}/v1 ----

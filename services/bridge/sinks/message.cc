@@ -318,8 +318,7 @@ json::object json_of(const Message& m) {
                                                          {"who", &m.who},
                                                          {"reason", &m.reason},
                                                          {"impact", &m.impact},
-                                                         {"command", &m.command},
-                                                         {"link", &m.link}}) {
+                                                         {"command", &m.command}}) {
     if (!text->empty()) out[name] = clipped(*text, kMaxChangeBytes);
   }
   if (!m.changes.empty()) out["changes"] = inquiry::json_of(m.changes);

@@ -48,8 +48,6 @@ struct Message {
   std::vector<inquiry::FieldChange> changes;
   std::string reason, impact, command;  // `command` shows more
   int64_t start_ns = 0;                 // of a Problem
-  // The object's page in a dashboard. Every format includes it if it is set; nothing sets it yet.
-  std::string link;
   std::optional<kit::EventView> event;  // not for kLost and kTest
 };
 
