@@ -8,6 +8,7 @@
 #include <map>
 
 #include "agents/machine/state/layout.h"
+#include "schemas/lib/base/words.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli {
@@ -62,17 +63,6 @@ const std::map<std::string_view, std::string_view>& kubectl_options() {
 bool lists(std::string_view words, std::string_view word) {
   return word.find(' ') == std::string_view::npos &&
          fmt::format(" {} ", words).find(fmt::format(" {} ", word)) != std::string::npos;
-}
-
-std::string for_shell(const std::string& word) {
-  auto plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("-_./=:,@+%").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (!word.empty() && std::ranges::all_of(word, plain)) return word;
-  std::string out = "'";
-  for (char c : word) out += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return out + "'";
 }
 
 }  // namespace

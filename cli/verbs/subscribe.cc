@@ -17,6 +17,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/os/files.h"
+#include "services/common/subscriptions/filter.h"
 #include "services/common/targets/spec.h"
 
 namespace kubus::cli::verb_subscribe {
@@ -37,7 +38,6 @@ constexpr std::array<TargetOption, 7> kTargets{{
     {"json", "JSON", "URL", "Send the JSON of --template there"},
     {"nats", "NATS", "SUBJECT", "Publish below kubus.CLUSTER.subscription.NAMESPACE.SUBJECT"},
 }};
-constexpr const char* kTestAnnotation = "kubus.io/test";
 
 void declare(Options* options) {
   add_namespace_options(options);
@@ -312,7 +312,7 @@ Status send_sample(Session& session, const Invocation& call, const ObjectKey& ke
   if (!timeout) return timeout.error();
   std::string id = session.host().ports().random.uuid();
   json::object metadata;
-  make_object(metadata, "annotations")[kTestAnnotation] = id;
+  make_object(metadata, "annotations")[subscriptions::kTestAnnotation] = id;
   if (Status s = patch_metadata(session, key, std::move(metadata)); !s) return s;
   json::value status;
   bool deleted = false;

@@ -10,9 +10,11 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/words.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/subscriptions/filter.h"
 
 namespace kubus::bridge {
 namespace {
@@ -33,12 +35,6 @@ std::string clipped(std::string_view text, size_t max_bytes) {
   if (text.size() <= max_bytes) return std::string(text);
   while (max_bytes > 0 && (static_cast<uint8_t>(text[max_bytes]) & 0xC0) == 0x80) --max_bytes;
   return fmt::format("{}…", text.substr(0, max_bytes));
-}
-
-bool has_only_alnum_and(std::string_view others, std::string_view text) {
-  return std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.find(c) != others.npos;
-  });
 }
 
 // Neither chat formats inside backticks, and Mattermost neither mentions nor links there. Slack
@@ -62,14 +58,6 @@ std::string code_span(std::string_view text) {
   return out + (text.empty() ? "\"\"`" : "`");
 }
 
-// People paste commands into a shell.
-std::string shell_argument(const std::string& text) {
-  if (has_only_alnum_and("-./:_", text)) return text;
-  std::string out = "'";
-  for (char c : text) out += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return out + "'";
-}
-
 std::string typed_name_of(const Message& m) {
   return fmt::format("{}/{}", to_lower(m.kind), m.name);
 }
@@ -80,8 +68,8 @@ void add_object(Message* m) {
 }
 
 std::string why_command(const Message& m) {
-  return fmt::format("kubus why {}{}{}", shell_argument(typed_name_of(m)),
-                     m.ns.empty() ? "" : " -n ", m.ns);
+  return fmt::format("kubus why {}{}{}", for_shell(typed_name_of(m)), m.ns.empty() ? "" : " -n ",
+                     m.ns);
 }
 
 std::string duration_words(int64_t ns) {
@@ -207,7 +195,7 @@ Sentence& Sentence::value(std::string_view text, size_t max_bytes) {
 Sentence& Sentence::prose(std::string_view text) {
   value(text);
   // A dot before anything but a space can be part of a domain.
-  bool harmless = has_only_alnum_and(" ,;.'", text);
+  bool harmless = text.empty() || consists_of_alnum_and(" ,;.'", text);
   for (size_t i = 1; i < text.size(); ++i) harmless &= text[i - 1] != '.' || text[i] == ' ';
   spans_.back().from_user = !harmless;
   return *this;
@@ -223,11 +211,6 @@ std::string Sentence::chat() const {
   std::string out;
   for (const Span& span : spans_) out += span.from_user ? code_span(span.text) : span.text;
   return out;
-}
-
-bool is_problem(const schema::KindInfo* kind) {
-  return kind != nullptr && kind->group == "kubus.io" &&
-         (kind->resource == "problems" || kind->resource == "clusterproblems");
 }
 
 Message message_of(const kit::EventView& event, const Object& before, const std::string& cluster,
@@ -247,7 +230,7 @@ Message message_of(const kit::EventView& event, const Object& before, const std:
   m.event = event;
   if (m.type == Message::Type::kChanged) m.changes = changes_of(event, before, preferred);
   auto object = event.object();
-  if (object && is_problem(event.kind()))
+  if (object && subscriptions::is_problem(event.kind()))
     describe_problem(event, *object, &m);
   else if (object && m.kind == "Event" && m.type != Message::Type::kDeleted)
     describe_event_object(*object, &m);

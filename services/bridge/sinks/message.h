@@ -51,9 +51,6 @@ struct Message {
   std::optional<kit::EventView> event;  // not for kLost and kTest
 };
 
-// Whether the kind is Problem or ClusterProblem.
-bool is_problem(const schema::KindInfo* kind);
-
 // `before`: the version that a modification replaced, if known. Changes of `preferred` paths come
 // first.
 Message message_of(const kit::EventView& event, const Object& before, const std::string& cluster,

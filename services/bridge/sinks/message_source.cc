@@ -7,6 +7,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/inquiry/object_reads.h"
+#include "services/common/subscriptions/filter.h"
 
 namespace kubus::bridge {
 
@@ -40,7 +41,7 @@ struct MessageSource::Gathering {
 
 std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
   if (adopts_own_secret(event)) return std::nullopt;
-  if (event->type() == wire::EventType::Modified && is_problem(event.kind()) &&
+  if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind()) &&
       context_.filter.changed.empty())
     return std::nullopt;
   return std::string(as_text(event.payload().view()));
@@ -101,7 +102,9 @@ void MessageSource::read_open_problems(Done done) {
   const kit::EventFilter& filter = context_.filter;
   for (const char* resource : {"problems", "clusterproblems"}) {
     const schema::KindInfo& kind = schema::builtin_kind("kubus.io", resource);
-    auto same = [&](const schema::KindInfo* k) { return is_problem(k) && k->resource == resource; };
+    auto same = [&](const schema::KindInfo* k) {
+      return subscriptions::is_problem(k) && k->resource == resource;
+    };
     if (!filter.kinds.empty() && std::ranges::none_of(filter.kinds, same)) continue;
     bool in_one = kind.namespaced && filter.namespaces.size() == 1;
     list_problems(all, kind, in_one ? filter.namespaces[0] : "", "");

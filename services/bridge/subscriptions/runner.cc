@@ -12,6 +12,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/inquiry/object_reads.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/subscriptions/filter.h"
 
@@ -45,11 +46,7 @@ SecretData data_of(const Object& secret) {
 
 Result<Object> object_in_answer(const kit::Answer& answer, size_t i, const schema::KindInfo& kind) {
   if (Status st = kit::status_of(answer.outcome(i)); !st) return st.error();
-  const auto* bytes = answer.outcome(i).object();
-  auto object = bytes ? Object::from(kind, answer.payload().part({bytes->data(), bytes->size()}))
-                      : std::nullopt;
-  if (!object) return Error(Code::kInternal, "the store's answer is malformed");
-  return *object;
+  return inquiry::object_in(answer, kind, answer.outcome(i).object());
 }
 
 bool is_by(std::string_view by, const kit::EventView& event) {

@@ -115,16 +115,11 @@ void read_scope(const json::object& spec, std::string_view ns, const schema::Reg
   }
 }
 
-bool is_problem_kind(const schema::KindInfo* k) {
-  return k->group == "kubus.io" && (k->resource == "problems" || k->resource == "clusterproblems");
-}
-
 // A Problem has a message when it opens and one when it ends. A filter on something that changes in
 // between would pass only one of them.
 void check_problem_filter(const Filter& filter, FieldErrors* errors) {
   const kit::EventFilter& events = filter.events;
-  if (!filter.by.empty() && filter.by != "system" &&
-      std::ranges::all_of(events.kinds, is_problem_kind))
+  if (!filter.by.empty() && filter.by != "system" && std::ranges::all_of(events.kinds, is_problem))
     errors->forbidden("spec.by", "only the system opens and resolves Problems");
   if (!events.labels.everything())
     errors->forbidden("spec.labels",
@@ -148,6 +143,11 @@ const schema::KindInfo& kind() {
   return kKind;
 }
 
+bool is_problem(const schema::KindInfo* kind) {
+  return kind != nullptr && kind->group == "kubus.io" &&
+         (kind->resource == "problems" || kind->resource == "clusterproblems");
+}
+
 bool Condition::holds(const json::value& object) const {
   return has_value(object, path, value) != negated;
 }
@@ -156,7 +156,7 @@ bool Filter::matches_rest(const kit::EventView& event) const {
   std::string_view ns = text_of(event->namespace_());
   if (!ns.empty() && !namespaces.empty() && std::ranges::count(namespaces, ns) == 0) return false;
   bool named = subjects.empty() || std::ranges::count(subjects, text_of(event->name())) > 0;
-  if (!named && (event.kind() == nullptr || !is_problem_kind(event.kind()))) return false;
+  if (!named && !is_problem(event.kind())) return false;
   if (named && where.empty()) return true;
   std::optional<Object> object = event.object();
   if (const auto* meta = event->metadata(); !object && meta != nullptr && event.kind() != nullptr)
@@ -205,7 +205,7 @@ Filter parse_filter(const json::object& spec, std::string_view ns, const schema:
   } else {
     errors->invalid("spec.labels", json::value(labels), selector.error().message);
   }
-  if (std::ranges::any_of(out.events.kinds, is_problem_kind)) {
+  if (std::ranges::any_of(out.events.kinds, is_problem)) {
     out.subjects.swap(out.events.names);
     check_problem_filter(out, errors);
   }

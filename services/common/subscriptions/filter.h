@@ -19,6 +19,8 @@ inline constexpr std::string_view kTestAnnotation = "kubus.io/test";
 inline constexpr std::string_view kAdoptAnnotation = "kubus.io/adopt";
 
 const schema::KindInfo& kind();
+// Returns whether the kind, which may be null, is Problem or ClusterProblem.
+bool is_problem(const schema::KindInfo* kind);
 
 // PATH=VALUE or PATH!=VALUE. A path leads through all elements of a list, or through those that
 // [N] or [KEY=VALUE] select; one match is enough. An absent field equals "", 0 and false.

@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
 
 namespace kubus::targets {
@@ -33,12 +34,6 @@ constexpr std::array<std::string_view, 12> kOwnHeaders{"host",
                                                        "webhook-signature"};
 constexpr std::array<std::string_view, 4> kOwnLabels{"namespace", "kind", "name", "revision"};
 constexpr size_t kMaxEntries = 32, kMaxEntryBytes = 1024;
-
-bool consists_of_alnum_and(std::string_view others, std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.find(c) != others.npos;
-  });
-}
 
 // Returns the map at `field`, after a check of its size.
 const json::object& entries_in(const json::value& target, const char* field, FieldErrors* errors) {
