@@ -97,8 +97,10 @@ void ObservedPod::sort() {
   };
   std::sort(sandboxes.begin(), sandboxes.end(), newer);
   std::sort(containers.begin(), containers.end(), newer);
-  // A run that ended with its sandbox, as by `kubus down`, didn't crash. A short one still counts:
-  // a container can end its own sandbox.
+}
+
+// A short run still counts: a container can end its own sandbox.
+void ObservedPod::excuse_ends_of_sandboxes() {
   for (ContainerStatus& c : containers) {
     bool sandbox_ended = !sandbox() || !sandbox()->ready || sandbox()->id != c.sandbox_id;
     if (sandbox_ended && c.finished_at - c.started_at >= kFirstDelay) c.annotations.erase(kStreak);

@@ -76,6 +76,8 @@ struct ObservedPod {
   // Returns the run with this id in the runtime; null: there is none.
   const ContainerStatus* run(std::string_view id) const;
   void sort();
+  // Ends the streak of runs that ended with their sandbox, as by `kubus down`. Call after sort().
+  void excuse_ends_of_sandboxes();
 };
 
 // One run of a container, as seen by hooks and probes.

@@ -84,6 +84,7 @@ PodMemory prepared(const std::vector<std::string>& names) {
 ObservedPod seen(std::vector<SandboxStatus> sandboxes, std::vector<ContainerStatus> containers) {
   ObservedPod o{std::move(sandboxes), std::move(containers)};
   o.sort();
+  o.excuse_ends_of_sandboxes();
   return o;
 }
 

@@ -53,6 +53,7 @@ std::shared_ptr<const ObservedPod> RuntimeView::of(const std::string& uid) const
   for (const std::string& id : parts->second.containers)
     out.containers.push_back(containers_.at(id).status);
   out.sort();
+  out.excuse_ends_of_sandboxes();
   return parts->second.observed = std::make_shared<const ObservedPod>(std::move(out));
 }
 
