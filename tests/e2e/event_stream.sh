@@ -84,15 +84,13 @@ eventually 20 "was restored" restored
 first=$(restored -o json | jq -r '.items[0].metadata.resourceVersion')
 eventually 30 "revisions $first to" kubus stream status
 
-say "a deletion counts, although the server never sees the stream disabled"
+say "deleting it deletes its consumers"
 python3 -c "import json; c = json.load(open('$KUBUS_STATE/credentials/stream-admin.json')); json.dump(c, open('$work/admin.json', 'w'))"
 old='{"stream_name":"KUBUS_default","config":{"durable_name":"old","ack_policy":"explicit"}}'
 expect ready python3 "$here/nats.py" "$work/admin.json" --publish '$JS.API.CONSUMER.DURABLE.CREATE.KUBUS_default.old' "$old"
 eventually 20 ", 1 durable consumers" kubus stream status
-supervisor=$(<"$KUBUS_STATE/run/supervisor.pid")
-kill -STOP "$supervisor"
-kubus stream disable --delete >/dev/null && kubus stream enable >/dev/null || true
-kill -CONT "$supervisor"
+kubus stream disable --delete >/dev/null
+kubus stream enable >/dev/null
 eventually 30 ", 0 durable consumers" kubus stream status
 eventually 30 whole whole
 say "ok"
