@@ -95,15 +95,13 @@ Result<json::object> filter_of(const Invocation& call) {
     const schema::KindInfo& kind = *s.kind;
     bool is_own = kind.group.empty() || kind.group == "kubus.io";
     add("kinds", is_own ? kind.resource : fmt::format("{}.{}", kind.resource, kind.group));
+    if (kind.resource == "problems" && options.flag("all-namespaces"))
+      add("kinds", "clusterproblems");
     for (const std::string& name : s.names) add("names", name);
   }
   if (array_in(spec, "kinds").size() > 1 && spec.contains("names"))
     return usage_error("named objects must be of one kind; create a Subscription for each kind");
-  if (options.flag("all-namespaces")) {
-    add("namespaces", "*");
-    if (std::ranges::count(array_in(spec, "kinds"), json::value("problems")) > 0)
-      add("kinds", "clusterproblems");
-  }
+  if (options.flag("all-namespaces")) add("namespaces", "*");
   for (const std::string& path : options.list("path")) add("changed", path);
   for (const std::string& condition : options.list("where")) add("where", condition);
   for (const std::string& words : options.list("only")) {

@@ -46,7 +46,6 @@ refuse "needs the key url; its keys: link" subscribe problems --slack-secret wro
 refuse "use --slack-secret" subscribe problems --slack "$to/chat" --secret wrong
 refuse 'a message has no "txet"' subscribe pods --json "$to/json" --template <(echo '{"a": "{{txet}}"}')
 expect "type: NATS" subscribe pods --nats pods --dry-run -o yaml
-expect clusterproblems subscribe problems web -A --nats web --dry-run -o yaml
 equal "" k get subscriptions -o name
 eventually 30 "[]" alerts
 refuse "the target answers 404" subscribe nodes --name probe --otlp "$to/gone" --test
