@@ -252,6 +252,42 @@ ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   return elected("controllers", layout, std::move(more));
 }
 
+std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout, bool replicated) {
+  std::vector<ChildSpec> out;
+  // Without SCHED_BATCH it preempts its clients and passes their messages on one by one, which
+  // costs a fifth of the requests over HTTPS.
+  out.push_back({.name = "nats-server",
+                 .argv = {find_program("nats-server"), "-c", layout.bus_config()},
+                 .environment = bus_environment(c),
+                 .reload_signal = SIGHUP,
+                 .niceness = kFirst,
+                 .batched = true});
+  if (replicated) {
+    out.back().reload_key = routed_bus_key(layout);
+    out.back().restarts_on_request = true;
+    out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
+  } else if (c.stream_deleted != 0) {
+    // A server takes the stream's folder only at its start.
+    out.back().environment["KUBUS_STREAM_DELETED"] = std::to_string(c.stream_deleted);
+  }
+  if (c.nodes_port != 0) {
+    // A server takes a link only at its start: the changed environment restarts it.
+    out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
+    if (c.stream && !replicated) out.back().environment["KUBUS_STREAM"] = "here";
+  }
+  if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
+    out.push_back({.name = "nats-nodes",
+                   .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
+                   .reload_signal = SIGHUP,
+                   .niceness = kFirst,
+                   .batched = true});
+    if (c.stream)
+      out.back().environment["KUBUS_STREAM"] =
+          replicated ? std::to_string(c.stream_deleted) : "linked";
+  }
+  return out;
+}
+
 }  // namespace
 
 Status check_kubelet_args(const ClusterConfig& c) {
@@ -297,38 +333,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.push_back(keeper_with_proxies("machine", layout));
     return out;
   }
-  // Without SCHED_BATCH it preempts its clients and passes their messages on one by one, which
-  // costs a fifth of the requests over HTTPS.
-  out.push_back({.name = "nats-server",
-                 .argv = {find_program("nats-server"), "-c", layout.bus_config()},
-                 .environment = bus_environment(c),
-                 .reload_signal = SIGHUP,
-                 .niceness = kFirst,
-                 .batched = true});
   bool replicated = is_replicated(layout);
-  if (replicated) {
-    out.back().reload_key = routed_bus_key(layout);
-    out.back().restarts_on_request = true;
-    out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
-  } else if (c.stream_deleted != 0) {
-    // A server takes the stream's folder only at its start.
-    out.back().environment["KUBUS_STREAM_DELETED"] = std::to_string(c.stream_deleted);
-  }
-  if (c.nodes_port != 0) {
-    // A server takes a link only at its start: the changed environment restarts it.
-    out.back().environment["KUBUS_LINK"] = std::to_string(c.link_port);
-    if (c.stream && !replicated) out.back().environment["KUBUS_STREAM"] = "here";
-  }
-  if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
-    out.push_back({.name = "nats-nodes",
-                   .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
-                   .reload_signal = SIGHUP,
-                   .niceness = kFirst,
-                   .batched = true});
-    if (c.stream)
-      out.back().environment["KUBUS_STREAM"] =
-          replicated ? std::to_string(c.stream_deleted) : "linked";
-  }
+  out = bus_servers(c, layout, replicated);
   if (replicated) {
     out.push_back(keeper("member", layout));
     out.back().niceness = kFirst;
