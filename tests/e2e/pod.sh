@@ -14,12 +14,10 @@ PATH=$bin:$PATH
 kubus apply -f "$here/../../compose/examples/web.yaml" >/dev/null
 "$here/../../compose/examples/wait-running" web 30 >/dev/null
 pod_field() { kubus get pod web -o json | sed -n "s/.*\"$1\": \"\{0,1\}\([^\",]*\).*/\1/p" | head -n 1; }
-address=
-serves() {
-  [[ -n $address ]] || address=$(pod_field podIP)
-  [[ $(printf 'GET / HTTP/1.0\r\n\r\n' | busybox nc -w 5 "$address" 8080) == *"hello from Kubus"* ]]
-}
-until serves; do read -rt 0.05 <> <(:) || true; done
+address=$(pod_field podIP)
+page() { printf 'GET / HTTP/1.0\r\n\r\n' | busybox nc -w 5 "$address" 8080; }
+serves() { [[ $(page) == *"hello from Kubus"* ]]; }
+eventually 30 "hello from Kubus" page
 container=$(pod_field containerID)
 [[ -n $container ]] || { say "FAILED: no container id"; exit 1; }
 
