@@ -1,0 +1,112 @@
+import { Store } from './store';
+import type { Frame, HistoryEvent, Status } from './types';
+
+export type Params = Record<string, string | number | boolean | undefined | null>;
+
+/** A failed request. `code` is the HTTP status, or 0 if the server wasn't reached. */
+export class ApiError extends Error {
+  constructor(
+    readonly code: number,
+    message: string,
+    readonly status?: Status,
+  ) {
+    super(message);
+  }
+
+  get temporary(): boolean {
+    return this.code === 0 || this.code === 429 || (this.code >= 502 && this.code <= 504);
+  }
+}
+
+export function toApiError(error: unknown): ApiError {
+  return error instanceof ApiError ? error : new ApiError(-1, error instanceof Error ? error.message : String(error));
+}
+
+/** The bearer token of all requests. */
+export const token = new Store('');
+/** The last token that the server answered with 401. */
+export const rejectedToken = new Store<string | undefined>(undefined);
+
+/** Returns `?a=1&b=2` without the parameters that are not set or empty. */
+export function queryString(params: Params = {}): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) {
+    if (value !== undefined && value !== null && value !== '') query.set(name, String(value));
+  }
+  const text = query.toString();
+  return text && `?${text}`;
+}
+
+const unreachable = () => new ApiError(0, "The server doesn't answer.");
+
+/** Sends a request to this origin in the user's name. Throws ApiError unless the status is 2xx. */
+export async function request(path: string, params?: Params, init: RequestInit = {}): Promise<Response> {
+  const headers = new Headers(init.headers);
+  const sent = token.get();
+  if (sent && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${sent}`);
+  // Without credentials, a client certificate in the browser can't replace the token's user.
+  const options: RequestInit = { ...init, headers, credentials: 'omit', cache: 'no-store' };
+  const response = await fetch(path + queryString(params), options).catch(() => {
+    throw unreachable();
+  });
+  if (response.ok) return response;
+  if (response.status === 401 && headers.get('Authorization') === `Bearer ${sent}`) rejectedToken.set(sent);
+  const status: Status | undefined = await response.json().catch(() => undefined);
+  throw new ApiError(response.status, status?.message ?? `The server answered ${response.status}.`, status);
+}
+
+async function bodyOf<T>(response: Response): Promise<T> {
+  const text = await response.text().catch(() => {
+    throw unreachable();
+  });
+  return JSON.parse(text);
+}
+
+export async function getJson<T>(path: string, params?: Params, signal?: AbortSignal): Promise<T> {
+  return bodyOf(await request(path, params, { signal }));
+}
+
+export async function postJson<T>(path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+  const headers = { 'Content-Type': 'application/json' };
+  return bodyOf(await request(path, {}, { method: 'POST', headers, body: JSON.stringify(body), signal }));
+}
+
+/** Reads a route below /history/v1, as in `getHistory('/state', { kind: 'pods' })`. */
+export function getHistory<T>(route: string, params?: Params, signal?: AbortSignal): Promise<T> {
+  return getJson(`/history/v1${route}`, params, signal);
+}
+
+/** Yields the complete lines of each chunk of a response. An unfinished last line is dropped. */
+export async function* linesOf(response: Response): AsyncGenerator<string[]> {
+  if (!response.body) return;
+  const reader = response.body.getReader();
+  const decoder = new TextDecoder();
+  let rest = '';
+  for (;;) {
+    const { done, value } = await reader.read().catch(() => {
+      throw unreachable();
+    });
+    if (done) return;
+    const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
+    rest = lines.pop() ?? '';
+    if (lines.length > 0) yield lines;
+  }
+}
+
+export function isEvent(frame: Frame): frame is HistoryEvent {
+  return frame.type === 'added' || frame.type === 'modified' || frame.type === 'deleted';
+}
+
+/** Reads a finite range of /events, oldest first. */
+export async function getEvents(params: Params, signal?: AbortSignal): Promise<HistoryEvent[]> {
+  const events: HistoryEvent[] = [];
+  for await (const lines of linesOf(await request('/history/v1/events', params, { signal }))) {
+    for (const line of lines.filter(Boolean)) {
+      const frame: Frame = JSON.parse(line);
+      if (isEvent(frame)) events.push(frame);
+      else if (frame.type === 'end') return events;
+      else if (frame.status) throw new ApiError(frame.status.code, frame.status.message, frame.status);
+    }
+  }
+  throw unreachable();
+}

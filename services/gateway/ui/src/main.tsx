@@ -1,0 +1,10 @@
+import './base.css';
+import { createRoot } from 'react-dom/client';
+import { startRouter } from './core/router';
+import { App } from './shell/app';
+import { startTheme } from './shell/theme';
+
+startTheme();
+startRouter();
+const root = document.getElementById('app');
+if (root) createRoot(root).render(<App />);

@@ -1,0 +1,21 @@
+import { formatDay, formatDuration, formatTime, safe, toMs } from '../core/format';
+import { serverNow } from '../core/live';
+import { useNow } from '../core/moment';
+
+/** Users' text, with control and bidi characters escaped. */
+export function Text({ children }: { children: string | undefined }) {
+  return <>{safe(children ?? '')}</>;
+}
+
+/** The age of a time at the current moment: `12 min`, or with `ago`, `12 min ago`. */
+export function Age({ time, ago }: { time: string | number; ago?: boolean }) {
+  const age = useNow() - toMs(time);
+  const relative = age < -2000 ? `${formatDuration(-age)} later` : `${formatDuration(age)} ago`;
+  const text = ago && Math.abs(age) < 2000 ? 'just now' : ago ? relative : formatDuration(age);
+  return <time title={`${formatDay(time)}, ${formatTime(time)}`}>{text}</time>;
+}
+
+/** A time of day, with its date unless that is today. */
+export function Time({ time }: { time: string | number }) {
+  return <time title={new Date(toMs(time)).toString()}>{formatTime(time, serverNow())}</time>;
+}

@@ -1,0 +1,5 @@
+import { Empty } from '../parts/states';
+
+export function ApplyView() {
+  return <Empty title="Apply" />;
+}

@@ -1,0 +1,5 @@
+import { Empty } from '../parts/states';
+
+export function TimelineView() {
+  return <Empty title="Timeline" />;
+}
