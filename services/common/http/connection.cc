@@ -142,6 +142,7 @@ void Connection::receive() {
   if (n <= 0) return drop();
   if (ended_) return;
   buffers.unread = {buffers.received.data(), static_cast<size_t>(n)};
+  if (!server_->options.tls) return receive_plain(std::exchange(buffers.unread, {}));
   ERR_clear_error();
   bool established = protocol_ != nullptr || shake_hands();
   // All is decrypted first: after an upgrade, the rest of the shared buffer would be lost.
@@ -151,6 +152,11 @@ void Connection::receive() {
   if (!established || gone_) return;
   if (!protocol_) start_protocol();
   if (!gone_ && !ended_ && !bytes.empty()) protocol_->receive(bytes);
+}
+
+void Connection::receive_plain(std::string_view bytes) {
+  if (!protocol_) start_protocol();
+  if (!gone_) protocol_->receive(bytes);
 }
 
 // Returns true once the handshake is complete.
@@ -231,7 +237,10 @@ void Connection::flush() {
   plain.clear();
   protocol_->produce(&plain);
   if (gone_) return;
-  if (!plain.empty() && SSL_write(ssl_.get(), plain.data(), static_cast<int>(plain.size())) <= 0) {
+  if (!server_->options.tls) {
+    server_->buffers.encrypted.append(plain);
+  } else if (!plain.empty() &&
+             SSL_write(ssl_.get(), plain.data(), static_cast<int>(plain.size())) <= 0) {
     ERR_clear_error();
     server_->buffers.encrypted.clear();
     return drop();
@@ -287,7 +296,7 @@ void Connection::on_writable() {
 void Connection::end() {
   if (gone_ || std::exchange(ended_, true)) return;
   expire_after(kLingerTime);
-  SSL_shutdown(ssl_.get());
+  if (server_->options.tls) SSL_shutdown(ssl_.get());
   ERR_clear_error();
   transmit();
   if (!gone_ && !is_blocked()) ::shutdown(socket_.native_handle(), SHUT_WR);

@@ -93,6 +93,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   using ErrorCode = boost::system::error_code;
 
   void receive();
+  void receive_plain(std::string_view bytes);
   bool shake_hands();
   std::string_view decrypt();
   void note_failure(int result);

@@ -29,6 +29,7 @@ using boost::system::error_code;
 using Authority = DownloadOptions::Authority;
 
 constexpr size_t kPieceBytes = 256 << 10;
+constexpr size_t kMaxIdleConnections = 8;
 constexpr unsigned kHttp11 = 11;
 
 Result<ClientRequest> request_to(const std::string& server, const char* method,
@@ -94,7 +95,8 @@ struct Downloader::Impl {
       return Error(Code::kUnavailable, file + ": " + code.message());
     };
     asio::ssl::context fresh(asio::ssl::context::tls_client);
-    if (options.authority == Authority::kAny) return {};  // a new context verifies nothing
+    bool verifies = options.authority != Authority::kAny;
+    if (!verifies && options.certificate_pem.empty()) return {};  // a new context verifies nothing
     SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
     if (options.authority == Authority::kSystem) {
       std::shared_ptr<X509_STORE> store = system_authorities(options.rereads_files);
@@ -113,7 +115,13 @@ struct Downloader::Impl {
       if (fresh.use_private_key_file(options.key_file, asio::ssl::context::pem, code))
         return failed(options.key_file);
     }
-    fresh.set_verify_mode(asio::ssl::verify_peer, code);
+    if (!options.certificate_pem.empty()) {
+      if (fresh.use_certificate_chain(asio::buffer(options.certificate_pem), code))
+        return failed("the client certificate");
+      if (fresh.use_private_key(asio::buffer(options.key_pem), asio::ssl::context::pem, code))
+        return failed("the client key");
+    }
+    if (verifies) fresh.set_verify_mode(asio::ssl::verify_peer, code);
     tls = std::move(fresh);
     return {};
   }
@@ -127,7 +135,7 @@ struct Downloader::Impl {
   asio::io_context& loop;
   DownloadOptions options;
   asio::ssl::context tls;
-  std::shared_ptr<ClientConnection> idle;
+  std::vector<std::shared_ptr<ClientConnection>> idle;
   std::vector<std::weak_ptr<Transfer>> fetches;
 };
 
@@ -221,7 +229,8 @@ void Transfer::start(Result<ClientRequest> request) {
   if (!request) return refuse(request.error());
   request_ = *std::move(request);
   message_ = {beast::http::verb::get, request_.target, kHttp11, std::move(request_.body)};
-  for (const auto& [name, value] : request_.headers) message_.set(name, value);
+  for (const auto& [name, value] : request_.headers)
+    request_.repeats_headers ? message_.insert(name, value) : message_.set(name, value);
   if (!request_.method.empty() && request_.method != "GET") {
     message_.method_string(request_.method);
     message_.prepare_payload();
@@ -232,10 +241,13 @@ void Transfer::start(Result<ClientRequest> request) {
       if (!code && self->handlers_.end) self->finish(Error(Code::kTimeout, "timed out"));
     });
   }
-  connection_ = std::exchange(owner_->idle, nullptr);
+  auto& idle = owner_->idle;
+  std::erase_if(idle, [to = server()](const auto& each) { return each->server != to; });
+  if (idle.empty()) return connect();
+  connection_ = std::move(idle.back());
+  idle.pop_back();
   error_code closed;
-  reused_ = connection_ && connection_->server == server() &&
-            permits(socket().socket().remote_endpoint(closed)).ok();
+  reused_ = permits(socket().socket().remote_endpoint(closed)).ok();
   reused_ ? send() : connect();
 }
 
@@ -319,8 +331,9 @@ void Transfer::on_header() {
 void Transfer::read() {
   waiting_ = paused_;
   if (paused_) return;
-  if (options_.keeps_connection && parser_->is_done() && parser_->get().keep_alive())
-    owner_->idle = std::exchange(connection_, nullptr);
+  if (options_.keeps_connection && parser_->is_done() && parser_->get().keep_alive() &&
+      owner_->idle.size() < kMaxIdleConnections)
+    owner_->idle.push_back(std::exchange(connection_, nullptr));
   if (parser_->is_done() || wanted_ == 0) return finish({});
   if (!piece_) piece_ = std::make_unique_for_overwrite<char[]>(std::min(wanted_, kPieceBytes));
   parser_->get().body().data = piece_.get();
@@ -420,6 +433,10 @@ std::unique_ptr<Download> Downloader::post(const std::string& server, const std:
                                            Handlers handlers) {
   return std::make_unique<DownloadHandle>(
       impl_, request_to(server, "POST", target, headers, std::move(body)), std::move(handlers));
+}
+
+std::unique_ptr<Download> Downloader::send(ClientRequest request, Handlers handlers) {
+  return std::make_unique<DownloadHandle>(impl_, std::move(request), std::move(handlers));
 }
 
 void Downloader::fetch(Result<ClientRequest> request, size_t max_body,

@@ -23,7 +23,7 @@ struct DownloadOptions {
   // Whose certificates count: those of ca_file or `trusts`, of the system's authorities, or all.
   enum class Authority { kGiven, kSystem, kAny } authority = Authority::kGiven;
   bool rereads_files = true;      // for each connection, because certificates are renewed
-  bool keeps_connection = false;  // for the next request to the same server
+  bool keeps_connection = false;  // for later requests to the same server
   uint32_t max_header_bytes = 8 << 10;
   // An error's message starts with the step that failed.
   struct {
@@ -34,6 +34,7 @@ struct DownloadOptions {
   // Decides before each request about the IP address that it would be sent to. Of a name's
   // addresses, only permitted ones are tried. Not set: all are permitted.
   std::function<Status(const std::string& address)> permits = {};
+  std::string certificate_pem = {}, key_pem = {};  // instead of the files
 };
 
 struct ClientRequest {
@@ -44,7 +45,8 @@ struct ClientRequest {
   std::string body = {};
   // For the entire request, instead of max_silence. Then the error is kTimeout.
   std::optional<std::chrono::nanoseconds> timeout = {};
-  std::string via_host = {};  // connects there; the certificate must still name `host`
+  std::string via_host = {};     // connects there; the certificate must still name `host`
+  bool repeats_headers = false;  // otherwise the last header of a name replaces the others
 };
 
 struct ClientAnswer {
@@ -81,6 +83,7 @@ class Downloader {
                                 const Headers& headers, Handlers handlers);
   std::unique_ptr<Download> post(const std::string& server, const std::string& target,
                                  const Headers& headers, std::string body, Handlers handlers);
+  std::unique_ptr<Download> send(ClientRequest request, Handlers handlers);
   // Reads the body only until it has `max_body` bytes. `done` runs once, also for an error in
   // place of the request, but never before this has returned or after the client is destroyed.
   void fetch(Result<ClientRequest> request, size_t max_body,

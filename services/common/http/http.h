@@ -126,6 +126,7 @@ struct HttpOptions {
   // A client that takes nothing of a complete answer for this long is disconnected. See also
   // Exchange::limit_pauses().
   std::chrono::milliseconds max_write_pause = std::chrono::minutes(2);
+  bool tls = true;  // false: plain HTTP/1.1 for a loopback address; handlers must not upgrade
 };
 
 class HttpServer {

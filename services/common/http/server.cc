@@ -169,6 +169,7 @@ Status HttpServer::Impl::set_tls() {
     return Error(Code::kUnavailable, what + ": " + code.message());
   };
   tls_files = state_of(options);
+  if (!options.tls) return {};
   asio::ssl::context fresh(asio::ssl::context::tls_server);
   SSL_CTX_set_min_proto_version(fresh.native_handle(), TLS1_2_VERSION);
   if (fresh.use_certificate_chain_file(options.certificate_file, code))
