@@ -7,30 +7,11 @@
 
 #include "bus/kit/feed.h"
 #include "services/common/inquiry/fields.h"
+#include "services/common/inquiry/sentence.h"
 
 namespace kubus::bridge {
 
-// One printable line. It keeps users' text apart, so that a format can mark it as not its syntax.
-class Sentence {
- public:
-  // Appends our own words, which contain no markup.
-  Sentence& words(std::string_view text);
-  // Appends a name, value or command.
-  Sentence& value(std::string_view text, size_t max_bytes = 400);
-  // Appends text of users that is meant to be read as words.
-  Sentence& prose(std::string_view text);
-
-  std::string plain() const;
-  // Returns the line for Slack and Mattermost. Users' text can't mention, link or format in either.
-  std::string chat() const;
-
- private:
-  struct Span {
-    std::string text;
-    bool from_user = false;
-  };
-  std::vector<Span> spans_;
-};
+using inquiry::Sentence;
 
 struct Message {
   enum class Type : uint8_t { kCreated, kChanged, kDeleted, kOpened, kResolved, kLost, kTest };

@@ -264,7 +264,7 @@ TEST_F(TargetsTest, NewValuesComeBeforeRemovals) {
   Object before = c.store.find(key);
   c.put("configmaps", "shop", R"({"metadata":{"name":"m"},"data":{"z":"2"}})");
   Message message = message_of(modification(c.store.find(key), {}, client), before, "c");
-  EXPECT_THAT(message.sentence.plain(), HasSubstr("in shop: data.z"));
+  EXPECT_THAT(message.sentence.plain(), HasSubstr("in shop: z 1 → 2"));
 }
 
 TEST_F(TargetsTest, TheOwnerOfASubscriptionsSecretIsNoNews) {

@@ -2,8 +2,11 @@
 #pragma once
 
 #include "services/common/explanation/suspects.h"
+#include "services/common/inquiry/field_names.h"
 
 namespace kubus::explanation {
+
+using inquiry::field_name;
 
 // How the cause can be taken back.
 struct Repair {
@@ -27,8 +30,7 @@ Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out);
 // Sets `way_back`. `problem`: null for a deletion.
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out);
 
-// Returns `PORT "8080" → "80B0"`, and the parts of it.
+// Returns `PORT "8080" → "80B0"`.
 std::string field_text(const inquiry::FieldChange& field);
-std::string field_name(std::string_view path);
 
 }  // namespace kubus::explanation

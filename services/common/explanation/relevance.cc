@@ -173,13 +173,6 @@ Aspects aspects_of(references::Use use) {
   return 0;
 }
 
-std::string_view path_in_pod(std::string_view path) {
-  for (std::string_view prefix : {"spec.template.", "spec.jobTemplate.spec.template."}) {
-    if (path.starts_with(prefix)) return path.substr(prefix.size());
-  }
-  return "";
-}
-
 int weight_of(const schema::KindInfo& kind, const inquiry::FieldChange& field, Aspects aspect) {
   std::string_view resource = kind.resource, path = field.path;
   if (runs_pods(kind)) {
@@ -207,13 +200,6 @@ int weight_of(const schema::KindInfo& kind, Aspects aspect) {
       out = std::max(out, weight_in(effect, aspect));
   }
   return out;
-}
-
-std::string_view last_name_of(std::string_view path) {
-  if (path.ends_with("].value")) path.remove_suffix(std::string_view(".value").size());
-  if (!path.ends_with(']')) return path.substr(path.rfind('.') + 1);
-  path.remove_suffix(1);
-  return path.substr(path.find_last_of("[=") + 1);
 }
 
 bool mentions(std::string_view text, std::string_view word) {

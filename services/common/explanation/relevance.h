@@ -4,10 +4,14 @@
 #include <string_view>
 
 #include "services/common/diagnosis/finding.h"
+#include "services/common/inquiry/field_names.h"
 #include "services/common/inquiry/fields.h"
 #include "services/common/references/references.h"
 
 namespace kubus::explanation {
+
+using inquiry::last_name_of;
+using inquiry::path_in_pod;
 
 // The step of an object's life that fails, as a set of bits.
 using Aspects = unsigned;
@@ -29,10 +33,6 @@ int weight_of(const schema::KindInfo& kind, const inquiry::FieldChange& field, A
 // Returns the greatest weight that a field of the kind can have.
 int weight_of(const schema::KindInfo& kind, Aspects aspect);
 
-// Returns the path of a template's field in its Pods; "" for other fields.
-std::string_view path_in_pod(std::string_view path);
-// Returns the last name of a path: "memory", "app.conf"; "PORT" for "env[name=PORT].value".
-std::string_view last_name_of(std::string_view path);
 // Whether the text has the word, and not only as a part of a longer name.
 bool mentions(std::string_view text, std::string_view word);
 

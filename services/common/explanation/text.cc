@@ -283,24 +283,6 @@ std::string short_text(const Change& change, const std::string& ns, int64_t now_
                      name_in(change.object, ns), inquiry::short_time(change.time_ns, now_ns));
 }
 
-std::string field_name(std::string_view path) {
-  if (path.starts_with("data") || path.starts_with("binaryData"))
-    return std::string(last_name_of(path));
-  if (!path_in_pod(path).empty()) path = path_in_pod(path);
-  for (std::string_view prefix : {"spec.", "metadata."}) {
-    if (path.starts_with(prefix)) path.remove_prefix(prefix.size());
-  }
-  size_t inside = path.find("].");
-  if (path.starts_with("containers[") && inside != std::string_view::npos)
-    path.remove_prefix(inside + 2);
-  if (path.starts_with("env[") && path.ends_with("].value"))
-    return fmt::format("env {}", last_name_of(path));
-  constexpr std::string_view kUsualProtocol = ",protocol=TCP";
-  std::string out(path);
-  size_t protocol = out.find(kUsualProtocol);
-  return protocol == std::string::npos ? out : out.erase(protocol, kUsualProtocol.size());
-}
-
 std::string field_text(const inquiry::FieldChange& field) {
   std::string name = field_name(field.path);
   if (!field.before && !field.after)

@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "schemas/bus/event_generated.h"
+#include "services/common/inquiry/event_sentence.h"
 #include "services/common/inquiry/points.h"
 
 namespace kubus::inquiry {
@@ -29,6 +30,39 @@ struct People : ::testing::Test {
   }
   wire::EventT e;
 };
+
+TEST_F(People, ReadSentencesForCommonChanges) {
+  e.user = "ann";
+  auto said = [&](std::vector<FieldChange> changes) {
+    rank_changes(&changes);
+    return event_sentence(event(), changes, {.has_old_values = true}).plain();
+  };
+  const std::string web = "spec.template.spec.containers[name=web].";
+  EXPECT_EQ(said({{"spec.replicas", 1, 2}}), "ann scaled deployment/web from 1 to 2 replicas");
+  EXPECT_EQ(
+      said(
+          {{"metadata.labels.a", {}, "b"}, {"spec.replicas", 1, 2}, {web + "image", "a:1", "a:2"}}),
+      "ann changed deployment/web: image a:1 → a:2, replicas 1 → 2, labels.a (none) → b");
+  EXPECT_EQ(said({{web + "env[name=A].name", {}, "A"}, {web + "env[name=A].value", {}, "\x1b"}})
+                .find('\x1b'),
+            std::string::npos);
+  EXPECT_EQ(said({{web + "env[name=A].name", {}, "A"}, {web + "env[name=A].value", {}, "1"}}),
+            "ann changed deployment/web: env A (none) → 1");
+  EXPECT_EQ(
+      said({{"spec.template.metadata.annotations[kubectl.kubernetes.io/restartedAt]", {}, "t"}}),
+      "ann restarted deployment/web");
+  e.group = "";
+  e.resource = "pods";
+  e.user = "";
+  e.actor = "scheduler";
+  EXPECT_EQ(said({{"spec.nodeName", {}, "n1"},
+                  {"status.conditions[type=PodScheduled].status", {}, "True"}}),
+            "scheduler assigned pod/web to n1");
+  EXPECT_EQ(said({{"status.conditions[type=Ready].status", "False", "True"}}), "pod/web is ready");
+  EXPECT_EQ(said({{"status.conditions[type=Ready].status", "True", "False"},
+                  {"status.containerStatuses[0].state.terminated.exitCode", {}, 3}}),
+            "pod/web crashed with exit code 3");
+}
 
 TEST_F(People, AreToldFromProgramsAndComponents) {
   EXPECT_EQ(author_of("gateway", "bob"), Author::kPerson);

@@ -7,6 +7,8 @@
 #include <charconv>
 
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/inquiry/previous_versions.h"
 #include "services/common/replay/lane_source.h"
@@ -18,6 +20,10 @@ namespace {
 constexpr size_t kMaxPreviousBytes = 8 << 20;
 constexpr size_t kMaxPageTextBytes = 4 << 20;
 constexpr uint64_t kNoRevision = uint64_t{1} << 53;  // no store reaches it
+// The store reads only forwards, so `last` reads windows of revisions, the newest first. These
+// limit its work for one request.
+constexpr uint64_t kMinWindow = 256;
+constexpr size_t kMaxWindowPages = 8, kMaxBackwardPages = 64, kMaxSearchedEvents = 2000;
 
 std::optional<Revision> revision_in(std::string_view text) {
   uint64_t n = 0;
@@ -33,17 +39,23 @@ Result<EventPages> EventPages::of(const HttpRequest& request, const Arguments& a
   EventPages out;
   out.arguments_ = a;
   out.server_sent_ = request.header("accept").find("text/event-stream") != std::string::npos;
-  out.follow_ = a.flag("follow", out.server_sent_ && !a.has("until") && !a.has("limit"));
+  out.follow_ =
+      a.flag("follow", out.server_sent_ && !a.has("until") && !a.has("limit") && !a.has("last"));
   if (out.follow_ && a.has("until"))
     return bad_parameter("until", "can't be combined with \"follow\"");
   out.left_ = a.number("limit", UINT64_MAX);
+  if (Status s = a.refuse_with("last", {"limit"}); !s) return s.error();
+  out.last_ = a.number("last");
+  out.words_ = split(to_lower(a.text("search")), ' ');
   out.since_ = a.point("since");
   if (std::string id = request.header("last-event-id"); !id.empty()) {
     if (!revision_in(id)) return bad_parameter("Last-Event-ID", "must be a revision");
     out.since_ = {"Last-Event-ID", id};
+    out.last_ = 0;
   }
   // Such a client may have seen changes that a restore has reverted since.
-  out.resumes_ = revision_in(out.since_.text).value_or(Revision()) && !a.has("until");
+  out.resumes_ =
+      revision_in(out.since_.text).value_or(Revision()) && !a.has("until") && out.last_ == 0;
   if (Status s = out.set_filters(); !s) return s.error();
   return out;
 }
@@ -101,11 +113,74 @@ Status EventPages::check_rights(inquiry::Source& source) const {
   return {};
 }
 
+struct EventPages::Newest {
+  std::vector<std::string> frames;  // newest first
+  Revision after;                   // they are all the matches after this revision
+  size_t bytes = 0, searched = 0;
+  bool full = false;
+};
+
+Result<EventPages::Newest> EventPages::read_newest(inquiry::Source& source) const {
+  Newest out;
+  out.after = to_;
+  uint64_t window = kMinWindow;
+  for (size_t total = 0; out.after > position_ && !out.full && total < kMaxBackwardPages;) {
+    Revision from(out.after.value() - std::min(window, out.after.value() - position_.value()));
+    Revision reached = from;
+    inquiry::Events events;
+    size_t pages = 0;
+    for (; reached < out.after && (pages < kMaxWindowPages || window == kMinWindow); ++pages) {
+      auto answer = source.call(replay::history_request(lane_, reached));
+      if (!answer) return answer.error();
+      auto page = replay::page_of(*answer, source.kinds(), reached, out.after);
+      if (!page) return page.error();
+      std::ranges::copy_if(page->events, std::back_inserter(events),
+                           [&](const kit::EventView& e) { return wanted(e); });
+      reached = page->complete_to;
+    }
+    total += pages;
+    if (reached < out.after) {  // too dense
+      window = std::max(kMinWindow, (reached.value() - from.value()) / 2);
+      window = std::min(window, std::max(kMinWindow, (out.after.value() - from.value()) / 2));
+      continue;
+    }
+    if (Status s = add_window(source, std::move(events), &out); !s) return s.error();
+    if (!out.full) out.after = from;
+    if (pages <= kMaxWindowPages / 2) window *= 2;
+  }
+  return out;
+}
+
+Status EventPages::add_window(inquiry::Source& source, inquiry::Events events,
+                              Newest* newest) const {
+  size_t room =
+      words_.empty() ? last_ - newest->frames.size() : kMaxSearchedEvents - newest->searched;
+  if (events.size() > room) events.erase(events.begin(), events.end() - static_cast<long>(room));
+  inquiry::PreviousVersions previous(kMaxPreviousBytes);
+  bool changes = arguments_.flag("changes", true);
+  if (changes) previous.prefetch(source, events);
+  std::vector<std::string> frames;
+  for (const kit::EventView& event : events) {
+    auto before = changes ? previous.advance(source, event) : Object();
+    if (!before) return before.error();
+    frames.push_back(event_frame(event, *before));
+  }
+  for (size_t i = events.size(); i-- > 0 && !newest->full;) {
+    newest->bytes += frames[i].size();
+    if (!frames[i].empty()) newest->frames.push_back(std::move(frames[i]));
+    newest->after = Revision(events[i].revision().value() - 1);
+    newest->full = ++newest->searched == kMaxSearchedEvents || newest->frames.size() == last_ ||
+                   newest->bytes >= kMaxPageTextBytes;
+  }
+  return {};
+}
+
 Status EventPages::open(inquiry::Source& source, std::string* text) {
   inquiry::Notes notes;
   // The store checks the position of a client that resumes.
   auto span = inquiry::resolve_span(source, resumes_ ? inquiry::NamedPoint() : since_,
-                                    arguments_.point("until"), follow_ || resumes_, {}, &notes);
+                                    arguments_.point("until"), (follow_ && last_ == 0) || resumes_,
+                                    {}, &notes);
   if (!span) return span.error();
   position_ = resumes_ ? revision_in(since_.text).value_or(Revision()) : span->after;
   to_ = span->to;
@@ -114,7 +189,17 @@ Status EventPages::open(inquiry::Source& source, std::string* text) {
   resumed_at_end_ = server_sent_ && !follow_ && since_.option != "since" && position_ == to_;
   boost::json::object start{{"type", "start"}, {"revision", position_.value()}};
   start["notes"] = boost::json::value_from(notes);
-  *text += frame(start, position_);
+  if (last_ == 0) {
+    *text += frame(start, position_);
+    return {};
+  }
+  auto newest = read_newest(source);
+  if (!newest) return newest.error();
+  start["revision"] = newest->after.value();
+  start["older"] = newest->after > position_;
+  *text += frame(start, newest->after);
+  for (auto it = newest->frames.rbegin(); it != newest->frames.rend(); ++it) *text += *it;
+  position_ = to_;
   return {};
 }
 
@@ -141,7 +226,9 @@ Status EventPages::read_page(inquiry::Source& source, std::string* text) {
   for (const kit::EventView& event : page->events) {
     auto before = changes ? previous.advance(source, event) : Object();
     if (!before) return before.error();
-    *text += frame(shown_event(event, *before, arguments_.flag("objects")), event.revision());
+    std::string shown = event_frame(event, *before);
+    if (shown.empty()) continue;
+    *text += shown;
     if (--left > 0 && text->size() < kMaxPageTextBytes) continue;
     reached = event.revision();
     break;
@@ -150,6 +237,17 @@ Status EventPages::read_page(inquiry::Source& source, std::string* text) {
   position_ = std::max(position_, reached);
   current_ = position_ >= (follow_ ? std::max(newest, to_) : to_);
   return {};
+}
+
+std::string EventPages::event_frame(const kit::EventView& event, const Object& before) const {
+  boost::json::object shown = shown_event(event, before, arguments_.flag("objects"));
+  if (!words_.empty()) {
+    std::string text = to_lower(fmt::format("{} {} {}", text_in(shown, "sentence"),
+                                            text_in(shown, "namespace"), text_in(shown, "author")));
+    auto missing = [&](const std::string& word) { return text.find(word) == std::string::npos; };
+    if (std::ranges::any_of(words_, missing)) return "";
+  }
+  return frame(shown, event.revision());
 }
 
 bool EventPages::wanted(const kit::EventView& event) const {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bus/kit/event_filter.h"
+#include "services/common/inquiry/events.h"
 #include "services/gateway/history/parameters.h"
 
 namespace kubus::gateway::history {
@@ -35,6 +36,11 @@ class EventPages {
   Status open(inquiry::Source& source, std::string* text);
   Status check_rights(inquiry::Source& source) const;
   Status read_page(inquiry::Source& source, std::string* text);
+  struct Newest;
+  Result<Newest> read_newest(inquiry::Source& source) const;
+  Status add_window(inquiry::Source& source, inquiry::Events events, Newest* newest) const;
+  // Returns "" if the event doesn't match the search.
+  std::string event_frame(const kit::EventView& event, const Object& before) const;
   bool wanted(const kit::EventView& event) const;
   std::string frame(const boost::json::object& value, Revision id) const;
   std::string mark(const char* type) const;
@@ -42,6 +48,8 @@ class EventPages {
   Arguments arguments_;
   inquiry::NamedPoint since_;
   std::vector<kit::EventFilter> filters_;  // an event must match one
+  std::vector<std::string> words_;         // of the search, in lower case
+  uint64_t last_ = 0;
   bus::LaneId lane_;
   Revision position_, to_;  // to_: the range's end, or the newest revision at the start
   uint64_t left_ = 0;       // events until the limit

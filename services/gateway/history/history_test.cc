@@ -105,6 +105,38 @@ TEST_F(HistoryApiTest, PagesOfALimitJoinWithoutAGap) {
   EXPECT_EQ(read, written);
 }
 
+TEST_F(HistoryApiTest, PagesOfTheNewestEventsJoinBackwardsWithoutAGap) {
+  std::vector<uint64_t> written(700), read;
+  for (size_t i = 0; i < written.size(); ++i) written[i] = put(std::to_string(i));
+  uint64_t until = written.back();
+  for (size_t expected : {300U, 300U, 100U}) {
+    Client client = complete(get(fmt::format("/events?kind=cm&last=300&until={}", until)));
+    std::vector<uint64_t> page = revisions(client);
+    ASSERT_EQ(page.size(), expected);
+    read.insert(read.begin(), page.begin(), page.end());
+    json::value start = json::parse(split(client->body, '\n').front());
+    EXPECT_EQ(start.at("older").as_bool(), expected == 300);
+    until = start.at("revision").to_number<uint64_t>();
+  }
+  EXPECT_EQ(read, written);
+}
+
+TEST_F(HistoryApiTest, ASearchFindsWordsOfSentencesAndLimitsItsWork) {
+  put("hay");
+  uint64_t needle = put("Needle");
+  for (int i = 0; i < 2100; ++i) put(std::to_string(i), "other");
+  const std::string search = "/events?kind=cm&search=needle+SHOP";
+  Client first = complete(get(search + "&last=5"));
+  EXPECT_THAT(revisions(first), ::testing::IsEmpty());
+  json::value start = json::parse(split(first->body, '\n').front());
+  ASSERT_TRUE(start.at("older").as_bool());
+  Client second = complete(
+      get(fmt::format("{}&last=5&until={}", search, start.at("revision").to_number<uint64_t>())));
+  EXPECT_THAT(revisions(second), ::testing::ElementsAre(needle));
+  EXPECT_THAT(second->body, HasSubstr("changed configmap/m: k hay → Needle"));
+  EXPECT_THAT(revisions(complete(get(search + "&limit=1"))), ::testing::ElementsAre(needle));
+}
+
 TEST_F(HistoryApiTest, ABrowserResumesAfterItsLastEventAndStopsAtTheEnd) {
   put("one", "a");
   uint64_t seen = put("one", "b"), next = put("one", "c");

@@ -12,9 +12,11 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/inquiry/causes.h"
 #include "services/common/inquiry/difference.h"
+#include "services/common/inquiry/event_sentence.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/object_history.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/inquiry/previous_versions.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -83,6 +85,19 @@ Result<std::vector<uint64_t>> traced_revisions(const Question& q) {
   return inquiry::changes_of(q.source, *key, {*after, at->revision, a.text("field")}, q.notes);
 }
 
+// Replaces the events, which are in order, by those with objects.
+Status add_objects(inquiry::Source& source, inquiry::Events* events) {
+  std::vector<uint64_t> revisions;
+  for (const kit::EventView& e : *events) revisions.push_back(e.revision().value());
+  auto found = inquiry::events_with_objects(source, revisions);
+  if (!found) return found.error();
+  for (const kit::EventView& e : *found) {
+    auto at = std::ranges::lower_bound(revisions, e.revision().value());
+    if (at != revisions.end()) (*events)[static_cast<size_t>(at - revisions.begin())] = e;
+  }
+  return {};
+}
+
 }  // namespace
 
 json::object shown_event(const kit::EventView& event, const Object& before, bool with_object) {
@@ -91,12 +106,19 @@ json::object shown_event(const kit::EventView& event, const Object& before, bool
   add_author(event, &out);
   out["routine"] = inquiry::is_routine(event);
   auto object = before || with_object ? event.object() : std::nullopt;
-  if (!object || object->kind().confidential) return out;
-  if (before && event->type() == wire::EventType::Modified) {
-    out["changes"] =
-        inquiry::json_of(inquiry::compare(inquiry::fields_of(before), inquiry::fields_of(*object)));
+  bool visible = object && !object->kind().confidential;
+  bool compared = visible && before && event->type() == wire::EventType::Modified;
+  std::vector<inquiry::FieldChange> changes;
+  if (compared) {
+    changes = inquiry::compare(inquiry::fields_of(before), inquiry::fields_of(*object));
+    out["changes"] = inquiry::json_of(changes);
+  } else {
+    for (std::string& path : strings_of(event->changed()))
+      changes.push_back({std::move(path), {}, {}});
   }
-  if (with_object) out["object"] = shown_object(*object, false);
+  inquiry::rank_changes(&changes);
+  out["sentence"] = inquiry::event_sentence(event, changes, {.has_old_values = compared}).plain();
+  if (visible && with_object) out["object"] = shown_object(*object, false);
   return out;
 }
 
@@ -234,9 +256,17 @@ Answer answer_causes(const Question& q) {
   auto tree = inquiry::cause_tree_of(q.source, *events, *about);
   if (!tree) return tree.error();
   json::value nodes = tree->json();  // one for each event, in the same order
+  bool changes = q.arguments.flag("changes");
+  inquiry::PreviousVersions previous(kMaxItemsBytes);
+  if (changes) {
+    if (Status s = add_objects(q.source, &*events); !s) return s.error();
+    previous.prefetch(q.source, *events);
+  }
   json::array items;
   for (size_t i = 0; i < events->size(); ++i) {
-    json::object item = shown_event((*events)[i], Object(), false);
+    auto before = changes ? previous.advance(q.source, (*events)[i]) : Object();
+    if (!before) return before.error();
+    json::object item = shown_event((*events)[i], *before, false);
     for (const char* key : {"causes", "notes", "asked"}) item[key] = nodes.at(i).at(key);
     items.push_back(std::move(item));
   }

@@ -28,23 +28,28 @@ Parameter limit_of(uint64_t max, std::string_view description) {
 }
 
 std::vector<Parameter> event_parameters() {
-  return {{"since", kPoint, "Only events after this point (default: all; with follow, new ones)"},
-          kUntilParameter,
-          {"follow", kFlag, "Also send new events (default for server-sent events without an end)"},
-          {"kind", kKinds, "Only these kinds"},
-          {"namespace", kNamespace, "Only this namespace"},
-          {"name", kList, "Only objects with these names", false, kMaxNameBytes},
-          {"labelSelector", kLabels, "Labels of the object before or after the change"},
-          {"path", kList, "Only changes of these fields or fields in them, as in spec.template"},
-          {"only", kList, "created, deleted, spec or status"},
-          {"actor", kList, "Only changes by these components or users"},
-          {"node", kList, "Only these nodes and their Pods"},
-          {"people", kFlag, "Only changes by people"},
-          {"routine", kFlag, "false omits Lease renewals, status changes and Event objects"},
-          {"changes", kFlag, "false omits old and new values, which is faster"},
-          kObjectsParameter,
-          {"limit", kNumber, "End after this many events"},
-          {"timeoutSeconds", kNumber, "Close the stream after this time", false, 3600}};
+  return {
+      {"since", kPoint, "Only events after this point (default: all; with follow, new ones)"},
+      kUntilParameter,
+      {"follow", kFlag, "Also send new events (default for server-sent events without an end)"},
+      {"kind", kKinds, "Only these kinds"},
+      {"namespace", kNamespace, "Only this namespace"},
+      {"name", kList, "Only objects with these names", false, kMaxNameBytes},
+      {"labelSelector", kLabels, "Labels of the object before or after the change"},
+      {"path", kList, "Only changes of these fields or fields in them, as in spec.template"},
+      {"only", kList, "created, deleted, spec or status"},
+      {"actor", kList, "Only changes by these components or users"},
+      {"node", kList, "Only these nodes and their Pods"},
+      {"people", kFlag, "Only changes by people"},
+      {"routine", kFlag, "false omits Lease renewals, status changes and Event objects"},
+      {"changes", kFlag, "false omits old and new values, which is faster"},
+      kObjectsParameter,
+      {"limit", kNumber, "End after this many events"},
+      {"last", kNumber, "Only the newest N events of the range, or fewer if they are far apart",
+       false, 1000},
+      {"search", kText, "Only events with all these words in their sentence, namespace or author",
+       false, kMaxNameBytes},
+      {"timeoutSeconds", kNumber, "Close the stream after this time", false, 3600}};
 }
 
 // clang-format off
@@ -77,7 +82,8 @@ std::vector<Route> all_routes() {
        "The recorded causes and effects of a revision, or of an object's changes", answer_causes,
        {{"revision", kNumber, "The change to start from, instead of an object"},
         kKindParameter, kNamespaceParameter, kNameParameter, kFieldParameter, kSinceParameter,
-        kAtParameter, {"direction", kText, "causes, effects or both (default)"}}},
+        kAtParameter, {"direction", kText, "causes, effects or both (default)"},
+        {"changes", kFlag, "Include old and new values, which also improve the sentences"}}},
       {"GET", "/history/v1/diagnosis", "Diagnosis",
        "What is wrong with an object, a namespace or the cluster, why, and the way back",
        answer_diagnosis,

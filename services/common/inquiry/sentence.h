@@ -1,0 +1,35 @@
+// A line of text for people, in plain and in chat form. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace kubus::inquiry {
+
+// Cuts between characters, and appends "…" if it cut.
+std::string clipped_to_bytes(std::string_view text, size_t max_bytes);
+
+// One printable line. It keeps users' text apart, so that a format can mark it as not its syntax.
+class Sentence {
+ public:
+  // Appends our own words, which contain no markup.
+  Sentence& words(std::string_view text);
+  // Appends a name, value or command.
+  Sentence& value(std::string_view text, size_t max_bytes = 400);
+  // Appends text of users that is meant to be read as words.
+  Sentence& prose(std::string_view text);
+
+  std::string plain() const;
+  // Returns the line for Slack and Mattermost. Users' text can't mention, link or format in either.
+  std::string chat() const;
+
+ private:
+  struct Span {
+    std::string text;
+    bool from_user = false;
+  };
+  std::vector<Span> spans_;
+};
+
+}  // namespace kubus::inquiry
