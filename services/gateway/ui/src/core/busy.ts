@@ -1,12 +1,22 @@
 import { Store } from './store';
 
-const reads = new Set<object>();
+const blocking = new Set<object>();
+const lagging = new Map<object, number>();
 
-/** Whether a read that the view depends on is requested or in progress. */
+/** Whether the view waits for its first answer, or for the answer at another moment. */
 export const busy = new Store(false);
+/** The oldest revision that a live read shows while it is being repeated. Infinity if all are current. */
+export const laggingAt = new Store(Infinity);
 
 export function markBusy(read: object, pending: boolean): void {
-  if (pending) reads.add(read);
-  else reads.delete(read);
-  busy.set(reads.size > 0);
+  if (pending) blocking.add(read);
+  else blocking.delete(read);
+  busy.set(blocking.size > 0);
+}
+
+/** `revision`: the read's drawn answer has all changes up to it. Not set: the answer is current. */
+export function markLagging(read: object, revision?: number): void {
+  if (revision === undefined) lagging.delete(read);
+  else lagging.set(read, revision);
+  laggingAt.set(Math.min(...lagging.values()));
 }

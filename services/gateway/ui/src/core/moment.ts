@@ -1,7 +1,7 @@
 import { useMemo } from 'react';
 import { type ApiError, getHistory, toApiError } from './api';
 import { markBusy } from './busy';
-import { extent, serverNow } from './live';
+import { extent, serverNow, subscribe } from './live';
 import { route, setParams } from './router';
 import { Serial } from './serial';
 import { useSession } from './session';
@@ -28,12 +28,12 @@ export interface Moment {
 const MAX_KNOWN_TIMES = 2000;
 const knownTimes = new Map<number, number>();
 
-function revisionOf(text: string | undefined): number | undefined {
+export function revisionOf(text: string | undefined): number | undefined {
   return text && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
 }
 
 /** Returns the revision at a point (a revision, a time or an age), with the time of that revision. */
-export async function resolvePoint(point: string): Promise<Point> {
+async function resolvePoint(point: string): Promise<Point> {
   const revision = revisionOf(point) ?? (await getHistory<Range>('', { at: point })).revision;
   let time = knownTimes.get(revision);
   if (time === undefined) {
@@ -65,9 +65,15 @@ export class Handle {
       this.text = text;
       this.serial.now();
     };
-    this.text = undefined;
-    update();
-    return route.subscribe(update);
+    const retry = () => this.error.get() && this.serial.now();
+    this.text = route.get().params[this.parameter];
+    this.serial.now();
+    const leaveRoute = route.subscribe(update);
+    const leaveStream = subscribe({ events() {}, gap: retry, resumed: retry });
+    return () => {
+      leaveRoute();
+      leaveStream();
+    };
   }
 
   private async resolve(): Promise<void> {
@@ -114,7 +120,7 @@ export function startClock(): () => void {
 
 /** Returns the time of the slider's right end in ms. It advances once a second. */
 export function useClock(): number {
-  return useStore(second);
+  return useStore(second) || serverNow();
 }
 
 /** Returns the time of the moment in ms. Live, it advances once a second. */

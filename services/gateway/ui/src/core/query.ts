@@ -1,7 +1,8 @@
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
+import { flushSync } from 'react-dom';
 import { type ApiError, getHistory, type Params, queryString, toApiError } from './api';
-import { markBusy } from './busy';
-import { subscribe } from './live';
+import { markBusy, markLagging } from './busy';
+import { extent, subscribe } from './live';
 import { currentAt } from './moment';
 import { route } from './router';
 import { Serial } from './serial';
@@ -27,6 +28,10 @@ export interface QueryOptions {
   keep?: boolean;
   /** Also pass renewals of Leases to `concerns`. */
   leases?: boolean;
+  /** The least time between two reads for live events. */
+  pauseMs?: number;
+  /** The view doesn't count as busy during this read. */
+  background?: boolean;
 }
 
 type Read<T> = (at: number | undefined, signal: AbortSignal) => Promise<T>;
@@ -39,48 +44,89 @@ export function isLease(event: HistoryEvent): boolean {
   return event.resource === 'leases' && event.group === 'coordination.k8s.io';
 }
 
-/** Reads now, when the slider moves, and when an event concerns the request. */
-function startReading<T>(latest: () => Request<T>, show: (change: (last: Answer<T>) => Answer<T>) => void) {
-  const stop = new AbortController();
-  const wantedAt = () => (latest().options.timeless ? undefined : currentAt());
-  let failures = 0;
-  const job = async () => {
-    const { key, read } = latest();
-    const at = wantedAt();
+/** Reads when the slider moves, and when an event concerns the request. */
+class Reading<T> {
+  private readonly stop = new AbortController();
+  private readonly serial: Serial;
+  private readonly leave: (() => void)[];
+  private at: number | undefined;
+  private failures = 0;
+  /** How many reads were requested for a new moment or key, and for live events. */
+  private moves = 0;
+  private changes = 0;
+  private lagging = false;
+
+  constructor(
+    private readonly latest: () => Request<T>,
+    private readonly show: (change: (last: Answer<T>) => Answer<T>) => void,
+  ) {
+    this.serial = new Serial(() => this.read(), undefined, latest().options.pauseMs);
+    this.at = this.wantedAt();
+    this.leave = [
+      route.subscribe(() => this.at !== this.wantedAt() && this.now()),
+      subscribe({
+        events: (events) => this.onEvents(events),
+        gap: () => this.now(),
+        resumed: () => this.failures > 0 && this.now(),
+      }),
+    ];
+  }
+
+  now(): void {
+    this.at = this.wantedAt();
+    this.moves++;
+    if (!this.latest().options.background) markBusy(this, true);
+    this.serial.now();
+  }
+
+  end(): void {
+    for (const leave of this.leave) leave();
+    this.stop.abort();
+    this.serial.stop();
+    markBusy(this, false);
+    markLagging(this);
+  }
+
+  private wantedAt(): number | undefined {
+    return this.latest().options.timeless ? undefined : currentAt();
+  }
+
+  private lag(revision?: number): void {
+    this.lagging = revision !== undefined;
+    if (!this.latest().options.background) markLagging(this, revision);
+  }
+
+  private onEvents(events: HistoryEvent[]): void {
+    const { concerns = () => true, leases } = this.latest().options;
+    if (this.at !== undefined || !events.some((event) => (leases || !isLease(event)) && concerns(event))) return;
+    this.changes++;
+    if (!this.lagging) this.lag(extent.get().newest);
+    // Waits until the stream has counted these events, so that the read is known to include them.
+    queueMicrotask(() => this.serial.soon());
+  }
+
+  private async read(): Promise<void> {
+    const { key, read } = this.latest();
+    const { at, moves, changes } = this;
+    const { newest } = extent.get();
+    let change: (last: Answer<T>) => Answer<T>;
     try {
-      const data = await read(at, stop.signal);
-      failures = 0;
-      if (!stop.signal.aborted) show(() => ({ key, data, at }));
+      const data = await read(at, this.stop.signal);
+      this.failures = 0;
+      change = () => ({ key, data, at });
     } catch (thrown) {
-      if (stop.signal.aborted) return;
       const error = toApiError(thrown);
-      if (error.temporary && ++failures <= MAX_RETRIES) setTimeout(() => serial.soon(), failures * 1000);
+      if (error.temporary && ++this.failures <= MAX_RETRIES) setTimeout(() => this.serial.soon(), this.failures * 1000);
       // An answer for another moment must not stay as if it were this one's.
-      show((last) => (error.temporary && last.key === key && last.at === at ? { ...last, error } : { key, error }));
+      change = (last) => (error.temporary && last.key === key && last.at === at ? { ...last, error } : { key, error });
     }
-  };
-  const serial: Serial = new Serial(job, (pending) => markBusy(stop, pending));
-  let at = wantedAt();
-  const leaveRoute = route.subscribe(() => {
-    if (at === wantedAt()) return;
-    at = wantedAt();
-    serial.now();
-  });
-  const leaveStream = subscribe({
-    events(events) {
-      const { concerns = () => true, leases } = latest().options;
-      if (at === undefined && events.some((event) => (leases || !isLease(event)) && concerns(event))) serial.soon();
-    },
-    gap: () => serial.now(),
-    resumed: () => failures > 0 && serial.now(),
-  });
-  const end = () => {
-    leaveRoute();
-    leaveStream();
-    stop.abort();
-    serial.stop();
-  };
-  return { serial, end };
+    if (this.stop.signal.aborted) return;
+    // Draws first: reads that this answer starts keep the view busy without a break.
+    flushSync(() => this.show(change));
+    if (this.stop.signal.aborted) return;
+    this.lag(changes === this.changes ? undefined : newest);
+    if (moves === this.moves) markBusy(this, false);
+  }
 }
 
 /**
@@ -91,19 +137,22 @@ export function useRead<T>(key: string | null, read: Read<T>, options: QueryOpti
   const [answer, setAnswer] = useState<Answer<T>>({});
   const latest = useRef<Request<T>>({ key: key ?? '', read, options });
   if (key !== null) latest.current = { key, read, options };
-  const serial = useRef<Serial>();
+  const reading = useRef<Reading<T>>();
   // With `keep`, a new key waits for the read in flight. Without it, that read is aborted.
   const identity = key !== null && options.keep ? '' : key;
   useLayoutEffect(() => {
     if (identity === null) return;
-    const reading = startReading(() => latest.current, setAnswer);
-    serial.current = reading.serial;
-    return reading.end;
+    const started = new Reading(() => latest.current, setAnswer);
+    reading.current = started;
+    return () => {
+      started.end();
+      reading.current = undefined;
+    };
   }, [identity]);
   useLayoutEffect(() => {
-    if (key !== null) serial.current?.now();
+    if (key !== null) reading.current?.now();
   }, [key]);
-  const reload = useCallback(() => serial.current?.now(), []);
+  const reload = useCallback(() => reading.current?.now(), []);
   const { data, at, error }: Answer<T> = key !== null && (answer.key === key || options.keep) ? answer : {};
   return { data, at, error, loading: key !== null && data === undefined && !error, reload };
 }

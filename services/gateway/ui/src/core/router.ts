@@ -93,3 +93,9 @@ export function useParam(name: string): [string, (value: string | number | undef
 export function useNamespace(): string {
   return useParam('ns')[0];
 }
+
+/** Repeats the current entry of the browser's history, so Back returns here after calls of setParams. */
+export function pushEntry(): void {
+  writeAddress();
+  history.pushState(null, '', location.href);
+}

@@ -11,6 +11,7 @@ export class Serial {
   constructor(
     private readonly job: () => Promise<void>,
     private readonly onBusy: (busy: boolean) => void = () => {},
+    private readonly minPauseMs = 30,
   ) {}
 
   /** Requests a run as soon as the current one has ended. */
@@ -48,7 +49,7 @@ export class Serial {
     const began = performance.now();
     await this.job();
     const ended = performance.now();
-    this.notBefore = ended + Math.min(Math.max(ended - began, 30), 2000);
+    this.notBefore = ended + Math.max(Math.min(ended - began, 2000), this.minPauseMs);
     this.running = false;
     this.advance();
   }

@@ -1,34 +1,118 @@
 import './frame.css';
-import { useEffect, useMemo } from 'react';
-import { startLive } from '../core/live';
-import { atHandle, fromHandle, startClock } from '../core/moment';
+import { type ReactNode, useEffect, useLayoutEffect, useMemo, useRef } from 'react';
+import { busy, laggingAt } from '../core/busy';
+import { safe } from '../core/format';
+import { discover } from '../core/kinds';
+import { connection, extent, startLive, subscribe } from '../core/live';
+import { atHandle, fromHandle, revisionOf, startClock, useMoment } from '../core/moment';
 import { route, useParam } from '../core/router';
-import { useSelection } from '../core/store';
-import { Link } from '../parts/link';
+import { Serial } from '../core/serial';
+import { session } from '../core/session';
+import { useSelection, useStore } from '../core/store';
+import { Icon } from '../parts/icon';
+import { Failure, Loading } from '../parts/states';
 import { UndoDialog } from '../parts/undo';
+import { readReach } from './entry';
+import { AccountDialog, Header, VIEWS } from './header';
+import { KeysDialog, overlay, useKeys } from './keys';
+import { SearchDialog } from './search';
+import { TimeBar } from './time_bar';
+import { startTravel } from './travel';
 import { Boundary, View } from './view';
+
+/** Reads the kinds and the namespaces again when they change. */
+function followDefinitions(): () => void {
+  const kinds = new Serial(() => discover().catch(() => {}), undefined, 1000);
+  const namespaces = new Serial(readReach, undefined, 1000);
+  return subscribe({
+    events(events) {
+      if (events.some((event) => /^(customresourcedefinitions|apiservices)$/.test(event.resource))) kinds.soon();
+      if (events.some((event) => event.resource === 'namespaces')) namespaces.soon();
+    },
+    gap() {
+      kinds.soon();
+      namespaces.soon();
+    },
+  });
+}
+
+function startServices(): () => void {
+  const stops = [startClock(), atHandle.start(), fromHandle.start(), startTravel()];
+  if (session.get().mode !== 'file') stops.push(startLive(), followDefinitions());
+  return () => {
+    for (const stop of stops) stop();
+  };
+}
+
+/** Marks which revision the view shows. */
+function Main({ children }: { children: ReactNode }) {
+  const { at } = useMoment();
+  const pending = useStore(busy);
+  const current = Math.min(useStore(extent).newest, useStore(laggingAt));
+  const ref = useRef<HTMLElement>(null);
+  // Runs after the views' effects, in which they start to read.
+  useLayoutEffect(() => {
+    ref.current?.setAttribute('aria-busy', String(pending || busy.get()));
+    if (!busy.get()) ref.current?.setAttribute('data-revision', String(at ?? current));
+  });
+  return <main ref={ref}>{children}</main>;
+}
+
+/** Draws its children unless the URL's moment is still being looked up, or can't be read. */
+function AtMoment({ children }: { children: JSX.Element }) {
+  const unresolved = useSelection(route, ({ params }) => Boolean(params.at) && !revisionOf(params.at));
+  const error = useStore(atHandle.error);
+  if (error && (unresolved || !error.temporary)) return <Failure error={error} />;
+  return unresolved ? <Loading /> : children;
+}
+
+function CutNotice() {
+  if (useStore(connection) !== 'cut') return null;
+  return (
+    <p className="frame-notice" role="alert">
+      <Icon name="warning" size={14} />
+      The connection is cut, so this page may be out of date. It catches up as soon as the server answers.
+    </p>
+  );
+}
+
+function Overlays() {
+  const open = useStore(overlay);
+  const [undo, setUndo] = useParam('undo');
+  const revision = revisionOf(undo);
+  return (
+    <>
+      {open === 'keys' && <KeysDialog />}
+      {open === 'search' && <SearchDialog />}
+      {open === 'account' && <AccountDialog />}
+      {revision && <UndoDialog key={revision} revision={revision} onClose={() => setUndo(undefined)} />}
+    </>
+  );
+}
 
 export function Frame() {
   const key = useSelection(route, (now) => JSON.stringify(now.path));
-  const view = useMemo(() => <View path={JSON.parse(key)} />, [key]);
-  const [undo, setUndo] = useParam('undo');
-  useEffect(startClock, []);
-  useEffect(startLive, []);
-  useEffect(() => atHandle.start(), []);
-  useEffect(() => fromHandle.start(), []);
+  const path: string[] = useMemo(() => JSON.parse(key), [key]);
+  useLayoutEffect(startServices, []);
+  useKeys();
+  useEffect(() => {
+    const title = path[3] ?? path[1] ?? VIEWS[path[0] ?? ''];
+    document.title = safe([title, session.get().name, 'Kubus'].filter(Boolean).join(' · '));
+    document.querySelector('main')?.scrollTo(0, 0);
+  }, [path]);
   return (
     <div className="frame">
-      <nav className="row">
-        {['timeline', 'events', 'objects', 'apply'].map((name) => (
-          <Link key={name} to={[name]}>
-            {name}
-          </Link>
-        ))}
-      </nav>
-      <main>
-        <Boundary key={key}>{view}</Boundary>
-      </main>
-      {undo && <UndoDialog revision={Number(undo)} onClose={() => setUndo(undefined)} />}
+      <Header />
+      <TimeBar />
+      <CutNotice />
+      <Main>
+        <AtMoment>
+          <Boundary key={path[0] === 'objects' ? 'objects' : key}>
+            <View path={path} />
+          </Boundary>
+        </AtMoment>
+      </Main>
+      <Overlays />
     </div>
   );
 }

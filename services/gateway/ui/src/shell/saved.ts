@@ -1,10 +1,12 @@
-// The browser's storage for this origin. A browser may forbid it; the page then works without.
+// The browser's storage for this origin. If the browser forbids it, values last as long as the page.
+
+const unsaved = new Map<string, string>();
 
 export function readSaved(name: string): string {
   try {
     return localStorage.getItem(`kubus.${name}`) ?? '';
   } catch {
-    return '';
+    return unsaved.get(name) ?? '';
   }
 }
 
@@ -14,6 +16,6 @@ export function save(name: string, value: string): void {
     if (value) localStorage.setItem(`kubus.${name}`, value);
     else localStorage.removeItem(`kubus.${name}`);
   } catch {
-    // The value lasts as long as the page.
+    unsaved.set(name, value);
   }
 }

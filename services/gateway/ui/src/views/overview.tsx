@@ -1,5 +1,200 @@
-import { Empty } from '../parts/states';
+import './overview.css';
+import { getEvents, getHistory } from '../core/api';
+import { count, formatNumber, safe } from '../core/format';
+import { refOf } from '../core/kinds';
+import { useMoment } from '../core/moment';
+import { keyOf, type Overview, type Problem } from '../core/overview';
+import { type Query, useRead } from '../core/query';
+import { useNamespace, useParam } from '../core/router';
+import type { HistoryEvent } from '../core/types';
+import { Explanation } from '../parts/explanation';
+import { HealthMark } from '../parts/health';
+import { Icon } from '../parts/icon';
+import { Link, ObjectLink } from '../parts/link';
+import { Empty, Loaded, Note } from '../parts/states';
+import { Age } from '../parts/text';
+import { UndoButton } from '../parts/undo';
+import { Nodes, useNames, Workloads } from './overview_health';
+
+/** Each explanation is a request at each move of the slider. Further problems open on a click. */
+const EXPLAINED = 3;
+const LISTED_PROBLEMS = 8;
+const RECENT_CHANGES = 8;
+const MAX_UNFOLDED = 1000;
+
+/** Reads the overview, with the entire lists of the groups that the user has opened. */
+function useOverview(namespace: string): Query<Overview> {
+  const opened = useNames('open').filter((name) => !namespace || name === namespace);
+  const [allNodes] = useParam('nodes');
+  const read = async (at: number | undefined, signal: AbortSignal) => {
+    const get = (params: object) => getHistory<Overview>('/overview', { at, namespace, ...params }, signal);
+    const overview = await get({});
+    const rest = { at: overview.revision, limit: MAX_UNFOLDED };
+    const groups = overview.groups.map(async (group) => {
+      if (group.folded === 0 || !opened.includes(group.namespace)) return group;
+      return (await get({ ...rest, part: 'workloads', namespace: group.namespace })).groups[0] ?? group;
+    });
+    const nodes = allNodes && overview.nodes.folded > 0 ? get({ ...rest, part: 'nodes' }) : overview;
+    const [unfolded, withNodes] = await Promise.all([Promise.all(groups), nodes]);
+    return { ...overview, groups: unfolded, nodes: withNodes.nodes };
+  };
+  const concerns = (event: HistoryEvent) =>
+    event.resource !== 'events' && (!namespace || !event.namespace || event.namespace === namespace);
+  return useRead(JSON.stringify([namespace, opened, allNodes]), read, { keep: true, concerns });
+}
+
+function Headline({ overview, namespace }: { overview: Overview; namespace: string }) {
+  const { problems, workloads, nodes, pods } = overview.counts;
+  const is = useMoment().live ? 'is' : 'was';
+  const where = namespace && ` in ${safe(namespace)}`;
+  const failing = workloads.problem + nodes.problem;
+  let [health, title]: [Parameters<typeof HealthMark>[0]['health'], string] = [
+    'healthy',
+    `Everything${where} ${is} healthy`,
+  ];
+  if (problems + failing > 0) [health, title] = ['problem', `${count(problems || failing, 'open problem')}${where}`];
+  else if (workloads.total === 0) [health, title] = ['stopped', `Nothing ${is} running${where}`];
+  else if (workloads.progressing > 0) {
+    [health, title] = ['progressing', `No problems${where}, ${count(workloads.progressing, 'workload')} in progress`];
+  }
+  const facts = [
+    count(workloads.total, 'workload'),
+    pods.desired > 0 && `${formatNumber(pods.ready)} of ${count(pods.desired, 'Pod')} ready`,
+    nodes.total > 0 && count(nodes.total, 'node'),
+  ];
+  return (
+    <div className={`overview-headline is-${health}`}>
+      <HealthMark health={health} />
+      <div>
+        <h1>{title}</h1>
+        <p className="muted number">{facts.filter(Boolean).join(' · ')}</p>
+      </div>
+    </div>
+  );
+}
+
+function ProblemCard({ problem, open, toggle }: { problem: Problem; open: boolean; toggle(): void }) {
+  if (open) {
+    return (
+      <article className="card card-body overview-problem">
+        <Explanation object={refOf(problem.subject)} />
+      </article>
+    );
+  }
+  return (
+    <article className="card overview-problem overview-row">
+      <HealthMark health="problem" />
+      <span className="clip grow">
+        <ObjectLink object={problem.subject} withNamespace /> <span className="muted">{safe(problem.impact)}</span>
+      </span>
+      <span className="badge problem">{safe(problem.reason)}</span>
+      <button type="button" className="button quiet" onClick={toggle}>
+        Explain
+      </button>
+    </article>
+  );
+}
+
+function Problems({ overview }: { overview: Overview }) {
+  const [chosen, choose] = useParam('problem');
+  const [all, setAll] = useParam('problems');
+  const listed = all ? overview.problems : overview.problems.slice(0, LISTED_PROBLEMS);
+  const rest = overview.counts.problems - listed.length;
+  if (listed.length === 0) return null;
+  return (
+    <section className="overview-problems" aria-label="Problems">
+      {listed.map((problem, index) => {
+        const key = keyOf(problem.subject);
+        const open = index < EXPLAINED || key === chosen;
+        return <ProblemCard key={key} problem={problem} open={open} toggle={() => choose(key)} />;
+      })}
+      {rest > 0 && listed.length < overview.problems.length && (
+        <button type="button" className="button quiet" onClick={() => setAll('all')}>
+          Show older problems ({formatNumber(rest)})
+        </button>
+      )}
+      {rest > 0 && all && <Note>{count(rest, 'older problem')} not listed: pick a namespace to see fewer.</Note>}
+    </section>
+  );
+}
+
+function RecentChanges({ query, namespace }: { query: Query<HistoryEvent[]>; namespace: string }) {
+  const list = (events: HistoryEvent[]) =>
+    events.length === 0 ? (
+      <Empty icon="person" title="No changes by people">
+        When someone changes an object, it appears here with a way to undo it.
+      </Empty>
+    ) : (
+      <ol>
+        {events.map((event) => (
+          <li key={event.revision} className="overview-change">
+            <span className="overview-avatar" aria-hidden="true">
+              {safe([...event.author][0] ?? '')}
+            </span>
+            <div className="grow">
+              <p className="overview-sentence">{safe(event.sentence ?? '')}</p>
+              <p className="faint">
+                <Link to={[]} params={{ at: event.revision }} title="Move the slider to this change">
+                  <Age time={event.time} ago />
+                </Link>
+                {!namespace && event.namespace && ` · ${safe(event.namespace)}`}
+              </p>
+            </div>
+            <UndoButton revision={event.revision} />
+          </li>
+        ))}
+      </ol>
+    );
+  return (
+    <section className="card" aria-label="Recent changes">
+      <header>
+        <h2 className="grow">Recent changes</h2>
+        <Link to={['timeline']} className="muted">
+          Timeline <Icon name="right" size={14} />
+        </Link>
+      </header>
+      <Loaded query={query}>{list}</Loaded>
+    </section>
+  );
+}
 
 export function OverviewView() {
-  return <Empty title="Overview" />;
+  const namespace = useNamespace();
+  const overview = useOverview(namespace);
+  const changes = useRead(
+    namespace,
+    async (until, signal) =>
+      (await getEvents({ people: true, namespace, until, last: RECENT_CHANGES }, signal)).reverse(),
+    { concerns: (event) => event.byPerson },
+  );
+  return (
+    <div className="page overview">
+      <Loaded query={overview}>
+        {(data) => {
+          const hidden = data.hidden.filter((resource) => resource !== 'nodes' && resource !== 'namespaces');
+          return (
+            <>
+              <Headline overview={data} namespace={namespace} />
+              <div className="overview-columns">
+                <div className="overview-column">
+                  <Problems overview={data} />
+                  <Workloads overview={data} />
+                  {hidden.length > 0 && (
+                    <Note icon="lock">Left out, because you may not list them: {safe(hidden.join(', '))}.</Note>
+                  )}
+                  {data.notes?.map((note) => (
+                    <Note key={note}>{safe(note)}</Note>
+                  ))}
+                </div>
+                <div className="overview-column">
+                  <RecentChanges query={changes} namespace={namespace} />
+                  <Nodes overview={data} />
+                </div>
+              </div>
+            </>
+          );
+        }}
+      </Loaded>
+    </div>
+  );
 }

@@ -1,0 +1,50 @@
+// The answer of /history/v1/overview.
+
+export interface Subject {
+  kind: string;
+  group: string;
+  resource: string;
+  namespace: string;
+  name: string;
+}
+
+export type Condition = 'problem' | 'progressing' | 'healthy' | 'stopped';
+export type Counts = Record<Condition | 'total', number>;
+
+export interface Member extends Subject {
+  health: Condition;
+  state: string;
+  ready?: number;
+  desired?: number;
+  created?: string;
+}
+
+export interface Problem {
+  subject: Subject;
+  reason: string;
+  impact: string;
+  since: string;
+  revision: number;
+}
+
+export interface Group {
+  namespace: string;
+  counts: Counts;
+  pods: { ready: number; desired: number };
+  workloads: Member[];
+  folded: number;
+}
+
+export interface Overview {
+  revision: number;
+  problems: Problem[];
+  counts: { problems: number; workloads: Counts; nodes: Counts; pods: { ready: number; desired: number } };
+  groups: Group[];
+  nodes: { items: Member[]; folded: number };
+  hidden: string[];
+  notes?: string[];
+}
+
+export function keyOf({ group, resource, namespace, name }: Subject): string {
+  return `${resource}.${group}/${namespace}/${name}`;
+}

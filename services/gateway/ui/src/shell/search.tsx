@@ -1,0 +1,84 @@
+import { type KeyboardEvent, useState } from 'react';
+import { safe } from '../core/format';
+import { isWorkload, type Kind, refOf, useKinds } from '../core/kinds';
+import type { Member, Overview } from '../core/overview';
+import { useQuery } from '../core/query';
+import { hrefOf, navigate, pathOf, useNamespace } from '../core/router';
+import { Dialog } from '../parts/dialog';
+import { HealthMark } from '../parts/health';
+import { Icon } from '../parts/icon';
+import { Link } from '../parts/link';
+import { Failure } from '../parts/states';
+import { reach } from './entry';
+import { closeOverlay } from './keys';
+
+interface Match {
+  path: string[];
+  name: string;
+  detail: string;
+  health?: Member['health'];
+}
+
+function matchesOf(text: string, found: Overview | undefined, kinds: Kind[]): Match[] {
+  if (!text) return [];
+  const members = found ? [...found.groups.flatMap((group) => group.workloads), ...found.nodes.items] : [];
+  const objects = members.map((member): Match => {
+    const ref = refOf(member);
+    const detail = member.namespace ? `${member.kind} in ${member.namespace}` : member.kind;
+    const path = pathOf(isWorkload(ref.resource) ? 'workload' : 'object', ref);
+    return { path, name: member.name, detail, health: member.health };
+  });
+  const lists = kinds
+    .filter((kind) => kind.verbs.includes('list') && (kind.plural.includes(text) || kind.shortNames.includes(text)))
+    .map((kind) => ({ path: ['objects', kind.resource], name: kind.kind, detail: 'All of this kind' }));
+  return [...objects.slice(0, 10), ...lists.slice(0, 4)];
+}
+
+/** Finds workloads and nodes by a part of their name, at the current moment, and kinds. */
+export function SearchDialog() {
+  const [typed, setTyped] = useState('');
+  const [chosen, setChosen] = useState(0);
+  const search = typed.trim().toLowerCase();
+  const picked = useNamespace();
+  const params = { search, namespace: reach.get().everywhere ? '' : picked, limit: 10 };
+  const query = useQuery<Overview>(search ? '/overview' : null, params, { keep: true, concerns: () => false });
+  const matches = matchesOf(search, query.data, useKinds());
+  const press = (event: KeyboardEvent) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    const match = matches[chosen];
+    if (!match || (!step && event.key !== 'Enter')) return;
+    event.preventDefault();
+    if (step) return setChosen((chosen + step + matches.length) % matches.length);
+    closeOverlay();
+    navigate(hrefOf(match.path));
+  };
+  return (
+    <Dialog title="Search" onClose={closeOverlay}>
+      <input
+        className="input search-input"
+        aria-label="Name"
+        placeholder="A workload, a node or a kind"
+        data-autofocus
+        value={typed}
+        onKeyDown={press}
+        onChange={(event) => {
+          setTyped(event.target.value);
+          setChosen(0);
+        }}
+      />
+      <ul className="search-matches" aria-label="Matches">
+        {matches.map(({ path, name, detail, health }, index) => (
+          <li key={path.join('/')}>
+            <Link to={path} className="row" aria-current={index === chosen} onClick={closeOverlay}>
+              {health ? <HealthMark health={health} /> : <Icon name="cube" size={12} />}
+              <span className="clip grow">{safe(name)}</span>
+              <span className="clip faint">{safe(detail)}</span>
+            </Link>
+          </li>
+        ))}
+      </ul>
+      {query.error && <Failure error={query.error} />}
+      {query.data && matches.length === 0 && <p className="muted">No workload, node or kind has this in its name.</p>}
+    </Dialog>
+  );
+}

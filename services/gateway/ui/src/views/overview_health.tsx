@@ -1,0 +1,165 @@
+import { count, formatNumber, safe } from '../core/format';
+import { type Counts, type Group, type Member, type Overview } from '../core/overview';
+import { setParams, useParam } from '../core/router';
+import { HealthMark } from '../parts/health';
+import { Icon } from '../parts/icon';
+import { Link, ObjectLink } from '../parts/link';
+import { Empty, Note } from '../parts/states';
+import { Age } from '../parts/text';
+import { VirtualList } from '../parts/virtual_list';
+import { rowsOf } from './overview_rows';
+
+const ROW_HEIGHT = 34;
+const MAX_PIPS = 10;
+const FEW_NODES = 6;
+const CONDITIONS = ['problem', 'progressing', 'healthy', 'stopped'] as const;
+
+/** Returns the names in a parameter of the URL. */
+export function useNames(parameter: string): string[] {
+  return useParam(parameter)[0].split(',').filter(Boolean);
+}
+
+function Tally({ counts }: { counts: Counts }) {
+  return (
+    <span className="overview-tally number">
+      {CONDITIONS.filter((health) => counts[health] > 0).map((health) => (
+        <span key={health} title={health}>
+          <HealthMark health={health} />
+          {formatNumber(counts[health])}
+        </span>
+      ))}
+    </span>
+  );
+}
+
+/** One pip for each Pod, filled if it is ready. More Pods than pips share them. */
+function Pips({ ready, desired }: { ready: number; desired: number }) {
+  const pips = Math.min(desired, MAX_PIPS);
+  const filled = Math.floor((ready / desired) * pips);
+  return (
+    <span className="overview-pips" aria-hidden="true">
+      {Array.from({ length: pips }, (_, index) => index).map((index) => (
+        <i key={index} className={index < filled ? 'ready' : undefined} />
+      ))}
+    </span>
+  );
+}
+
+function WorkloadRow({ workload }: { workload: Member }) {
+  const { health, state, kind, ready = 0, desired = 0, created } = workload;
+  return (
+    <div className={`overview-row overview-workload is-${health}`}>
+      <HealthMark health={health} />
+      <span className="clip">
+        <ObjectLink object={workload} bare /> <span className="faint">{safe(kind)}</span>
+      </span>
+      <span className="clip overview-state">{safe(state)}</span>
+      <Pips ready={ready} desired={desired} />
+      <span className="number muted" title="Ready Pods">
+        {desired > 0 && `${formatNumber(ready)}/${formatNumber(desired)}`}
+      </span>
+      <span className="faint overview-age">{created && <Age time={created} />}</span>
+    </div>
+  );
+}
+
+function GroupRow({ group, open, toggle }: { group: Group; open: boolean; toggle(): void }) {
+  const names = group.workloads.slice(0, 8).map((workload) => workload.name);
+  return (
+    <button type="button" className="overview-row overview-group" aria-expanded={open} onClick={toggle}>
+      <Icon name={open ? 'down' : 'right'} size={12} />
+      <strong className="clip">{safe(group.namespace)}</strong>
+      <span className="clip grow faint">{!open && safe(names.join(', '))}</span>
+      <Tally counts={group.counts} />
+    </button>
+  );
+}
+
+export function Workloads({ overview }: { overview: Overview }) {
+  const [opened, closed] = [useNames('open'), useNames('closed')];
+  const rows = rowsOf(overview.groups, opened, closed);
+  const show = ({ namespace }: Group, open: boolean) => {
+    const names = (list: string[], add: boolean) => [
+      ...list.filter((n) => n !== namespace),
+      ...(add ? [namespace] : []),
+    ];
+    setParams({ open: names(opened, open).join(), closed: names(closed, !open).join() });
+  };
+  return (
+    <section className="card overview-list" aria-label="Workloads">
+      <header>
+        <h2 className="grow">Workloads</h2>
+        <Tally counts={overview.counts.workloads} />
+      </header>
+      {rows.length === 0 && (
+        <Empty title="No workloads here">
+          Deployments, StatefulSets, DaemonSets and Jobs appear here as soon as you{' '}
+          <Link to={['apply']} params={{ at: undefined }} className="link">
+            apply a manifest
+          </Link>
+          .
+        </Empty>
+      )}
+      <VirtualList items={rows} rowHeight={ROW_HEIGHT} label="Workloads by namespace" keyOf={(row) => row.key}>
+        {(row) => {
+          if (row.type === 'workload') return <WorkloadRow workload={row.workload} />;
+          const { group } = row;
+          if (row.type === 'group') return <GroupRow {...row} toggle={() => show(group, !row.open)} />;
+          if (opened.includes(group.namespace)) {
+            return <p className="overview-row overview-rest">Search finds the other {formatNumber(group.folded)}.</p>;
+          }
+          return (
+            <button type="button" className="overview-row overview-rest" onClick={() => show(group, true)}>
+              Show {count(group.folded, 'more workload')}
+            </button>
+          );
+        }}
+      </VirtualList>
+    </section>
+  );
+}
+
+export function Nodes({ overview }: { overview: Overview }) {
+  const [all, setAll] = useParam('nodes');
+  const counts = overview.counts.nodes;
+  const hidden = overview.hidden.includes('nodes');
+  const items = overview.nodes.items.filter((node) => all || counts.total <= FEW_NODES || node.health !== 'healthy');
+  const rest = counts.total - items.length;
+  return (
+    <section className="card overview-list" aria-label="Nodes">
+      <header>
+        <h2 className="grow">Nodes</h2>
+        <Tally counts={counts} />
+      </header>
+      {counts.total === 0 && (
+        <div className="card-body">
+          <Note icon={hidden ? 'lock' : 'help'}>
+            {hidden ? "Nodes are left out: you don't have permission to list them." : 'The cluster has no nodes.'}
+          </Note>
+        </div>
+      )}
+      {(all || rest > 0) && (
+        <button
+          type="button"
+          className="overview-row overview-group overview-fold"
+          aria-expanded={Boolean(all)}
+          onClick={() => setAll(all ? undefined : 'all')}
+        >
+          <Icon name={all ? 'down' : 'right'} size={12} />
+          {all && rest > 0 ? `The first ${formatNumber(items.length)} nodes` : `All ${count(counts.total, 'node')}`}
+        </button>
+      )}
+      <VirtualList items={items} rowHeight={ROW_HEIGHT} label="Nodes by health" keyOf={(node) => node.name}>
+        {(node) => (
+          <div className={`overview-row is-${node.health}`}>
+            <HealthMark health={node.health} />
+            <span className="clip grow">
+              <ObjectLink object={node} bare />
+            </span>
+            <span className="overview-state">{safe(node.state)}</span>
+          </div>
+        )}
+      </VirtualList>
+    </section>
+  );
+}
