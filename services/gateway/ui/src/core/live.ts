@@ -94,7 +94,8 @@ async function followOnce(skip: boolean, stop: AbortController): Promise<void> {
   }
 }
 
-async function follow(signal: AbortSignal): Promise<void> {
+/** Follows the events after the revision in `extent`, and reconnects, until `signal` aborts. */
+export async function follow(signal: AbortSignal): Promise<void> {
   let failures = 0;
   let skip = false;
   while (!signal.aborted) {
