@@ -1,22 +1,200 @@
-import { safe } from '../core/format';
+import './explanation.css';
+import type { ReactNode } from 'react';
+import { count, formatValue, safe } from '../core/format';
 import { paramsOf } from '../core/kinds';
 import { useQuery } from '../core/query';
-import type { Diagnosis, Ref } from '../core/types';
+import { useSession } from '../core/session';
+import type { Change, Diagnosis, Ref } from '../core/types';
+import { FieldChanges } from './changes';
+import { HealthMark } from './health';
+import { ObjectLink } from './link';
 import { Loaded } from './states';
+import { Time } from './text';
 import { UndoButton } from './undo';
 
-/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. */
-export function ExplanationOf({ diagnosis }: { diagnosis: Diagnosis }) {
+const MAX_FIELDS = 4;
+const MAX_OTHERS = 3;
+
+function asSentence(text: string): string {
+  return `${safe(text.charAt(0).toUpperCase() + text.slice(1))}${/[.!?]$/.test(text) ? '' : '.'}`;
+}
+
+/** Shows the server's `commands` as code. */
+function Prose({ text }: { text: string }) {
+  let offset = 0;
+  const parts = safe(text)
+    .split('`')
+    .map((part, index) => {
+      offset += part.length + 1;
+      return index % 2 ? <code key={offset}>{part}</code> : part;
+    });
+  return <>{parts}</>;
+}
+
+function Fact({ label, children }: { label: string; children: ReactNode }) {
   return (
-    <div>
-      <pre>{safe(diagnosis.text)}</pre>
-      {diagnosis.wayBack.undo && <UndoButton revision={diagnosis.wayBack.undo} />}
+    <div className="explanation-fact">
+      <dt>{label}</dt>
+      <dd>{children}</dd>
     </div>
   );
 }
 
-/** Reads and shows the diagnosis of an object at the current moment. */
-export function Explanation({ object }: { object: Ref }) {
-  const query = useQuery<Diagnosis>('/diagnosis', paramsOf(object));
-  return <Loaded query={query}>{(diagnosis) => <ExplanationOf diagnosis={diagnosis} />}</Loaded>;
+function ChangeOf({ change, home }: { change: Change; home: string }) {
+  return (
+    <>
+      <p>
+        <strong>{safe(change.author)}</strong> {change.type}{' '}
+        <ObjectLink object={change.object} withNamespace={change.object.namespace !== home} />{' '}
+        <span className="muted">
+          at <Time time={change.time} />
+        </span>
+      </p>
+      {change.changes.length > 0 && <FieldChanges changes={change.changes} max={MAX_FIELDS} />}
+    </>
+  );
+}
+
+function triggerText({ author, type, object, changes }: Change): string {
+  const replicas = changes.find((change) => change.path === 'spec.replicas')?.after;
+  let what = `${type === 'deleted' ? 'deletion' : 'change'} of ${object.kind} ${object.name}`;
+  if (changes.some((change) => change.path.endsWith('/restartedAt]'))) what = 'restart';
+  if (replicas !== undefined) what = `scaling to ${formatValue(replicas)}`;
+  return `It took effect with ${author}'s ${what}.`;
+}
+
+function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
+  const { cause, lastChange, certainty, trigger, subject, missingRights, otherChanges } = diagnosis;
+  const notes = [...(trigger ? [triggerText(trigger)] : []), ...diagnosis.notes].join(' ');
+  const change = cause ?? lastChange;
+  if (!change && diagnosis.state === 'healthy') return null;
+  let label = cause && certainty !== 'recorded' ? 'Likely cause' : 'Cause';
+  if (!cause && lastChange) label = 'Last change';
+  let none = missingRights.length > 0 ? 'Unknown: nothing that you may read has changed.' : 'Unknown.';
+  if (certainty === 'noChange') none = `Nobody changed anything${otherChanges.length > 0 ? ' before it began' : ''}.`;
+  return (
+    <Fact label={label}>
+      {change ? <ChangeOf change={change} home={subject.namespace} /> : <p>{none}</p>}
+      {notes && (
+        <p className="muted">
+          <Prose text={notes} />
+        </p>
+      )}
+    </Fact>
+  );
+}
+
+function WayBack({ way }: { way: Diagnosis['wayBack'] }) {
+  const file = useSession().mode === 'file';
+  if (!way.undo && !way.advice) return null;
+  return (
+    <Fact label="Way back">
+      {way.undo && !file && (
+        <p className="explanation-undo">
+          <UndoButton revision={way.undo} primary />
+          <code className="muted">kubus undo {way.undo}</code>
+        </p>
+      )}
+      {way.undo && file && (
+        <p>
+          A file can't be changed. In the cluster, run <code>kubus undo {way.undo}</code>.
+        </p>
+      )}
+      {way.then && (
+        <p>
+          Then run <code>{safe(way.then)}</code>
+        </p>
+      )}
+      {way.advice && (
+        <p className={way.undo ? 'muted' : undefined}>
+          <Prose text={way.advice} />
+        </p>
+      )}
+    </Fact>
+  );
+}
+
+/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. `headless` omits the summary. */
+export function ExplanationOf({ diagnosis, headless }: { diagnosis: Diagnosis; headless?: boolean }) {
+  const { state, since, remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
+  // An exit code says little beside the program's own words.
+  const reported = lastOutput.length > 0 && message?.startsWith('exit code') ? '' : message;
+  const home = diagnosis.subject.namespace;
+  return (
+    <section className="explanation" aria-label="Explanation">
+      {!headless && (
+        <div className="explanation-summary">
+          <HealthMark health={state === 'problem' ? state : state === 'gone' ? 'deleted' : 'healthy'} />
+          <p>
+            <strong>{asSentence(diagnosis.summary)}</strong> {remaining && asSentence(remaining)}{' '}
+            {since && (
+              <span className="muted">
+                Since <Time time={since} />.
+              </span>
+            )}
+          </p>
+        </div>
+      )}
+      <dl>
+        {root && (
+          <Fact label="Because">
+            <p>
+              <ObjectLink object={root.subject} />: {safe(root.summary)}
+            </p>
+          </Fact>
+        )}
+        {reported && (
+          <Fact label="Reported">
+            <p>{safe(reported)}</p>
+          </Fact>
+        )}
+        {lastOutput.length > 0 && (
+          <Fact label="Last output">
+            <pre>{safe(lastOutput.join('\n'))}</pre>
+          </Fact>
+        )}
+        <Cause diagnosis={diagnosis} />
+        {reversal && (
+          <Fact label="Reverted">
+            <p>
+              by <strong>{safe(reversal.author)}</strong> at <Time time={reversal.time} />
+            </p>
+          </Fact>
+        )}
+        {otherChanges.length > 0 && (
+          <Fact label="Also changed">
+            {otherChanges.slice(0, MAX_OTHERS).map((change) => (
+              <ChangeOf key={change.revision} change={change} home={home} />
+            ))}
+            {otherChanges.length > MAX_OTHERS && (
+              <p className="faint">and {count(otherChanges.length - MAX_OTHERS, 'more change')}</p>
+            )}
+          </Fact>
+        )}
+        <WayBack way={diagnosis.wayBack} />
+        {missingRights.length > 0 && (
+          <Fact label="You may not">
+            <p className="muted">{safe(missingRights.join('; '))}</p>
+          </Fact>
+        )}
+      </dl>
+    </section>
+  );
+}
+
+/** Reads and shows the diagnosis of an object at the current moment, or at the revision `at`. */
+export function Explanation({ object, at }: { object: Ref; at?: number }) {
+  const query = useQuery<Diagnosis>(
+    '/diagnosis',
+    { ...paramsOf(object), ...(at ? { at } : {}) },
+    {
+      timeless: at !== undefined,
+      concerns: (event) => !at && (!object.namespace || !event.namespace || event.namespace === object.namespace),
+    },
+  );
+  return (
+    <Loaded query={query} what="the explanation">
+      {(diagnosis) => <ExplanationOf diagnosis={diagnosis} />}
+    </Loaded>
+  );
 }

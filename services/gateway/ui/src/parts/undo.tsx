@@ -1,11 +1,44 @@
+import './explanation.css';
+import { type ReactNode, useState } from 'react';
+import { type ApiError, getEvents, postJson, toApiError } from '../core/api';
+import { count, safe, shortPath } from '../core/format';
+import { useMoment } from '../core/moment';
+import { useRead } from '../core/query';
 import { setParams } from '../core/router';
 import { useSession } from '../core/session';
+import type { FieldChange, HistoryEvent, ObjectName } from '../core/types';
+import { FieldChanges } from './changes';
 import { Dialog } from './dialog';
 import { Icon } from './icon';
+import { Sentence } from './sentence';
+import { Loading, Note } from './states';
+import { Time } from './text';
+
+interface Step extends ObjectName {
+  action: 'patch' | 'create' | 'delete' | 'none';
+  changes?: FieldChange[];
+  note?: string;
+  lost: boolean;
+  conflicts?: string[];
+}
+
+interface Plan {
+  author: string;
+  time: string;
+  steps: Step[];
+  unchecked?: string[];
+  conflicts: boolean;
+  complete: boolean;
+  undoneAt?: number;
+}
+
+const MAX_STEPS = 50;
+const MAX_FIELDS = 12;
+const ACTIONS = { patch: 'Change', create: 'Restore', delete: 'Delete', none: 'Leave' };
 
 /** Opens the undo dialog. The frame draws it for `undo=REVISION`, so it outlives the problem that it solves. */
 export function UndoButton({ revision, primary }: { revision: number; primary?: boolean }) {
-  if (useSession().mode === 'file') return null;
+  if (useSession().mode === 'file') return <span className="faint">No undo in a file</span>;
   return (
     <button
       type="button"
@@ -18,10 +51,154 @@ export function UndoButton({ revision, primary }: { revision: number; primary?: 
   );
 }
 
-export function UndoDialog({ revision, onClose }: { revision: number; onClose(): void }) {
+function Notice({ done, children }: { done?: boolean; children: ReactNode }) {
   return (
-    <Dialog title="Undo" onClose={onClose}>
-      Revision {revision}
+    <div className={done ? 'undo-notice done' : 'undo-notice'} role={done ? 'status' : 'alert'}>
+      <Icon name={done ? 'check' : 'warning'} />
+      <p>{children}</p>
+    </div>
+  );
+}
+
+function StepOf({ step }: { step: Step }) {
+  const { action, changes = [], conflicts = [] } = step;
+  return (
+    <li>
+      <p>
+        {step.lost && action === 'none' ? <span className="badge problem">Can't be undone</span> : ACTIONS[action]}{' '}
+        <span className="muted">{safe(step.kind)}</span> <strong>{safe(step.name)}</strong>
+        {step.namespace && <span className="muted"> in {safe(step.namespace)}</span>}
+      </p>
+      {action === 'patch' && <FieldChanges changes={changes} max={MAX_FIELDS} />}
+      {conflicts.length > 0 && (
+        <p>
+          <span className="badge problem">Changed since</span> <code>{safe(conflicts.map(shortPath).join(', '))}</code>
+        </p>
+      )}
+      {step.note && <p className="muted">{safe(step.note)}</p>}
+    </li>
+  );
+}
+
+function writes(plan: Plan): boolean {
+  return plan.steps.some((step) => step.action !== 'none');
+}
+
+/** Returns why the plan doesn't bring everything back. */
+function obstacleOf(plan: Plan): string {
+  if (plan.conflicts) return 'These fields were changed again later. Undo the later change first, or edit the object.';
+  if (plan.complete) return writes(plan) ? '' : 'There is nothing to undo: everything is already as it was before.';
+  return writes(plan) ? 'Only a part of this change can be undone.' : "This change can't be undone.";
+}
+
+function Preview({ plan, done }: { plan: Plan; done: boolean }) {
+  const { live } = useMoment();
+  const obstacle = done ? '' : obstacleOf(plan);
+  // What can't return must be seen, also in a long plan.
+  const troubled = (step: Step) => Number(step.lost || Boolean(step.conflicts?.length));
+  const steps = [...plan.steps].sort((a, b) => troubled(b) - troubled(a));
+  return (
+    <>
+      {obstacle && <Notice>{obstacle}</Notice>}
+      {steps.length > 0 && (
+        <ul className="undo-steps" aria-label="Steps">
+          {steps.slice(0, MAX_STEPS).map((step) => (
+            <StepOf key={`${step.action} ${step.apiVersion} ${step.kind} ${step.namespace} ${step.name}`} step={step} />
+          ))}
+          {steps.length > MAX_STEPS && <li className="faint">and {count(steps.length - MAX_STEPS, 'more object')}</li>}
+        </ul>
+      )}
+      {!done && writes(plan) && Boolean(plan.unchecked?.length) && (
+        <Note>{count(plan.unchecked?.length ?? 0, 'kind')} that you may not list weren't checked for dependents.</Note>
+      )}
+      {!done && !obstacle && (
+        <Note>
+          This is a preview. The undo changes the cluster {live ? '' : 'as it is now, '}in your name, and can itself be
+          undone.
+        </Note>
+      )}
+    </>
+  );
+}
+
+function Refusal({ error }: { error: ApiError }) {
+  const unanswered = '\nThe undo may have been done. It is safe to repeat it.';
+  return (
+    <Notice>
+      {error.code === 403 && <strong>You don't have permission to undo this.{'\n'}</strong>}
+      {safe(error.message)}
+      {(error.code === 0 || error.code === 504) && unanswered}
+    </Notice>
+  );
+}
+
+async function readPreview(revision: number, signal: AbortSignal): Promise<{ plan: Plan; event?: HistoryEvent }> {
+  const [plan, events] = await Promise.all([
+    postJson<Plan>('/history/v1/undo', { revision, dryRun: true }, signal),
+    getEvents({ since: revision - 1, until: revision }, signal).catch(() => []),
+  ]);
+  return { plan, event: events[0] };
+}
+
+/** Shows the plan of an undo from a dry run, and executes it on request. */
+export function UndoDialog({ revision, onClose }: { revision: number; onClose(): void }) {
+  const file = useSession().mode === 'file';
+  const { live } = useMoment();
+  const [outcome, setOutcome] = useState<{ running?: boolean; done?: Plan; error?: ApiError }>({});
+  const preview = useRead(file ? null : `undo ${revision}`, (_, signal) => readPreview(revision, signal), {
+    timeless: true,
+    concerns: () => false,
+  });
+  const { event, plan = undefined } = preview.data ?? {};
+  const { running, done } = outcome;
+  const run = async () => {
+    setOutcome({ running: true });
+    try {
+      setOutcome({ done: await postJson<Plan>('/history/v1/undo', { revision }) });
+    } catch (error) {
+      setOutcome({ error: toApiError(error) });
+      preview.reload();
+    }
+  };
+  const possible = !done && plan && writes(plan) && !plan.conflicts;
+  const error = outcome.error ?? preview.error;
+  const shown = done ?? plan;
+  const footer = (
+    <>
+      {done && !live && (
+        <button type="button" className="button" onClick={() => setParams({ undo: undefined, at: undefined })}>
+          Go live
+        </button>
+      )}
+      <button type="button" className="button" data-autofocus onClick={onClose}>
+        {done ? 'Done' : 'Cancel'}
+      </button>
+      {possible && (
+        <button type="button" className="button primary" disabled={running} onClick={run}>
+          {running ? 'Undoing…' : plan.complete ? 'Undo this change' : 'Undo what is possible'}
+        </button>
+      )}
+    </>
+  );
+  return (
+    <Dialog title="Undo" onClose={onClose} footer={footer}>
+      <div className="stack">
+        {file && <Notice>This is an exported file, which can't be changed. Undo the change in its cluster.</Notice>}
+        {preview.loading && <Loading what="the plan" />}
+        {plan && (
+          <p>
+            {event ? <Sentence event={event} /> : `A change by ${safe(plan.author)}`}{' '}
+            <span className="muted">
+              at <Time time={plan.time} />
+            </span>
+          </p>
+        )}
+        {error && <Refusal error={error} />}
+        {done && (
+          <Notice done>{done.undoneAt ? `Undone at revision ${done.undoneAt}.` : 'It was already undone.'}</Notice>
+        )}
+        {shown && <Preview plan={shown} done={Boolean(done)} />}
+      </div>
     </Dialog>
   );
 }

@@ -1,0 +1,25 @@
+import { safe } from '../core/format';
+import type { HistoryEvent } from '../core/types';
+
+const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
+
+export function sentenceOf(event: HistoryEvent): string {
+  const kind = event.kind?.toLowerCase() ?? event.resource;
+  return safe(event.sentence ?? `${event.author} ${VERBS[event.type]} ${kind}/${event.name}`);
+}
+
+/** The server's sentence for an event, with a person's name and the object's name emphasized. */
+export function Sentence({ event }: { event: HistoryEvent }) {
+  const text = sentenceOf(event);
+  const author = text.startsWith(`${safe(event.author)} `) ? safe(event.author) : '';
+  const [, before = text.slice(author.length), name, after] =
+    /^([^/]*\/)([^\s]*[^\s:,])(.*)$/s.exec(text.slice(author.length)) ?? [];
+  return (
+    <span className="sentence">
+      {event.byPerson ? <strong>{author}</strong> : <span className="muted">{author}</span>}
+      {before}
+      {name && <strong>{name}</strong>}
+      {after}
+    </span>
+  );
+}

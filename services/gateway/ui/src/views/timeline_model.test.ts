@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { HistoryEvent } from '../core/types';
+import {
+  effectsByRow,
+  healthAt,
+  linesOf,
+  type Marker,
+  mergeMarkers,
+  movePeriod,
+  type Row,
+  ticksOf,
+} from './timeline_model';
+
+const point = (revision: number) => ({ revision, time: new Date(revision * 1000).toISOString() });
+
+function row(name: string, rest: Partial<Row> = {}): Row {
+  const subject = { kind: 'Deployment', group: 'apps', resource: 'deployments', namespace: 'shop', name };
+  return { ...subject, health: 'healthy', lives: [{}], spans: [], markers: [], ...rest };
+}
+
+const broken = row('web', {
+  health: 'deleted',
+  lives: [{ from: point(10), to: point(50) }],
+  spans: [{ health: 'problem', from: point(20), to: point(30), count: 1 }],
+});
+
+test('a row has the health of the moment', () => {
+  assert.deepEqual(
+    [9, 10, 20, 30, 50].map((at) => healthAt(broken, at)),
+    ['unborn', 'healthy', 'problem', 'healthy', 'deleted'],
+  );
+});
+
+test('only quiet rows are folded', () => {
+  const rows = [broken, ...Array.from({ length: 30 }, (_, i) => row(`w${i}`))];
+  const types = (open: boolean) =>
+    linesOf(
+      rows,
+      () => open,
+      (one) => one.name === 'w7',
+    ).map((line) => line.type);
+  assert.deepEqual(types(false), ['group', 'row', 'row', 'fold']);
+  assert.equal(types(true).length, 33);
+});
+
+test('close markers merge and keep their range', () => {
+  const markers = [1, 2, 3, 40].map(
+    (at): Marker => ({ ...point(at), author: 'ann', type: 'modified', object: broken, count: 1 }),
+  );
+  const merged = mergeMarkers(markers, (ms) => ms / 1000, 10);
+  assert.deepEqual(
+    merged.map((one) => [one.first?.revision, one.revision, one.count]),
+    [
+      [1, 3, 3],
+      [undefined, 40, 1],
+    ],
+  );
+});
+
+test('a period zooms around its anchor and stays in the history', () => {
+  const whole = { start: 0, end: 100_000 };
+  assert.deepEqual(movePeriod(whole, whole, { scale: 0.5, anchor: 1 }), { start: 50_000, end: 100_000 });
+  assert.deepEqual(movePeriod({ start: 10_000, end: 30_000 }, whole, { shift: -1 }), { start: 0, end: 20_000 });
+  assert.deepEqual(movePeriod({ start: 10_000, end: 30_000 }, whole, { scale: 9 }), whole);
+  assert.deepEqual(ticksOf({ start: 1000, end: 31_000 }, 3).ticks, [10_000, 20_000, 30_000]);
+});
+
+test('a Pod belongs to the workload with the longest matching name', () => {
+  const pod = { group: '', resource: 'pods', namespace: 'shop', name: 'web-api-5d9-x', time: point(1).time };
+  const effects = effectsByRow([pod as HistoryEvent], [row('web'), row('web-api')]);
+  assert.deepEqual([...effects], [['deployments.apps/shop/web-api', [1000]]]);
+});

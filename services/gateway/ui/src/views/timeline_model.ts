@@ -1,0 +1,193 @@
+// The answer of /timeline, and the geometry and grouping of its bands.
+import type { HistoryEvent } from '../core/types';
+
+export interface Point {
+  revision: number;
+  time: string;
+}
+
+export interface Subject {
+  kind: string;
+  group: string;
+  resource: string;
+  namespace: string;
+  name: string;
+}
+
+export interface Marker extends Point {
+  author: string;
+  type: 'added' | 'modified' | 'deleted';
+  object: Subject;
+  /** More than 1: the last of several changes, which start at `first`. */
+  count: number;
+  first?: Point;
+}
+
+export interface Span {
+  health: 'problem' | 'progressing';
+  reason?: string;
+  impact?: string;
+  from: Point;
+  to?: Point;
+  count: number;
+}
+
+export interface Row extends Subject {
+  health: 'problem' | 'progressing' | 'healthy' | 'stopped' | 'deleted';
+  lives: { from?: Point; to?: Point }[];
+  spans: Span[];
+  markers: Marker[];
+}
+
+export interface Timeline {
+  since: Point;
+  until: Point;
+  markers: Marker[];
+  rows: Row[];
+  total: number;
+  hidden: string[];
+  notes?: string[];
+}
+
+/** Times in ms. */
+export interface Period {
+  start: number;
+  end: number;
+}
+
+export type Line =
+  | { type: 'group'; key: string; name: string; rows: Row[] }
+  | { type: 'row'; key: string; row: Row }
+  | { type: 'fold'; key: string; name: string; rows: Row[]; open: boolean };
+
+const MIN_PERIOD_MS = 4000;
+/** With up to this many rows, nothing is folded. */
+const UNFOLDED_ROWS = 16;
+const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200, 86_400];
+const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
+
+export function keyOf({ group, resource, namespace, name }: Omit<Subject, 'kind'>): string {
+  return `${resource}${group && `.${group}`}/${namespace}/${name}`;
+}
+
+export function spanKey(row: Row, span: Span): string {
+  return `${keyOf(row)}@${span.from.revision}`;
+}
+
+export function msOf(point: Point): number {
+  return Date.parse(point.time);
+}
+
+export function describeMarker({ author, type, object, count }: Marker): string {
+  const last = `${author} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;
+  return count > 1 ? `${count} changes, the last: ${last}` : last;
+}
+
+/** Returns a row's health at a revision; without one, at the end of the range. */
+export function healthAt(row: Row, at: number | undefined): Row['health'] | 'unborn' {
+  if (at === undefined) return row.health;
+  const covers = ({ from, to }: { from?: Point; to?: Point }) =>
+    (from?.revision ?? 0) <= at && at < (to?.revision ?? Infinity);
+  if (!row.lives.some(covers)) return (row.lives[0]?.from?.revision ?? 0) > at ? 'unborn' : 'deleted';
+  const open = row.spans.filter(covers);
+  return open.some((span) => span.health === 'problem') ? 'problem' : open.length > 0 ? 'progressing' : 'healthy';
+}
+
+function isQuiet(row: Row): boolean {
+  const untouched = row.markers.every((marker) => marker.type === 'added');
+  return (
+    untouched &&
+    (row.health === 'healthy' || row.health === 'stopped') &&
+    row.spans.every((span) => span.health !== 'problem')
+  );
+}
+
+/** Groups rows by namespace, in the order of their first rows, and folds the quiet ones unless `isOpen`. */
+export function linesOf(rows: Row[], isOpen: (group: string) => boolean, isPinned: (row: Row) => boolean): Line[] {
+  const groups = new Map<string, Row[]>();
+  for (const row of rows) {
+    const name = row.namespace || 'Nodes';
+    if (!groups.get(name)?.push(row)) groups.set(name, [row]);
+  }
+  const line = (row: Row): Line => ({ type: 'row', key: keyOf(row), row });
+  return [...groups].flatMap(([name, all]): Line[] => {
+    const quiet = new Set(rows.length > UNFOLDED_ROWS ? all.filter((row) => isQuiet(row) && !isPinned(row)) : []);
+    const head: Line = { type: 'group', key: `group ${name}`, name, rows: all };
+    if (quiet.size < 2) return [head, ...all.map(line)];
+    const open = isOpen(name);
+    const fold: Line = { type: 'fold', key: `fold ${name}`, name, rows: [...quiet], open };
+    return [head, ...all.filter((row) => !quiet.has(row)).map(line), fold, ...(open ? fold.rows.map(line) : [])];
+  });
+}
+
+/** Merges markers, which are in order, that would be drawn less than `gap` pixels apart. */
+export function mergeMarkers(markers: Marker[], x: (ms: number) => number, gap: number): Marker[] {
+  const merged: Marker[] = [];
+  let start = -Infinity;
+  for (const marker of markers) {
+    const last = merged.at(-1);
+    const left = x(msOf(marker));
+    if (last && left - start < gap) {
+      merged[merged.length - 1] = {
+        ...marker,
+        count: last.count + marker.count,
+        first: last.first ?? { revision: last.revision, time: last.time },
+      };
+    } else {
+      merged.push(marker);
+      start = left;
+    }
+  }
+  return merged;
+}
+
+/** Returns round times of the local clock in a period, up to about `most`. */
+export function ticksOf({ start, end }: Period, most: number): { ticks: number[]; step: number } {
+  const wanted = (end - start) / Math.max(most, 1) / 1000;
+  const step = 1000 * (TICK_SECONDS.find((seconds) => seconds >= wanted) ?? Math.ceil(wanted / 86_400) * 86_400);
+  const zone = new Date(start).getTimezoneOffset() * 60_000;
+  const first = Math.ceil((start - zone) / step) * step + zone;
+  return {
+    ticks: Array.from({ length: Math.max(Math.floor((end - first) / step) + 1, 0) }, (_, i) => first + i * step),
+    step,
+  };
+}
+
+/** Scales a period around the point at the fraction `anchor`, shifts it by `shift` lengths, and keeps it in `whole`. */
+export function movePeriod(period: Period, whole: Period, { scale = 1, anchor = 0.5, shift = 0 }): Period {
+  const was = period.end - period.start;
+  const length = Math.min(Math.max(was * scale, MIN_PERIOD_MS), whole.end - whole.start);
+  const start = Math.max(
+    Math.min(period.start + (was - length) * anchor + was * shift, whole.end - length),
+    whole.start,
+  );
+  return { start, end: start + length };
+}
+
+/** Returns the key of the row that an event is about. Controllers name what they create after its owner. */
+function rowKeyOf(event: HistoryEvent, rows: Map<string, Row[]>): string | undefined {
+  const named = (name: string) => rows.get(`${event.namespace}/${name}`);
+  const own = named(event.name)?.find((row) => keyOf(row) === keyOf(event));
+  if (own || !['pods', 'replicasets', 'jobs'].includes(event.resource)) return own && keyOf(own);
+  for (let end = event.name.lastIndexOf('-'); end > 0; end = event.name.lastIndexOf('-', end - 1)) {
+    const owner = named(event.name.slice(0, end))?.[0];
+    if (owner) return keyOf(owner);
+  }
+  return undefined;
+}
+
+/** Returns the times of events for each row's key. */
+export function effectsByRow(events: HistoryEvent[], rows: Row[]): Map<string, number[]> {
+  const named = new Map<string, Row[]>();
+  for (const row of rows) {
+    const name = `${row.namespace}/${row.name}`;
+    if (!named.get(name)?.push(row)) named.set(name, [row]);
+  }
+  const effects = new Map<string, number[]>();
+  for (const event of events) {
+    const key = rowKeyOf(event, named);
+    const time = Date.parse(event.time);
+    if (key && !effects.get(key)?.push(time)) effects.set(key, [time]);
+  }
+  return effects;
+}

@@ -1,0 +1,153 @@
+import { count, formatDuration, safe } from '../core/format';
+import { goTo } from '../core/moment';
+import { useRead } from '../core/query';
+import { useNamespace } from '../core/router';
+import { ExplanationOf } from '../parts/explanation';
+import { HealthMark } from '../parts/health';
+import { Icon } from '../parts/icon';
+import { ObjectLink } from '../parts/link';
+import { Loaded, Note } from '../parts/states';
+import { Time } from '../parts/text';
+import { Chain, EventDetail, Pane } from './event_detail';
+import { readPage } from './event_pages';
+import { keyOf, msOf, type Period, type Row, spanKey } from './timeline_model';
+import { clearSelection, type Incident, type Selection, selectChange, selectIncident } from './timeline_selection';
+
+const MAX_LISTED = 100;
+
+function Caused({ incidents, partial }: { incidents: Incident[]; partial: boolean }) {
+  if (incidents.length === 0 && !partial) return null;
+  return (
+    <section aria-label="Problems that it led to">
+      <h3>It led to {count(incidents.length, 'problem')}</h3>
+      <ul className="event-chain">
+        {incidents.map(({ row, span }) => (
+          <li key={spanKey(row, span)}>
+            <button type="button" onClick={() => selectIncident({ row, span })}>
+              <span className="event-health">
+                <HealthMark health="problem" />
+              </span>
+              <span className="grow">
+                <strong>{safe(row.name)}</strong>: {safe(span.impact || span.reason || '')}
+              </span>
+              <span className="faint number">
+                <Time time={span.from.time} />
+              </span>
+            </button>
+          </li>
+        ))}
+      </ul>
+      {partial && <Note>Not all later problems were checked. Choose a namespace or zoom in.</Note>}
+    </section>
+  );
+}
+
+function Changes({ range, row, onZoom }: { range: [number, number]; row?: Row; onZoom(period: Period): void }) {
+  const picked = useNamespace();
+  const params = {
+    namespace: row?.namespace || picked,
+    people: true,
+    since: range[0] - 1,
+    until: range[1],
+    last: MAX_LISTED,
+  };
+  const query = useRead(JSON.stringify(params), (_, signal) => readPage(params, signal), {
+    timeless: true,
+    concerns: () => false,
+  });
+  const objects = row?.markers.every((marker) => marker.count === 1)
+    ? new Set(row.markers.map((marker) => keyOf(marker.object)))
+    : undefined;
+  return (
+    <Loaded query={query} what="the changes">
+      {({ events, older }) => {
+        const times = events.map(msOf);
+        const [start, end] = [Math.min(...times), Math.max(...times)];
+        const margin = Math.max((end - start) / 4, 2000);
+        return (
+          <section>
+            <Chain events={events.filter((event) => objects?.has(keyOf(event)) ?? true)} onSelect={selectChange} />
+            {older && <Note>These are the newest ones. Zoom in to see the others.</Note>}
+            {events.length > 0 && (
+              <div className="toolbar">
+                <button
+                  type="button"
+                  className="button"
+                  onClick={() => onZoom({ start: start - margin, end: end + margin })}
+                >
+                  <Icon name="search" size={14} />
+                  Zoom to these changes
+                </button>
+              </div>
+            )}
+          </section>
+        );
+      }}
+    </Loaded>
+  );
+}
+
+function Problem({ incident: { row, span }, selection }: { incident: Incident; selection: Selection }) {
+  const { diagnosis, diagnosedAt } = selection;
+  const cause = diagnosis.data?.cause;
+  return (
+    <>
+      <section>
+        <p className="event-headline">
+          <ObjectLink object={row} params={diagnosedAt ? { at: diagnosedAt } : {}} />
+        </p>
+        <p className="muted">
+          <span className="badge problem">{safe(span.reason ?? 'Problem')}</span>{' '}
+          {span.to ? (
+            <>
+              from <Time time={span.from.time} />, resolved after {formatDuration(msOf(span.to) - msOf(span.from))}
+            </>
+          ) : (
+            <>
+              since <Time time={span.from.time} />
+            </>
+          )}
+        </p>
+        {span.count > 1 && (
+          <Note>This is the first of {count(span.count, 'problem')} close together. Zoom in to see each.</Note>
+        )}
+      </section>
+      <section>
+        {diagnosedAt && <h3>As it was then</h3>}
+        <Loaded query={diagnosis} what="the explanation">
+          {(data) => <ExplanationOf diagnosis={data} />}
+        </Loaded>
+      </section>
+      <section>
+        <div className="row">
+          {cause && (
+            <button type="button" className="button" onClick={() => selectChange(cause.revision)}>
+              Show the change
+            </button>
+          )}
+          <button type="button" className="button" onClick={() => goTo(span.from.revision)}>
+            <Icon name="clock" size={14} />
+            Go to this moment
+          </button>
+        </div>
+      </section>
+    </>
+  );
+}
+
+/** The details of the selected change, group of changes or problem. */
+export function TimelinePane({ selection, onZoom }: { selection: Selection; onZoom(period: Period): void }) {
+  const { change, range, incident, highlight } = selection;
+  if (!highlight) return null;
+  return (
+    <Pane title={incident ? 'Problem' : range ? 'Changes' : 'Change'} onClose={clearSelection}>
+      {incident && <Problem incident={incident} selection={selection} />}
+      {range && <Changes range={range} row={selection.row} onZoom={onZoom} />}
+      {change && (
+        <EventDetail revision={change} trace={selection.trace} onSelect={selectChange}>
+          <Caused incidents={highlight.incidents} partial={selection.partial} />
+        </EventDetail>
+      )}
+    </Pane>
+  );
+}
