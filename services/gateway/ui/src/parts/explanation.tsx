@@ -114,27 +114,37 @@ function WayBack({ way }: { way: Diagnosis['wayBack'] }) {
   );
 }
 
-/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. `headless` omits the summary. */
-export function ExplanationOf({ diagnosis, headless }: { diagnosis: Diagnosis; headless?: boolean }) {
-  const { state, since, remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
+function Subject({ diagnosis: { subject, state, reason, since } }: { diagnosis: Diagnosis }) {
+  return (
+    <div className="explanation-subject">
+      <HealthMark health={state === 'problem' ? state : state === 'gone' ? 'deleted' : 'healthy'} />
+      <h3>
+        <ObjectLink object={subject} withNamespace />
+      </h3>
+      {reason && state === 'problem' && <span className="badge problem">{safe(reason)}</span>}
+      {since && (
+        <span className="faint">
+          since <Time time={since} />
+        </span>
+      )}
+    </div>
+  );
+}
+
+/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. `bare` omits its subject. */
+export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?: boolean }) {
+  const { remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
   // An exit code says little beside the program's own words.
   const reported = lastOutput.length > 0 && message?.startsWith('exit code') ? '' : message;
   const home = diagnosis.subject.namespace;
   return (
     <section className="explanation" aria-label="Explanation">
-      {!headless && (
-        <div className="explanation-summary">
-          <HealthMark health={state === 'problem' ? state : state === 'gone' ? 'deleted' : 'healthy'} />
-          <p>
-            <strong>{asSentence(diagnosis.summary)}</strong> {remaining && asSentence(remaining)}{' '}
-            {since && (
-              <span className="muted">
-                Since <Time time={since} />.
-              </span>
-            )}
-          </p>
-        </div>
-      )}
+      <div>
+        {!bare && <Subject diagnosis={diagnosis} />}
+        <p>
+          {asSentence(diagnosis.summary)} {remaining && <span className="muted">{asSentence(remaining)}</span>}
+        </p>
+      </div>
       <dl>
         {root && (
           <Fact label="Because">
@@ -182,19 +192,14 @@ export function ExplanationOf({ diagnosis, headless }: { diagnosis: Diagnosis; h
   );
 }
 
-/** Reads and shows the diagnosis of an object at the current moment, or at the revision `at`. */
-export function Explanation({ object, at }: { object: Ref; at?: number }) {
-  const query = useQuery<Diagnosis>(
-    '/diagnosis',
-    { ...paramsOf(object), ...(at ? { at } : {}) },
-    {
-      timeless: at !== undefined,
-      concerns: (event) => !at && (!object.namespace || !event.namespace || event.namespace === object.namespace),
-    },
-  );
+/** Reads and shows the diagnosis of an object at the current moment. */
+export function Explanation({ object, bare }: { object: Ref; bare?: boolean }) {
+  const query = useQuery<Diagnosis>('/diagnosis', paramsOf(object), {
+    concerns: (event) => !object.namespace || !event.namespace || event.namespace === object.namespace,
+  });
   return (
     <Loaded query={query} what="the explanation">
-      {(diagnosis) => <ExplanationOf diagnosis={diagnosis} />}
+      {(diagnosis) => <ExplanationOf diagnosis={diagnosis} bare={bare} />}
     </Loaded>
   );
 }

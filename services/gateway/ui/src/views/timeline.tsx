@@ -1,50 +1,37 @@
 import './timeline.css';
 import { useState } from 'react';
+import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { extent, serverNow } from '../core/live';
-import { useClock } from '../core/moment';
-import { useQuery } from '../core/query';
-import { route, setParams, useNamespace, useParam, useRoute } from '../core/router';
+import { useRead } from '../core/query';
+import { setParams, useNamespace, useParam, useRoute } from '../core/router';
+import { zoomed } from '../core/scale';
+import { currentSpan, setSpan, spanParams, useSpan } from '../core/span';
+import type { HistoryEvent } from '../core/types';
 import { Icon, type IconName } from '../parts/icon';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Chart, type Move } from './timeline_chart';
 import { isInvolved } from './timeline_lines';
-import { linesOf, movePeriod, type Period, type Timeline } from './timeline_model';
+import { linesOf, type Timeline } from './timeline_model';
 import { TimelinePane } from './timeline_pane';
 import { type Highlight, useSelected } from './timeline_selection';
 
 const FIRST_ROWS = 100;
 const MAX_ROWS = 1000;
+/** Of workloads and Problems. */
+const GROUPS = ['apps', 'batch', 'kubus.io'];
 const PRESETS = [
   ['5 min', 300_000],
   ['1 h', 3_600_000],
   ['6 h', 21_600_000],
 ] as const;
 
-function wholeHistory(): Period {
-  const start = extent.get().oldestTime;
-  return { start, end: Math.max(serverNow(), start + 1000) };
-}
-
-/** Returns the period of the URL's `start` and `end`. Without `end`, it grows with the history. */
-function periodOf(params: Record<string, string>): Period {
-  const whole = wholeHistory();
-  const start = Math.max(Date.parse(params.start ?? '') || 0, whole.start);
-  const end = Math.min(Date.parse(params.end ?? '') || Infinity, whole.end);
-  return start < end ? { start, end } : whole;
-}
-
-function showPeriod({ start, end }: Period): void {
-  const whole = wholeHistory();
-  const text = (ms: number) => new Date(ms).toISOString();
-  const growing = end >= whole.end - (end - start) / 1000 - 20;
-  setParams({ start: start <= whole.start ? undefined : text(start), end: growing ? undefined : text(end) });
-}
-
-const move: Move = (change) => {
-  const { params } = route.get();
+const move: Move = ({ scale = 1, anchor, shift = 0 }) => {
+  const span = currentSpan();
+  const length = span.end - span.start;
   // Zooming without a pointer keeps the present in view.
-  showPeriod(movePeriod(periodOf(params), wholeHistory(), { anchor: params.end ? 0.5 : 1, ...change }));
+  const [start, end] = zoomed(span, span.start + length * (anchor ?? (span.following ? 1 : 0.5)), scale);
+  setSpan(start + shift * length, end + shift * length);
 };
 
 function Tool({
@@ -73,10 +60,10 @@ function Tool({
 }
 
 function Toolbar() {
-  const { start, end } = useRoute().params;
+  const [range, setRange] = useParam('range');
   const [search, setSearch] = useParam('search');
-  const whole = wholeHistory();
-  const last = (length: number) => showPeriod({ start: serverNow() - length, end: serverNow() });
+  const { start, following } = useSpan();
+  const oldest = extent.get().oldestTime;
   return (
     <div className="toolbar">
       <h1 className="grow timeline-title">Timeline</h1>
@@ -90,20 +77,26 @@ function Toolbar() {
         onChange={(event) => setSearch(event.target.value)}
       />
       <div className="timeline-tools">
-        {PRESETS.filter(([, length]) => length < whole.end - whole.start).map(([label, length]) => (
-          <button key={label} type="button" className="button" title={`The last ${label}`} onClick={() => last(length)}>
+        {PRESETS.filter(([, length]) => length < serverNow() - oldest).map(([label, length]) => (
+          <button
+            key={label}
+            type="button"
+            className="button"
+            title={`The last ${label}`}
+            onClick={() => setRange(length)}
+          >
             {label}
           </button>
         ))}
-        <button type="button" className="button" title="The entire history" onClick={() => showPeriod(wholeHistory())}>
+        <button type="button" className="button" title="The entire history" onClick={() => setRange(undefined)}>
           All
         </button>
       </div>
       <div className="timeline-tools">
-        <Tool icon="left" label="Earlier" disabled={!start} onClick={() => move({ shift: -0.5 })} />
-        <Tool icon="minus" label="Zoom out" disabled={!start && !end} onClick={() => move({ scale: 2 })} />
+        <Tool icon="left" label="Earlier" disabled={start <= oldest} onClick={() => move({ shift: -0.5 })} />
+        <Tool icon="minus" label="Zoom out" disabled={!range} onClick={() => move({ scale: 2 })} />
         <Tool icon="plus" label="Zoom in" onClick={() => move({ scale: 0.5 })} />
-        <Tool icon="right" label="Later" disabled={!end} onClick={() => move({ shift: 0.5 })} />
+        <Tool icon="right" label="Later" disabled={following} onClick={() => move({ shift: 0.5 })} />
       </div>
     </div>
   );
@@ -132,7 +125,7 @@ function Legend() {
 function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?: Highlight; onMore?: () => void }) {
   const { params } = useRoute();
   const { rows, total, hidden, notes = [] } = timeline;
-  useClock();
+  const period = useSpan();
   const open = params.open?.split(',') ?? [];
   const fold = (group: string) =>
     setParams({ open: (open.includes(group) ? open.filter((name) => name !== group) : [...open, group]).join() });
@@ -143,14 +136,7 @@ function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?
   );
   return (
     <>
-      <Chart
-        lines={lines}
-        markers={timeline.markers}
-        period={periodOf(params)}
-        highlight={highlight}
-        onMove={move}
-        onFold={fold}
-      >
+      <Chart lines={lines} markers={timeline.markers} period={period} highlight={highlight} onMove={move} onFold={fold}>
         <div className="timeline-remarks">
           {rows.length === 0 && (
             <Empty icon="clock" title={params.search ? 'No workload matches' : 'No workloads in this time'}>
@@ -188,23 +174,15 @@ export function TimelineView() {
   const { params } = useRoute();
   const namespace = useNamespace();
   const [limit, setLimit] = useState(FIRST_ROWS);
-  const { start, end } = periodOf(params);
-  const whole = wholeHistory();
-  const since = start > whole.start ? params.start : undefined;
-  const until = end < whole.end - 1 && params.end ? params.end : undefined;
-  const query = useQuery<Timeline>(
-    '/timeline',
-    { since, until, namespace, search: params.search?.trim(), limit },
-    {
-      timeless: true,
-      keep: true,
-      concerns: (event) =>
-        !until &&
-        (!namespace || !event.namespace || event.namespace === namespace) &&
-        (event.byPerson ||
-          ['apps', 'batch', 'kubus.io'].includes(event.group) ||
-          (event.resource === 'nodes' && !event.routine)),
-    },
+  const wanted = { namespace, search: params.search?.trim(), limit };
+  const concerns = (event: HistoryEvent) =>
+    currentSpan().following &&
+    (!namespace || !event.namespace || event.namespace === namespace) &&
+    (event.byPerson || GROUPS.includes(event.group) || (event.resource === 'nodes' && !event.routine));
+  const query = useRead(
+    JSON.stringify([wanted, params.range]),
+    (_, signal) => getHistory<Timeline>('/timeline', { ...wanted, ...spanParams() }, signal),
+    { timeless: true, keep: true, concerns },
   );
   const selection = useSelected(query.data);
   const more = limit < MAX_ROWS ? () => setLimit(Math.min(limit * 3, MAX_ROWS)) : undefined;
@@ -217,7 +195,7 @@ export function TimelineView() {
             {(timeline) => <Bands timeline={timeline} highlight={selection.highlight} onMore={more} />}
           </Loaded>
         </div>
-        <TimelinePane selection={selection} onZoom={showPeriod} />
+        <TimelinePane selection={selection} />
       </div>
     </div>
   );

@@ -1,11 +1,12 @@
-import { type KeyboardEvent, type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
+import { type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
 import { formatDay, formatTime } from '../core/format';
 import { fromHandle, goTo, useMoment, useNow } from '../core/moment';
+import { type Span as Period, ticksOf } from '../core/scale';
 import { useStore } from '../core/store';
 import { Icon } from '../parts/icon';
 import { useWidth, VirtualList } from '../parts/virtual_list';
 import { type Drawing, isInvolved, LineOf, Markers, placeOf, type Scale } from './timeline_lines';
-import { keyOf, type Line, type Marker, type Period, ticksOf } from './timeline_model';
+import { keyOf, type Line, type Marker } from './timeline_model';
 import type { Highlight } from './timeline_selection';
 
 export type Move = (change: { scale?: number; anchor?: number; shift?: number }) => void;
@@ -24,17 +25,13 @@ interface ChartProps {
 const LINE_HEIGHT = 30;
 /** Beside the tracks, so that a marker at either end is whole. */
 const MARGIN = 24;
+const TICK_GAP = 96;
 const DRAG_START = 4;
 
 function Axis({ period, scale }: { period: Period; scale: Scale }) {
-  const { ticks, step } = ticksOf(period, scale.width / 96);
-  const label = (tick: number) => {
-    const clock = formatTime(tick);
-    return clock === '00:00:00' ? formatDay(tick) : step < 60_000 ? clock : clock.slice(0, 5);
-  };
   return (
     <>
-      {ticks.map((tick) => (
+      {ticksOf(period, scale.width / TICK_GAP).map(({ time: tick, label }) => (
         <button
           key={tick}
           type="button"
@@ -44,7 +41,7 @@ function Axis({ period, scale }: { period: Period; scale: Scale }) {
           title="Move the slider here"
           onClick={() => goTo(new Date(tick).toISOString())}
         >
-          {label(tick)}
+          {label}
         </button>
       ))}
     </>
@@ -96,7 +93,7 @@ function MomentLines({ scale, labelled }: { scale: Scale; labelled?: boolean }) 
   );
 }
 
-/** Dragging or a horizontal wheel pans; Ctrl with the wheel, or a pinch, zooms; so do + and −. */
+/** Dragging or a horizontal wheel pans; Ctrl with the wheel, or a pinch, zooms. */
 function useGestures(ref: RefObject<HTMLElement>, left: number, width: number, onMove: Move) {
   const drag = useRef<{ x: number; moved: boolean }>();
   useEffect(() => {
@@ -131,11 +128,6 @@ function useGestures(ref: RefObject<HTMLElement>, left: number, width: number, o
       if (!now.moved) event.currentTarget.setPointerCapture(event.pointerId);
       onMove({ shift: (now.x - event.clientX) / width });
       drag.current = { x: event.clientX, moved: true };
-    },
-    onKeyDown(event: KeyboardEvent) {
-      if (event.ctrlKey || event.metaKey || event.altKey) return;
-      if (event.key === '+' || event.key === '=') onMove({ scale: 0.5 });
-      if (event.key === '-') onMove({ scale: 2 });
     },
   };
 }
@@ -177,7 +169,7 @@ export function Chart({ lines, markers, period, highlight, onMove, onFold, child
       </div>
       <div className="timeline-body">
         <div className="timeline-under">
-          {ticksOf(period, width / 96).ticks.map((tick) => (
+          {ticksOf(period, width / TICK_GAP).map(({ time: tick }) => (
             <span key={tick} style={{ left: scale.x(tick) }} />
           ))}
         </div>

@@ -1,16 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HistoryEvent } from '../core/types';
-import {
-  effectsByRow,
-  healthAt,
-  linesOf,
-  type Marker,
-  mergeMarkers,
-  movePeriod,
-  type Row,
-  ticksOf,
-} from './timeline_model';
+import { effectsByRow, healthAt, linesOf, type Marker, mergeMarkers, type Row } from './timeline_model';
 
 const point = (revision: number) => ({ revision, time: new Date(revision * 1000).toISOString() });
 
@@ -56,14 +47,6 @@ test('close markers merge and keep their range', () => {
       [undefined, 40, 1],
     ],
   );
-});
-
-test('a period zooms around its anchor and stays in the history', () => {
-  const whole = { start: 0, end: 100_000 };
-  assert.deepEqual(movePeriod(whole, whole, { scale: 0.5, anchor: 1 }), { start: 50_000, end: 100_000 });
-  assert.deepEqual(movePeriod({ start: 10_000, end: 30_000 }, whole, { shift: -1 }), { start: 0, end: 20_000 });
-  assert.deepEqual(movePeriod({ start: 10_000, end: 30_000 }, whole, { scale: 9 }), whole);
-  assert.deepEqual(ticksOf({ start: 1000, end: 31_000 }, 3).ticks, [10_000, 20_000, 30_000]);
 });
 
 test('a Pod belongs to the workload with the longest matching name', () => {

@@ -1,4 +1,4 @@
-// The answer of /timeline, and the geometry and grouping of its bands.
+// The answer of /timeline, and the grouping of its bands.
 import type { HistoryEvent } from '../core/types';
 
 export interface Point {
@@ -49,21 +49,13 @@ export interface Timeline {
   notes?: string[];
 }
 
-/** Times in ms. */
-export interface Period {
-  start: number;
-  end: number;
-}
-
 export type Line =
   | { type: 'group'; key: string; name: string; rows: Row[] }
   | { type: 'row'; key: string; row: Row }
   | { type: 'fold'; key: string; name: string; rows: Row[]; open: boolean };
 
-const MIN_PERIOD_MS = 4000;
 /** With up to this many rows, nothing is folded. */
 const UNFOLDED_ROWS = 16;
-const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200, 86_400];
 const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 
 export function keyOf({ group, resource, namespace, name }: Omit<Subject, 'kind'>): string {
@@ -139,29 +131,6 @@ export function mergeMarkers(markers: Marker[], x: (ms: number) => number, gap: 
     }
   }
   return merged;
-}
-
-/** Returns round times of the local clock in a period, up to about `most`. */
-export function ticksOf({ start, end }: Period, most: number): { ticks: number[]; step: number } {
-  const wanted = (end - start) / Math.max(most, 1) / 1000;
-  const step = 1000 * (TICK_SECONDS.find((seconds) => seconds >= wanted) ?? Math.ceil(wanted / 86_400) * 86_400);
-  const zone = new Date(start).getTimezoneOffset() * 60_000;
-  const first = Math.ceil((start - zone) / step) * step + zone;
-  return {
-    ticks: Array.from({ length: Math.max(Math.floor((end - first) / step) + 1, 0) }, (_, i) => first + i * step),
-    step,
-  };
-}
-
-/** Scales a period around the point at the fraction `anchor`, shifts it by `shift` lengths, and keeps it in `whole`. */
-export function movePeriod(period: Period, whole: Period, { scale = 1, anchor = 0.5, shift = 0 }): Period {
-  const was = period.end - period.start;
-  const length = Math.min(Math.max(was * scale, MIN_PERIOD_MS), whole.end - whole.start);
-  const start = Math.max(
-    Math.min(period.start + (was - length) * anchor + was * shift, whole.end - length),
-    whole.start,
-  );
-  return { start, end: start + length };
 }
 
 /** Returns the key of the row that an event is about. Controllers name what they create after its owner. */

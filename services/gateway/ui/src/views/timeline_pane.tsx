@@ -2,6 +2,7 @@ import { count, formatDuration, safe } from '../core/format';
 import { goTo } from '../core/moment';
 import { useRead } from '../core/query';
 import { useNamespace } from '../core/router';
+import { setSpan } from '../core/span';
 import { ExplanationOf } from '../parts/explanation';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
@@ -10,7 +11,7 @@ import { Loaded, Note } from '../parts/states';
 import { Time } from '../parts/text';
 import { Chain, EventDetail, Pane } from './event_detail';
 import { readPage } from './event_pages';
-import { keyOf, msOf, type Period, type Row, spanKey } from './timeline_model';
+import { keyOf, msOf, type Row, spanKey } from './timeline_model';
 import { clearSelection, type Incident, type Selection, selectChange, selectIncident } from './timeline_selection';
 
 const MAX_LISTED = 100;
@@ -42,7 +43,7 @@ function Caused({ incidents, partial }: { incidents: Incident[]; partial: boolea
   );
 }
 
-function Changes({ range, row, onZoom }: { range: [number, number]; row?: Row; onZoom(period: Period): void }) {
+function Changes({ range, row }: { range: [number, number]; row?: Row }) {
   const picked = useNamespace();
   const params = {
     namespace: row?.namespace || picked,
@@ -70,11 +71,7 @@ function Changes({ range, row, onZoom }: { range: [number, number]; row?: Row; o
             {older && <Note>These are the newest ones. Zoom in to see the others.</Note>}
             {events.length > 0 && (
               <div className="toolbar">
-                <button
-                  type="button"
-                  className="button"
-                  onClick={() => onZoom({ start: start - margin, end: end + margin })}
-                >
+                <button type="button" className="button" onClick={() => setSpan(start - margin, end + margin)}>
                   <Icon name="search" size={14} />
                   Zoom to these changes
                 </button>
@@ -115,7 +112,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
       <section>
         {diagnosedAt && <h3>As it was then</h3>}
         <Loaded query={diagnosis} what="the explanation">
-          {(data) => <ExplanationOf diagnosis={data} />}
+          {(data) => <ExplanationOf diagnosis={data} bare />}
         </Loaded>
       </section>
       <section>
@@ -136,13 +133,13 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
 }
 
 /** The details of the selected change, group of changes or problem. */
-export function TimelinePane({ selection, onZoom }: { selection: Selection; onZoom(period: Period): void }) {
+export function TimelinePane({ selection }: { selection: Selection }) {
   const { change, range, incident, highlight } = selection;
   if (!highlight) return null;
   return (
     <Pane title={incident ? 'Problem' : range ? 'Changes' : 'Change'} onClose={clearSelection}>
       {incident && <Problem incident={incident} selection={selection} />}
-      {range && <Changes range={range} row={selection.row} onZoom={onZoom} />}
+      {range && <Changes range={range} row={selection.row} />}
       {change && (
         <EventDetail revision={change} trace={selection.trace} onSelect={selectChange}>
           <Caused incidents={highlight.incidents} partial={selection.partial} />

@@ -5,6 +5,7 @@ import { paramsOf, refOf } from '../core/kinds';
 import { useMoment } from '../core/moment';
 import { type Query, useQuery, useRead } from '../core/query';
 import { setParams, useRoute } from '../core/router';
+import { currentSpan } from '../core/span';
 import type { Diagnosis } from '../core/types';
 import { type Trace, useTrace } from './event_detail';
 import { effectsByRow, keyOf, type Marker, type Row, type Span, spanKey, type Timeline } from './timeline_model';
@@ -95,7 +96,7 @@ export interface Selection {
 }
 
 export function useSelected(timeline: Timeline | undefined): Selection {
-  const { marker = '', problem = '', row: rowKey, end } = useRoute().params;
+  const { marker = '', problem = '', row: rowKey } = useRoute().params;
   const { live } = useMoment();
   const rows = timeline?.rows;
   const [first, last] = marker.split('-').map(Number);
@@ -110,7 +111,7 @@ export function useSelected(timeline: Timeline | undefined): Selection {
     own.find(
       ({ span }) => span.from.revision <= (timeline?.since.revision ?? 0) + 1 && Number(start) < span.from.revision,
     );
-  const open = live && incident && !incident.span.to && !end && incident.row.health === 'problem';
+  const open = live && incident && !incident.span.to && currentSpan().following && incident.row.health === 'problem';
   const diagnosedAt = open ? undefined : Number(start);
   const diagnosis = useQuery<Diagnosis>(
     incident ? '/diagnosis' : null,
