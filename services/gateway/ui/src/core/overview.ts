@@ -1,5 +1,7 @@
 // The answer of /history/v1/overview.
 
+import type { Marker } from './markers';
+
 export interface Subject {
   kind: string;
   group: string;
@@ -39,6 +41,8 @@ export interface Overview {
   revision: number;
   problems: Problem[];
   counts: { problems: number; workloads: Counts; nodes: Counts; pods: { ready: number; desired: number } };
+  /** The latest changes by people, newest first. */
+  changes: Marker[];
   groups: Group[];
   nodes: { items: Member[]; folded: number };
   hidden: string[];

@@ -37,7 +37,8 @@ function Login({ expired }: { expired?: boolean }) {
     if (error) setFailure(error.code === 401 ? 'This token is wrong or has expired.' : error.message);
   };
   return (
-    <Gate title={name ? `Log in to ${safe(name)}` : 'Log in'}>
+    <Gate title="Log in to Kubus">
+      {name && <p className="gate-cluster muted">Cluster {safe(name)}</p>}
       <form className="stack" onSubmit={submit}>
         <label className="gate-field">
           Token

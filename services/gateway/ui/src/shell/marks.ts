@@ -1,21 +1,11 @@
 import { getHistory } from '../core/api';
-import { safe } from '../core/format';
+import { count, safe } from '../core/format';
+import { describe, type Marker, type TimedRevision } from '../core/markers';
 import { useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import { fractionOf, type Span } from '../core/scale';
 import { spanParams } from '../core/span';
-
-interface TimedRevision {
-  revision: number;
-  time: string;
-}
-
-export interface Marker extends TimedRevision {
-  author: string;
-  type: 'added' | 'modified' | 'deleted';
-  object: { kind: string; name: string };
-  count: number;
-}
+import type { HistoryEvent } from '../core/types';
 
 export interface Trouble {
   from: TimedRevision;
@@ -29,8 +19,11 @@ export interface Marks {
 }
 
 const NONE: Marks = { markers: [], trouble: [] };
-const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 const SNAP_PIXELS = 5;
+
+function concerns(event: HistoryEvent): boolean {
+  return event.byPerson || (event.group === 'kubus.io' && event.resource.endsWith('problems'));
+}
 
 export function useMarks(): Marks {
   const namespace = useNamespace();
@@ -38,7 +31,7 @@ export function useMarks(): Marks {
   const query = useRead(
     `${namespace}/${range}`,
     (_, signal) => getHistory<Marks>('/timeline', { rows: false, namespace, ...spanParams() }, signal),
-    { timeless: true, keep: true, background: true, pauseMs: 1000, concerns: (event) => event.resource !== 'events' },
+    { timeless: true, keep: true, background: true, pauseMs: 300, concerns },
   );
   return query.data ?? NONE;
 }
@@ -48,9 +41,8 @@ export function markAt(marks: Marks, span: Span, width: number, x: number) {
   const pixelOf = (point: TimedRevision) => fractionOf(span, Date.parse(point.time)) * width;
   const candidates = [
     ...marks.markers.map((marker) => {
-      const more = marker.count > 1 ? `, after ${marker.count - 1} more` : '';
-      const { author, type, object } = marker;
-      return { point: marker, text: safe(`${author} ${VERBS[type]} ${object.kind} ${object.name}${more}`) };
+      const more = marker.count > 1 ? `, after ${count(marker.count - 1, 'other change')}` : '';
+      return { point: marker, text: safe(describe(marker) + more) };
     }),
     ...marks.trouble.map(({ from }) => ({ point: from, text: 'A problem began' })),
   ];

@@ -113,7 +113,7 @@ function Zoom() {
               {formatDuration(value)}
             </option>
           ))}
-        <option value={0}>All</option>
+        <option value={0}>All time</option>
       </select>
       <IconButton icon="plus" label="Narrow the range" keys="+" run={() => zoom(1 / 3)} />
     </div>

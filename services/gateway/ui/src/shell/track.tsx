@@ -83,9 +83,7 @@ function Thumb({ handle, time, span }: { handle: HandleName; time: number | unde
   const outside = fraction < 0 || (!span.following && (fraction > 1 || time === undefined));
   return (
     <div
-      className={`track-thumb ${handle}${outside ? ' outside' : ''}`}
-      style={{ left: percent(fraction) }}
-      data-handle={handle}
+      className={`track-slider ${handle}`}
       role="slider"
       tabIndex={0}
       aria-label={handle === 'at' ? 'Time' : 'Compare from'}
@@ -94,7 +92,13 @@ function Thumb({ handle, time, span }: { handle: HandleName; time: number | unde
       aria-valuenow={revision ?? newest}
       aria-valuetext={time === undefined ? end : `${formatTime(time, serverNow())}, revision ${revision ?? newest}`}
       onKeyDown={(event) => onHandleKey(event, handle, time ?? serverNow())}
-    />
+    >
+      <div
+        className={outside ? 'track-thumb outside' : 'track-thumb'}
+        style={{ left: percent(fraction) }}
+        data-handle={handle}
+      />
+    </div>
   );
 }
 
@@ -135,7 +139,7 @@ function usePointer(span: Span, marks: Marks, width: number) {
     const [handle, x] = [held ?? 'at', xOf(event)];
     drag.current = { handle, x, moved: false };
     event.currentTarget.setPointerCapture(event.pointerId);
-    event.currentTarget.querySelector<HTMLElement>(`[data-handle=${handle}]`)?.focus();
+    event.currentTarget.querySelector<HTMLElement>(`.track-slider.${handle}`)?.focus();
     event.preventDefault();
     setHover(undefined);
     grab(handle);

@@ -2,14 +2,15 @@
 
 import { getEvents, getHistory, toApiError } from '../core/api';
 import { markBusy } from '../core/busy';
-import { extent, serverNow } from '../core/live';
+import { extent, readExtent, serverNow } from '../core/live';
+import { changeBeside, readEvent, type TimedRevision } from '../core/markers';
 import { atHandle, currentAt, goTo, revisionOf } from '../core/moment';
 import { hrefOf, navigate, pushEntry, route, setParams } from '../core/router';
-import { zoomed } from '../core/scale';
 import { Serial } from '../core/serial';
+import { session } from '../core/session';
 import { currentSpan, setSpan } from '../core/span';
 import { Store } from '../core/store';
-import type { HistoryEvent, Range } from '../core/types';
+import type { Range } from '../core/types';
 
 export type HandleName = 'at' | 'from';
 
@@ -49,6 +50,8 @@ const seeker: Serial = new Serial(
     } catch (error) {
       release();
       say(toApiError(error).message);
+      // Compaction has moved the start of the history.
+      if (toApiError(error).code === 410) await readExtent(session.get().mode === 'file').catch(() => {});
     }
   },
   (pending) => markBusy(seeker, pending),
@@ -122,20 +125,18 @@ export function zoom(factor: number): void {
   const span = currentSpan();
   const time = timeOfSlider();
   const middle = time < span.start || (time > span.end && !span.following) ? (span.start + span.end) / 2 : time;
-  const [start, end] = zoomed(span, middle, factor);
-  setSpan(middle - (end - start) / 2, middle + (end - start) / 2);
+  const half = ((span.end - span.start) * factor) / 2;
+  setSpan(middle - half, middle + half);
 }
 
-/** Reads the neighbour of a revision from the events, because revisions jump at a restore. */
-async function neighbour(from: number | undefined, by: 1 | -1, people: boolean): Promise<HistoryEvent | undefined> {
+/** Asks the server for the neighbour of a revision, because revisions jump at a restore. */
+async function neighbour(from: number | undefined, by: 1 | -1, people: boolean): Promise<TimedRevision | undefined> {
   const { oldest, newest } = extent.get();
-  const filter = people ? { people, namespace: route.get().params.ns } : {};
-  if (by > 0) {
-    if (from === undefined || from >= newest) return undefined;
-    return (await getEvents({ ...filter, since: from, until: newest, limit: 1 }))[0];
-  }
-  const until = from === undefined ? newest - (people ? 0 : 1) : Math.min(from - 1, newest);
-  return until > oldest ? (await getEvents({ ...filter, until, last: 1 }))[0] : undefined;
+  if (by > 0 ? from === undefined || from >= newest : (from ?? newest) <= oldest + 1) return undefined;
+  if (people) return changeBeside(from, by, route.get().params.ns);
+  const range =
+    by > 0 ? { since: from, until: newest, limit: 1 } : { until: Math.min(from ?? newest, newest + 1) - 1, last: 1 };
+  return (await getEvents({ ...range, changes: false }))[0];
 }
 
 const MAX_WAITING_STEPS = 4;
@@ -146,7 +147,9 @@ async function takeStep({ handle, by, people }: (typeof steps)[number]): Promise
   if (event) {
     place(handle, event.revision);
     reveal(Date.parse(event.time));
-    say(event.sentence ?? '');
+    void readEvent(event.revision).then(
+      (read) => route.get().params[handle] === String(event.revision) && say(read?.sentence ?? ''),
+    );
   } else if (by < 0) say(people ? 'No earlier change by a person' : 'The history starts here');
   else if (handle === 'at') goLive();
 }
@@ -205,7 +208,7 @@ export async function toggleCompare(): Promise<void> {
     return;
   }
   const at = currentAt();
-  const change = await neighbour(at === undefined ? at : at + 1, -1, true).catch(() => undefined);
+  const change = await changeBeside(at && at + 1, -1, params.ns).catch(() => undefined);
   const from = Math.max(change ? change.revision - 1 : 0, extent.get().oldest, 1);
   navigate(hrefOf(['diff'], { from }));
 }

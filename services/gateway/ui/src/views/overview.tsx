@@ -1,7 +1,8 @@
 import './overview.css';
-import { getEvents, getHistory } from '../core/api';
+import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { refOf } from '../core/kinds';
+import { describe, knownEvent, latestChanges, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem } from '../core/overview';
 import { type Query, useRead } from '../core/query';
@@ -11,6 +12,7 @@ import { Explanation } from '../parts/explanation';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { Link, ObjectLink } from '../parts/link';
+import { Sentence } from '../parts/sentence';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Age } from '../parts/text';
 import { UndoButton } from '../parts/undo';
@@ -19,8 +21,7 @@ import { Nodes, useNames, Workloads } from './overview_health';
 /** Each explanation is a request at each move of the slider. Further problems open on a click. */
 const EXPLAINED = 3;
 const LISTED_PROBLEMS = 8;
-const RECENT_CHANGES = 8;
-const MAX_UNFOLDED = 1000;
+const MAX_UNFOLDED = 2000;
 
 /** Reads the overview, with the entire lists of the groups that the user has opened. */
 function useOverview(namespace: string): Query<Overview> {
@@ -29,6 +30,7 @@ function useOverview(namespace: string): Query<Overview> {
   const read = async (at: number | undefined, signal: AbortSignal) => {
     const get = (params: object) => getHistory<Overview>('/overview', { at, namespace, ...params }, signal);
     const overview = await get({});
+    overview.changes ??= await latestChanges(8, { namespace, until: overview.revision }, signal);
     const rest = { at: overview.revision, limit: MAX_UNFOLDED };
     const groups = overview.groups.map(async (group) => {
       if (group.folded === 0 || !opened.includes(group.namespace)) return group;
@@ -118,42 +120,55 @@ function Problems({ overview }: { overview: Overview }) {
   );
 }
 
-function RecentChanges({ query, namespace }: { query: Query<HistoryEvent[]>; namespace: string }) {
-  const list = (events: HistoryEvent[]) =>
-    events.length === 0 ? (
-      <Empty icon="person" title="No changes by people">
-        When someone changes an object, it appears here with a way to undo it.
-      </Empty>
-    ) : (
-      <ol>
-        {events.map((event) => (
-          <li key={event.revision} className="overview-change">
-            <span className="overview-avatar" aria-hidden="true">
-              {safe([...event.author][0] ?? '')}
-            </span>
-            <div className="grow">
-              <p className="overview-sentence">{safe(event.sentence ?? '')}</p>
-              <p className="faint">
-                <Link to={[]} params={{ at: event.revision }} title="Move the slider to this change">
-                  <Age time={event.time} ago />
-                </Link>
-                {!namespace && event.namespace && ` · ${safe(event.namespace)}`}
-              </p>
-            </div>
-            <UndoButton revision={event.revision} />
-          </li>
-        ))}
-      </ol>
-    );
+function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: boolean }) {
+  const { revision, author, object, time } = change;
+  const event = knownEvent(revision);
+  return (
+    <li className="overview-change">
+      <span className="overview-avatar" aria-hidden="true">
+        {safe([...author][0] ?? '')}
+      </span>
+      <div className="grow">
+        <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
+          {event ? <Sentence event={event} /> : safe(describe(change))}
+        </Link>
+        <p className="faint">
+          <Link to={[]} params={{ at: revision }} title="Move the slider to this change">
+            <Age time={time} ago />
+          </Link>
+          {withNamespace && object.namespace && ` · ${safe(object.namespace)}`}
+        </p>
+      </div>
+      <UndoButton revision={revision} />
+    </li>
+  );
+}
+
+function RecentChanges({ changes, namespace }: { changes: Marker[]; namespace: string }) {
+  const revisions = changes.map((change) => change.revision);
+  useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
+    timeless: true,
+    keep: true,
+    concerns: () => false,
+  });
   return (
     <section className="card" aria-label="Recent changes">
       <header>
         <h2 className="grow">Recent changes</h2>
-        <Link to={['timeline']} className="muted">
-          Timeline <Icon name="right" size={14} />
+        <Link to={['events']} params={{ people: 1 }} className="muted">
+          All <Icon name="right" size={14} />
         </Link>
       </header>
-      <Loaded query={query}>{list}</Loaded>
+      {changes.length === 0 && (
+        <Empty icon="person" title="No changes by people">
+          Each change that someone makes appears here, with a way to undo it.
+        </Empty>
+      )}
+      <ol>
+        {changes.map((change) => (
+          <ChangeRow key={change.revision} change={change} withNamespace={!namespace} />
+        ))}
+      </ol>
     </section>
   );
 }
@@ -161,12 +176,6 @@ function RecentChanges({ query, namespace }: { query: Query<HistoryEvent[]>; nam
 export function OverviewView() {
   const namespace = useNamespace();
   const overview = useOverview(namespace);
-  const changes = useRead(
-    namespace,
-    async (until, signal) =>
-      (await getEvents({ people: true, namespace, until, last: RECENT_CHANGES }, signal)).reverse(),
-    { concerns: (event) => event.byPerson },
-  );
   return (
     <div className="page overview">
       <Loaded query={overview}>
@@ -187,7 +196,7 @@ export function OverviewView() {
                   ))}
                 </div>
                 <div className="overview-column">
-                  <RecentChanges query={changes} namespace={namespace} />
+                  <RecentChanges changes={data.changes} namespace={namespace} />
                   <Nodes overview={data} />
                 </div>
               </div>

@@ -1,0 +1,69 @@
+// People's changes, from the markers of /timeline. Unlike /events, that route doesn't scan the history for them.
+
+import { getEvents, getHistory, type Params } from './api';
+import type { Subject } from './overview';
+import type { HistoryEvent } from './types';
+
+export interface TimedRevision {
+  revision: number;
+  time: string;
+}
+
+/** A change by a person. With `first`, it is the last of `count` changes that were merged. */
+export interface Marker extends TimedRevision {
+  author: string;
+  type: 'added' | 'modified' | 'deleted';
+  object: Subject;
+  count: number;
+  first?: TimedRevision;
+}
+
+const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
+const MAX_KNOWN_EVENTS = 500;
+const knownEvents = new Map<number, HistoryEvent>();
+
+export function describe({ author, type, object }: Marker): string {
+  return `${author} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;
+}
+
+/** Returns the change before or after a revision. Without a revision, the change before is the latest. */
+export async function changeBeside(revision: number | undefined, by: 1 | -1, namespace?: string) {
+  const range = by > 0 ? { since: revision } : { until: revision && revision - 1 };
+  const { markers } = await getHistory<{ markers: Marker[] }>('/timeline', {
+    ...range,
+    namespace,
+    rows: false,
+    buckets: 1,
+  });
+  const found: TimedRevision | undefined = by > 0 ? (markers[0]?.first ?? markers[0]) : markers.at(-1);
+  return found;
+}
+
+/** Returns up to `max` changes of a range, newest first. It narrows the range until they are no longer merged. */
+export async function latestChanges(max: number, range: Params, signal: AbortSignal): Promise<Marker[]> {
+  const { markers } = await getHistory<{ markers: Marker[] }>('/timeline', { ...range, rows: false }, signal);
+  const found: Marker[] = [];
+  for (const marker of markers.reverse()) {
+    if (found.length < max) found.push(marker);
+    if (found.length >= max) break;
+    if (!marker.first) continue;
+    const merged = { ...range, since: marker.first.revision - 1, until: marker.revision - 1 };
+    found.push(...(await latestChanges(max - found.length, merged, signal)));
+  }
+  return found;
+}
+
+/** Returns the event of a revision if readEvent has read it recently. */
+export function knownEvent(revision: number): HistoryEvent | undefined {
+  return knownEvents.get(revision);
+}
+
+/** Returns the event of a revision, or undefined if it can't be read. */
+export async function readEvent(revision: number): Promise<HistoryEvent | undefined> {
+  const known = knownEvents.get(revision);
+  const event = known ?? (await getEvents({ since: revision - 1, until: revision }).catch(() => []))[0];
+  knownEvents.delete(revision);
+  if (event) knownEvents.set(revision, { ...event, changed: [], changes: undefined });
+  if (knownEvents.size > MAX_KNOWN_EVENTS) knownEvents.delete(knownEvents.keys().next().value);
+  return event;
+}
