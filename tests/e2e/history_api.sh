@@ -44,7 +44,7 @@ kubus rollout status deployment/web -n shop --timeout 60 >/dev/null
 map='kind=cm&namespace=shop&name=config'
 began=$(ann "" .newest)
 equal 401 request /history/v1/events -o /dev/null -w '%{http_code}'
-equal 9 ann /openapi.json '.paths | length'
+equal 10 ann /openapi.json '.paths | length'
 expect "in the future" ann "/events?since=999999" .message
 
 say "events, live and resumed"
@@ -72,6 +72,13 @@ equal "config db" ann "/diff?from=$began&namespace=shop" '[.items[].name] | sort
 next=$(admin "/state?kind=cm&at=$began&limit=1" '.continue | @uri')
 equal "$began" admin "/state?kind=cm&limit=1&continue=$next" .revision
 expect 'at 999999' admin "/state?kind=cm&at=999999" .message
+equal '["Age","0s"]' ann "/table?kind=cm&namespace=shop&search=CONF&at=$(ann "/versions?$map" '.items[-1].revision')" \
+  '[.columns[-1].name, (.rows[].cells[-1] | sub("^1s$"; "0s"))]'
+for at in "" "$began"; do
+  equal "$(admin "/state?kind=cm&at=$at" '[(.items | length), .items[1, 2].metadata.name]')" \
+    admin "/table?kind=cm&at=$at&offset=1&limit=2" '[.total, .rows[].name]'
+done
+equal '[null,1]' admin "/table?kind=cm&at=$began&limit=1&count=false&labelSelector=!none" '[.total, (.rows | length)]'
 
 say "no values of Secrets, and nothing of other namespaces"
 db='kind=secrets&namespace=shop&name=db'
@@ -84,7 +91,7 @@ refuse "" grep -E "horse|zebra|$(printf horse | base64)|$(printf zebra | base64)
 equal zebra ann "/state?$db&withSecrets=true" '.items[0].data.password | @base64d'
 payroll='kind=cm&namespace=default&name=payroll'
 for path in "events?namespace=default" "events?kind=cm,nodes&namespace=shop" "versions?$payroll" "blame?$payroll" "state?$payroll" \
-  "diff?from=1&namespace=default" "causes?$payroll" "diagnosis?$payroll" diagnosis; do
+  "diff?from=1&namespace=default" "causes?$payroll" "diagnosis?$payroll" diagnosis "table?kind=cm"; do
   equal 403 ann "/$path" .code
 done
 hidden=$(admin "/versions?$payroll" '.items[0].revision')

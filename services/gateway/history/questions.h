@@ -19,6 +19,7 @@ Answer answer_range(const Question& question);
 Answer answer_versions(const Question& question);
 Answer answer_blame(const Question& question);
 Answer answer_state(const Question& question);
+Answer answer_table(const Question& question);
 Answer answer_diff(const Question& question);
 Answer answer_causes(const Question& question);
 Answer answer_diagnosis(const Question& question);

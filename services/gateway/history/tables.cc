@@ -1,0 +1,132 @@
+// The answer of /table: a part of what `kubus get --at` prints.
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/table/table.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/inquiry/object_reads.h"
+#include "services/gateway/history/questions.h"
+
+namespace kubus::gateway::history {
+namespace {
+
+namespace json = boost::json;
+
+// Keeps the rows from `offset` on of the objects that match `search`, and counts all matches.
+class TableWindow {
+ public:
+  TableWindow(const Arguments& a, int64_t now_seconds)
+      : builder_(now_seconds), offset_(a.number("offset")), limit_(a.number("limit", kRows)) {
+    for (const std::string& word : split(to_lower(a.text("search")), ' ')) {
+      if (!word.empty()) words_.push_back(word);
+    }
+  }
+
+  // Returns the number of objects that the next page should have.
+  uint32_t page_size() const {
+    bool needs_all = searches() || seen_ >= offset_ + limit_;
+    return static_cast<uint32_t>(needs_all ? kPage : std::min(kPage, offset_ + limit_ - seen_));
+  }
+  bool searches() const { return !words_.empty(); }
+  bool is_full() const { return rows_.size() >= limit_; }
+  // Returns whether the next object only needs to be counted.
+  bool skips() const { return !searches() && (seen_ < offset_ || is_full()); }
+  void count(uint64_t objects) { seen_ += objects; }
+  void stop_counting() { counted_all_ = false; }
+
+  void add(const Object& object) {
+    json::array cells = builder_.cells(object);
+    if (!matches(object, cells) || seen_++ < offset_ || is_full()) return;
+    json::object row{{"namespace", object.ns()}, {"name", object.name()}};
+    if (auto created = object.meta().creation_timestamp())
+      row["created"] = codec::format_time(*created);
+    row["cells"] = std::move(cells);
+    rows_.push_back(std::move(row));
+  }
+
+  void move_to(json::object* out) {
+    if (counted_all_) (*out)["total"] = seen_;
+    (*out)["rows"] = std::move(rows_);
+  }
+
+ private:
+  static constexpr uint64_t kRows = 100, kPage = 5000;
+
+  bool matches(const Object& object, const json::array& cells) const {
+    if (!searches()) return true;
+    std::string text(object.ns());
+    text.append("/").append(object.name());
+    for (const json::value& cell : cells) {
+      if (cell.is_string()) text.append(" ").append(std::string_view(cell.get_string()));
+    }
+    text = to_lower(text);
+    return std::all_of(words_.begin(), words_.end(),
+                       [&](const std::string& word) { return text.find(word) != text.npos; });
+  }
+
+  table::RowBuilder builder_;
+  uint64_t offset_, limit_, seen_ = 0;
+  bool counted_all_ = true;
+  std::vector<std::string> words_;
+  json::array rows_;
+};
+
+// Returns the revision that was read. Stops early if the store reports how many objects remain.
+Result<uint64_t> fill_window(const Question& q, Revision at, TableWindow* window) {
+  const schema::KindInfo& kind = *q.arguments.kinds().front();
+  wire::RequestT request =
+      kit::request_for(wire::Verb::List, {&kind, q.arguments.namespace_of(kind), ""});
+  wire::OperationT& op = *request.operations[0];
+  op.label_selector = q.arguments.text("labelSelector");
+  op.field_selector = q.arguments.text("fieldSelector");
+  op.revision = at.value();
+  if (at) op.match = wire::ListMatch::Exact;
+  while (true) {
+    op.limit = window->page_size();
+    auto answer = q.source.call(request);
+    if (!answer) return answer.error();
+    const wire::Outcome& outcome = answer->outcome();
+    for (uint32_t i = 0; outcome.items() != nullptr && i < outcome.items()->size(); ++i) {
+      if (window->skips()) {
+        window->count(1);
+        continue;
+      }
+      auto object = inquiry::object_in(*answer, kind, outcome.items()->Get(i)->bytes());
+      if (!object) return object.error();
+      window->add(*object);
+    }
+    bool counted = window->is_full() && !window->searches() && outcome.remaining().has_value();
+    if (counted) window->count(*outcome.remaining());
+    op.continue_token = text_of(outcome.continue_token());
+    bool ends = counted || op.continue_token.empty();
+    bool stops = !ends && window->is_full() && !q.arguments.flag("count", true);
+    if (stops) window->stop_counting();
+    if (ends || stops) return at ? at.value() : outcome.revision();
+    // The token has the revision.
+    op.revision = 0;
+    op.match = wire::ListMatch::Unset;
+  }
+}
+
+}  // namespace
+
+Answer answer_table(const Question& q) {
+  constexpr int64_t kNanosPerSecond = 1'000'000'000;
+  auto at = inquiry::resolve_point(q.source, q.arguments.point("at"), {}, q.notes);
+  if (!at) return at.error();
+  TableWindow window(q.arguments, at->time_ns / kNanosPerSecond);
+  auto revision = fill_window(q, at->revision, &window);
+  if (!revision) return revision.error();
+  json::array columns;
+  for (const schema::Column& c : q.arguments.kinds().front()->columns)
+    columns.push_back(json::object{{"name", c.name}, {"type", c.type}, {"priority", c.priority}});
+  json::object out{{"revision", *revision}};
+  out["columns"] = std::move(columns);
+  window.move_to(&out);
+  return out;
+}
+
+}  // namespace kubus::gateway::history
