@@ -99,10 +99,15 @@ async function readRoot(path: string): Promise<Kind[]> {
   );
 }
 
+/** Reads every served version of every kind, the preferred one first. */
+export async function readVersions(): Promise<Kind[]> {
+  return (await Promise.all([readRoot('/api'), readRoot('/apis')])).flat();
+}
+
 /** Reads the served kinds, each in its preferred version. */
 export async function discover(): Promise<void> {
   const found = new Map<string, Kind>();
-  for (const kind of (await Promise.all([readRoot('/api'), readRoot('/apis')])).flat()) {
+  for (const kind of await readVersions()) {
     if (!found.has(kind.resource)) found.set(kind.resource, kind);
   }
   kinds.set([...found.values()]);

@@ -1,5 +1,30 @@
+import { safe } from '../core/format';
+import { useKinds } from '../core/kinds';
 import { Empty } from '../parts/states';
+import { KindList } from './objects/kinds';
+import { KindTable } from './objects/table';
+import './objects.css';
 
-export function ObjectsView(_: { resource?: string }) {
-  return <Empty title="Objects" />;
+export function ObjectsView({ resource }: { resource?: string }) {
+  const kind = useKinds().find((served) => served.resource === resource);
+  if (!resource) {
+    return (
+      <div className="page">
+        <h1>Objects</h1>
+        <KindList />
+      </div>
+    );
+  }
+  return (
+    <div className="page fill objects">
+      <KindList selected={resource} />
+      {kind ? (
+        <KindTable key={resource} kind={kind} />
+      ) : (
+        <div className="grow">
+          <Empty icon="search" title={`This cluster has no kind ${safe(resource)}`} />
+        </div>
+      )}
+    </div>
+  );
 }

@@ -1,0 +1,98 @@
+import { useState } from 'react';
+import { count, safe } from '../../core/format';
+import { useMoment } from '../../core/moment';
+import { useRead } from '../../core/query';
+import { setParams } from '../../core/router';
+import type { HistoryEvent, Ref } from '../../core/types';
+import { Icon } from '../../parts/icon';
+import { Loaded, Note } from '../../parts/states';
+import { Time } from '../../parts/text';
+import { deedOf, foldRoutine } from './history';
+import { isAbout, keyOf, readVersions } from './reads';
+
+const PAGE = 100;
+
+export function Deed({ version }: { version: HistoryEvent }) {
+  const author = safe(version.author);
+  return (
+    <>
+      {version.byPerson ? <strong>{author}</strong> : author} {safe(deedOf(version))}
+    </>
+  );
+}
+
+function Version({ version, selected }: { version: HistoryEvent; selected?: number }) {
+  return (
+    <button
+      type="button"
+      className={version.byPerson ? 'object-version person' : 'object-version'}
+      aria-current={version.revision === selected}
+      onClick={() => setParams({ change: version.revision, tab: 'change' }, { push: true })}
+    >
+      <Time time={version.time} />
+      <span>
+        <Deed version={version} />
+      </span>
+    </button>
+  );
+}
+
+function Group({ versions, selected }: { versions: HistoryEvent[]; selected?: number }) {
+  const [opened, setOpened] = useState<boolean>();
+  const folds = versions.length > 1;
+  const open = !folds || (opened ?? versions.some(({ revision }) => revision === selected));
+  return (
+    <li>
+      {folds && (
+        <button type="button" className="object-fold" aria-expanded={open} onClick={() => setOpened(!open)}>
+          <Icon name={open ? 'down' : 'right'} size={12} />
+          {count(versions.length, 'routine update')}
+        </button>
+      )}
+      {open && versions.map((version) => <Version key={version.revision} version={version} selected={selected} />)}
+    </li>
+  );
+}
+
+/** The changes of an object up to the moment, newest first. */
+export function Versions({ object, selected }: { object: Ref; selected?: number }) {
+  const [wanted, setWanted] = useState(PAGE);
+  const { live } = useMoment();
+  const options = { concerns: isAbout(object), leases: true, keep: true };
+  const query = useRead(
+    `${keyOf(object)} ${wanted}`,
+    (at, signal) => readVersions(object, at, wanted, signal),
+    options,
+  );
+  return (
+    <section className="card object-versions" aria-label="Versions">
+      <header>
+        <h2>Versions</h2>
+        {!live && <span className="faint">up to this moment</span>}
+      </header>
+      <Loaded query={query} what="versions">
+        {({ items, more }) => (
+          <ol>
+            {foldRoutine(items).map((versions) => (
+              <Group key={versions[versions.length - 1]?.revision} versions={versions} selected={selected} />
+            ))}
+            <li className="object-versions-end">
+              {more ? (
+                <button type="button" className="link" onClick={() => setWanted(wanted * 3)}>
+                  Show older versions
+                </button>
+              ) : items.length === 0 ? (
+                <Note>The history has no change of it{live ? '' : ' up to this moment'}.</Note>
+              ) : (
+                items[items.length - 1]?.type !== 'added' && <Note>Older versions are no longer in the history.</Note>
+              )}
+              {new Set(items.map(({ uid }) => uid)).size > 1 && (
+                <Note>It was deleted and created again. Versions before a deletion belong to an earlier object.</Note>
+              )}
+            </li>
+          </ol>
+        )}
+      </Loaded>
+    </section>
+  );
+}

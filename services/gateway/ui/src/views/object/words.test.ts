@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { HistoryEvent } from '../../core/types';
+import { pluralOf, tableAge } from '../objects/words';
+import { deedOf, foldRoutine } from './history';
+import { decodedValues } from './shown';
+
+test('ages are written as in the tables of the server', () => {
+  const ages = [-5, 119, 120, 200, 700, 12_000, 30_000, 190_000, 800 * 86_400, 3000 * 86_400];
+  assert.equal(
+    ages.map((seconds) => tableAge(seconds * 1000)).join(' '),
+    '0s 119s 2m 3m20s 11m 3h20m 8h 2d4h 2y70d 8y',
+  );
+  assert.equal(pluralOf({ kind: 'NetworkPolicy', plural: 'networkpolicies' }), 'NetworkPolicies');
+});
+
+test('a version names its fields, and adjacent routine ones are joined', () => {
+  const container = 'spec.template.spec.containers[name=web]';
+  const changed = ['spec.replicas', `${container}.image`, `${container}.env[name=PORT].value`];
+  assert.equal(deedOf({ type: 'modified', changed } as HistoryEvent), 'changed replicas, image and PORT');
+  const versions = [true, true, false, false, true].map((routine) => ({ routine }) as HistoryEvent);
+  assert.deepEqual(
+    foldRoutine(versions).map(({ length }) => length),
+    [2, 1, 1, 1],
+  );
+});
+
+test('binary values of a Secret are not shown as text', () => {
+  assert.deepEqual(decodedValues({ data: { a: 'w6Q=', b: '/w==' } }), [
+    ['a', 'ä'],
+    ['b', undefined],
+  ]);
+});

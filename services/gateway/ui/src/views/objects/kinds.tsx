@@ -1,0 +1,51 @@
+import { useState } from 'react';
+import { safe } from '../../core/format';
+import { type Kind, useKinds } from '../../core/kinds';
+import { Link } from '../../parts/link';
+import { pluralOf } from './words';
+
+/** Returns the kinds by API group: first the groups without a domain, which have the kinds of every day. */
+function byGroup(kinds: Kind[]): [string, Kind[]][] {
+  const groups = [...new Set(kinds.map(({ group }) => group))];
+  groups.sort((a, b) => Number(a.includes('.')) - Number(b.includes('.')) || a.localeCompare(b));
+  const sorted = [...kinds].sort((a, b) => a.kind.localeCompare(b.kind));
+  return groups.map((group) => [group, sorted.filter((kind) => kind.group === group)]);
+}
+
+/** The kinds that have a history. Reviews and metrics have none, and can't be watched. */
+export function KindList({ selected }: { selected?: string }) {
+  const [search, setSearch] = useState('');
+  const word = search.trim().toLowerCase();
+  const matches = (kind: Kind) => [kind.resource, kind.kind, ...kind.shortNames].join(' ').toLowerCase().includes(word);
+  const groups = byGroup(useKinds().filter((kind) => kind.verbs.includes('watch') && matches(kind)));
+  return (
+    <nav className={selected ? 'objects-kinds beside' : 'objects-kinds'} aria-label="Kinds">
+      <input
+        className="input"
+        type="search"
+        aria-label="Find a kind"
+        placeholder="Find a kind"
+        value={search}
+        onChange={(event) => setSearch(event.target.value)}
+      />
+      <div className="objects-groups">
+        {groups.map(([group, kinds]) => (
+          <section key={group}>
+            <h2 className="clip">{safe(group || 'core')}</h2>
+            {kinds.map((kind) => (
+              <Link
+                key={kind.resource}
+                className="clip"
+                to={['objects', kind.resource]}
+                aria-current={kind.resource === selected ? 'page' : undefined}
+              >
+                {safe(pluralOf(kind))}
+              </Link>
+            ))}
+          </section>
+        ))}
+        {groups.length === 0 && <p className="muted">No kind matches.</p>}
+      </div>
+    </nav>
+  );
+}
