@@ -43,6 +43,19 @@ bool is_filler(const FieldChange& c) {
   return c.path.starts_with("status.") && (c.path.ends_with("Time") || c.path.ends_with("].type"));
 }
 
+// Drops the registry and the folders that both images have.
+FieldChange with_short_images(FieldChange c) {
+  if (!c.path.ends_with("].image") || !c.before || !c.after) return c;
+  json::string *was = c.before->if_string(), *now = c.after->if_string();
+  if (was == nullptr || now == nullptr) return c;
+  size_t name = std::string_view(*was).rfind('/') + 1;
+  if (std::string_view(*now).rfind('/') + 1 == name && now->starts_with(was->subview(0, name))) {
+    was->erase(0, name);
+    now->erase(0, name);
+  }
+  return c;
+}
+
 class SentenceWriter {
  public:
   SentenceWriter(const kit::EventView& event, const std::vector<FieldChange>& changes,
@@ -60,7 +73,7 @@ class SentenceWriter {
       did("created");
     } else if (event_->type() == wire::EventType::Deleted) {
       did("deleted");
-    } else if (!action() && !state()) {
+    } else if (!action() && !bookkeeping() && !state()) {
       did("changed");
       fields(": ", 0);
     }
@@ -89,7 +102,8 @@ class SentenceWriter {
 
   Sentence& value(const std::optional<json::value>& v) {
     if (!v) return out_.words("(none)");
-    bool text = v->is_string() && !v->get_string().empty();
+    bool text = v->is_string() && !v->get_string().empty() &&
+                v->get_string().find(' ') == json::string::npos;
     return out_.value(text ? std::string(v->get_string()) : json::serialize(*v),
                       kSentenceValueBytes);
   }
@@ -112,7 +126,7 @@ class SentenceWriter {
   void fields(const char* start, size_t first) {
     size_t end = std::min(changes_.size(), kSentenceChanges);
     for (size_t i = first; i < end; ++i) {
-      const FieldChange& change = *changes_[i];
+      FieldChange change = with_short_images(*changes_[i]);
       out_.words(i == first ? start : ", ").value(field_name(change.path), 2 * kSentenceValueBytes);
       if (style_.has_old_values) {
         out_.words(" ");
@@ -203,11 +217,56 @@ class SentenceWriter {
     return true;
   }
 
+  // What components write in response to other changes.
+  bool bookkeeping() {
+    if (author_of(event_) != Author::kSystem) return false;
+    if (resource_ == "endpoints" || resource_ == "endpointslices") return addresses();
+    if (const FieldChange* number = set("[deployment.kubernetes.io/revision]")) {
+      is(resource_ == "deployments" ? "began rollout " : "is reused for rollout ");
+      value(number->after);
+    } else if (const FieldChange* node = set("[volume.kubernetes.io/selected-node]")) {
+      did("assigned").words(" to ");
+      value(node->after);
+    } else if (const FieldChange* volume = set("spec.volumeName")) {
+      did("bound").words(" to ");
+      value(volume->after);
+    } else if (!changes_.empty() && within(changes_.front()->path, "spec.taints")) {
+      did("changed the taints of");
+      const char* separator = ": ";
+      json::value spec = part("spec");
+      for (const json::value& taint : array_in(spec, "taints"))
+        out_.words(std::exchange(separator, ", ")).value(text_in(taint, "key"));
+      if (spec.is_object() && array_in(spec, "taints").empty()) out_.words(": none are left");
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  bool addresses() {
+    auto object = event_.object();
+    if (!object) return false;
+    json::value whole = codec::to_value(object->kind(), object->bytes());
+    size_t ready = 0, all = 0;
+    for (const json::value& endpoint : array_in(whole, "endpoints")) {
+      ready += flag_in(kubus::object_in(endpoint, "conditions"), "ready", true) ? 1U : 0U;
+      ++all;
+    }
+    for (const json::value& subset : array_in(whole, "subsets")) {
+      ready += array_in(subset, "addresses").size();
+      all += array_in(subset, "addresses").size() + array_in(subset, "notReadyAddresses").size();
+    }
+    if (all == 0) return is("has no addresses");
+    return is(fmt::format("has {} of {} {} ready", ready, all, all == 1 ? "address" : "addresses"));
+  }
+
   // What a component reports in a status. A person's write keeps its author.
   bool state() {
     if (changes_.empty() || !within(changes_.front()->path, "status") || by_person(event_))
       return false;
     if (resource_ == "pods" && pod_state()) return true;
+    if (became("[type=Complete].status", "True")) return is("finished");
+    if (became("[type=Failed].status", "True")) return is("failed");
     if (const FieldChange* ready = set(kReadyPath)) {
       if (*ready->after == "True") return is("is ready");
       if (ready->before == json::value("True")) return is("is no longer ready");

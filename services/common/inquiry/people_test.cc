@@ -51,9 +51,15 @@ TEST_F(People, ReadSentencesForCommonChanges) {
   EXPECT_EQ(
       said({{"spec.template.metadata.annotations[kubectl.kubernetes.io/restartedAt]", {}, "t"}}),
       "ann restarted deployment/web");
+  EXPECT_EQ(said({{web + "image", "r.io/x/a:1", "r.io/x/a:2"}}),
+            "ann changed deployment/web: image a:1 → a:2");
+  EXPECT_EQ(said({{web + "image", "r.io/a:1", "s.io/a:1"}}),
+            "ann changed deployment/web: image r.io/a:1 → s.io/a:1");
+  e.user = "";
+  EXPECT_EQ(said({{"metadata.annotations[deployment.kubernetes.io/revision]", "1", "2"}}),
+            "deployment/web began rollout 2");
   e.group = "";
   e.resource = "pods";
-  e.user = "";
   e.actor = "scheduler";
   EXPECT_EQ(said({{"spec.nodeName", {}, "n1"},
                   {"status.conditions[type=PodScheduled].status", {}, "True"}}),
