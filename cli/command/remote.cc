@@ -122,35 +122,6 @@ void explain_missing_cluster(const Verb& verb, const OptionValues& options, Erro
   }
 }
 
-// The message of a refusal is a Status as JSON.
-Error connection_error(const remote::Context& context, const Error& error) {
-  boost::system::error_code ignored;
-  std::string why = string_in(boost::json::parse(error.message, ignored), "message");
-  if (why.empty()) why = error.message;
-  if (error.code == Code::kNotFound || error.code == Code::kForbidden)
-    why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
-  if (error.code == Code::kUnauthorized)
-    why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
-  if (error.code != Code::kUnauthorized && !context.other_servers.empty())
-    why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
-  return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
-                                            context.server, context.name, why))};
-}
-
-Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context) {
-  std::vector<std::string> servers = context.other_servers;
-  servers.insert(servers.begin(), context.server);
-  std::vector<http::WebSocketTarget> out;
-  for (const std::string& server : servers) {
-    context.server = server;
-    auto target = remote::target_of(context);
-    if (!target) return target.error();
-    target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
-    out.push_back(*std::move(target));
-  }
-  return out;
-}
-
 // The bus dials again only after it has lost a connection.
 remote::Dial gateway_dialer(boost::asio::io_context* loop, bus::Clock* clock, const Remote* cluster,
                             const std::vector<http::WebSocketTarget>& targets) {
@@ -230,6 +201,35 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
   if (!status && status.error().code == Code::kNotFound)
     explain_missing_cluster(verb, options, &status.error());
   return status;
+}
+
+// The message of a refusal is a Status as JSON.
+Error connection_error(const remote::Context& context, const Error& error) {
+  boost::system::error_code ignored;
+  std::string why = string_in(boost::json::parse(error.message, ignored), "message");
+  if (why.empty()) why = error.message;
+  if (error.code == Code::kNotFound || error.code == Code::kForbidden)
+    why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
+  if (error.code == Code::kUnauthorized)
+    why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
+  if (error.code != Code::kUnauthorized && !context.other_servers.empty())
+    why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
+  return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
+                                            context.server, context.name, why))};
+}
+
+Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context) {
+  std::vector<std::string> servers = context.other_servers;
+  servers.insert(servers.begin(), context.server);
+  std::vector<http::WebSocketTarget> out;
+  for (const std::string& server : servers) {
+    context.server = server;
+    auto target = remote::target_of(context);
+    if (!target) return target.error();
+    target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
+    out.push_back(*std::move(target));
+  }
+  return out;
 }
 
 Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {

@@ -34,6 +34,12 @@ std::vector<std::string> kubeconfigs_of(const OptionValues& options);
 Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
                       const OptionValues& options, int* exit_code);
 
+// Returns the context's server and its other machines, each with the user's credentials.
+Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context);
+
+// Explains why none of them could be dialed.
+Error connection_error(const remote::Context& context, const Error& error);
+
 // Connects to the gateway as the context's user. `cluster` must outlive the session.
 Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster);
 

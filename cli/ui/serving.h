@@ -1,24 +1,22 @@
-// The local server of `kubus ui`: the page, the login by code, and the guards of the port.
+// Runs `kubus ui`: the local port, its links and the browser.
 #pragma once
 
 #include <string>
 
-#include "bus/host/host.h"
-#include "cli/command/verb.h"
-#include "services/common/http/http.h"
+#include "cli/command/session.h"
+#include "services/common/remote/kubeconfig.h"
 
 namespace kubus::cli {
 
 // The source of the page's data.
-struct UiBackend {
-  std::string mode;  // "local" or "file"
-  std::string name;  // of the cluster or the file
-  // Answers requests outside /ui, on the host's loop. It gets only those with the secret.
-  http::HttpServer::Handler api;
+struct UiSource {
+  std::string mode;         // "local" or "file"
+  std::string name;         // "": the cluster's
+  remote::Context context;  // the gateway, and the user's credentials
 };
 
-// Listens on --port, prints the address, opens a browser and runs the host's loop until it is
-// stopped. kUnavailable: the port is in use.
-Status serve_ui(const Invocation& call, bus::Host& host, UiBackend backend);
+// Listens on --port, prints a link, opens a browser and runs until the session is interrupted.
+// kUnavailable: the port is in use, or the gateway can't be reached or has no dashboard.
+Status serve_ui(const Invocation& call, Session& session, UiSource source);
 
 }  // namespace kubus::cli

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/person.h"
 #include "services/common/bytestream/tickets.h"
+#include "services/common/dashboard/sites.h"
 #include "services/common/remote/frames.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/body.h"
@@ -91,6 +92,11 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
   if (exchange->request().path == "/readyz") return readiness_.answer(std::move(exchange));
   if (handle_public(*exchange)) return;
   const HttpRequest& r = exchange->request();
+  if (dashboard::borrows_certificate(r)) {
+    failures_.Increment();
+    return answer_error(
+        *exchange, Error(Code::kForbidden, "another site may not use your client certificate"));
+  }
   if (!r.peer.user.empty()) return handle_authenticated(std::move(exchange));
   auto bearer = bearer_of(r);
   if (!bearer) return reject_unauthenticated(*exchange, bearer.error());

@@ -1,5 +1,6 @@
 #include "bus/kit/past_clock.h"
 #include "services/common/bytestream/client.h"
+#include "services/common/dashboard/page.h"
 #include "services/gateway/gateway.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
@@ -28,9 +29,13 @@ int main(int argc, char** argv) {
                                        [&](std::function<void()> f) { host.post(std::move(f)); });
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
-  gateway::HttpServer server(
-      host.loop(), host.ports().log, options->http,
-      [&](std::shared_ptr<gateway::Exchange> e) { gateway.handle(std::move(e)); });
+  dashboard::PageSession page{"gateway", credentials.cluster, ""};
+  gateway::HttpServer server(host.loop(), host.ports().log, options->http,
+                             [&](std::shared_ptr<gateway::Exchange> e) {
+                               if (dashboard::is_for_page(e->request()))
+                                 return dashboard::answer_page(*e, page);
+                               gateway.handle(std::move(e));
+                             });
   if (Status s = server.start(); !s) return program.fail(s.error());
   host.on_terminate([&] {
     gateway.end_watches();

@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/common/bytestream/tls.h"
+#include "services/common/dashboard/sites.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/streams/proxy_text.h"
 
@@ -155,7 +156,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
       if (rewrites() || (length && *length <= kRoomBytes)) return;
       streaming_ = true;
       timer_.reset();
-      exchange_->start_stream(parser_->status, "", proxied_headers(parser_->headers, url_));
+      exchange_->start_stream(parser_->status, "", answer_headers());
     }
     exchange_->write(text_chunk(std::exchange(parser_->body, {})));
     if (!parser_->is_done()) return;
@@ -163,8 +164,17 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     stop();
   }
 
-  void respond() {
+  // A Pod's page must not run in the gateway's origin, where the dashboard keeps a token. Behind
+  // `kubectl proxy` the origin is another, and people use such pages.
+  Headers answer_headers() const {
     Headers headers = proxied_headers(parser_->headers, url_);
+    if (!dashboard::is_forwarded(exchange_->request()))
+      headers.emplace_back("content-security-policy", "sandbox");
+    return headers;
+  }
+
+  void respond() {
+    Headers headers = answer_headers();
     if (std::string length = parser_->header("content-length"); only_head_ && !length.empty())
       headers.emplace_back("content-length", length);
     std::string body = rewrites() ? rewrite_links(parser_->body, url_) : std::move(parser_->body);

@@ -444,7 +444,8 @@ TEST_F(ProxyTest, PassesARequestWithoutItsCredentials) {
                                  "Location: /login\r\nContent-Length: 2\r\n\r\nok"))
     answer({&c, 1});
   EXPECT_EQ(e->status, 302);
-  EXPECT_EQ(e->headers, (Headers{{"location", prefix + "/login"}}));
+  EXPECT_EQ(e->headers,
+            (Headers{{"location", prefix + "/login"}, {"content-security-policy", "sandbox"}}));
   EXPECT_EQ(e->body, "ok");
   EXPECT_TRUE(pod().ended);
 }
@@ -495,7 +496,7 @@ TEST_F(ProxyTest, HeadHasALengthAndNoBody) {
   auto e = start(request("HEAD", "/"));
   answer("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n");
   EXPECT_TRUE(e->finished);
-  EXPECT_EQ(e->headers, (Headers{{"content-length", "9"}}));
+  EXPECT_EQ(e->headers, (Headers{{"content-security-policy", "sandbox"}, {"content-length", "9"}}));
 }
 
 TEST_F(ProxyTest, RewritesTheLinksOfPages) {

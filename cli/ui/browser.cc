@@ -1,0 +1,61 @@
+#include "cli/ui/browser.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cstdlib>
+
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/os/environment.h"
+#include "services/common/os/files.h"
+#include "services/common/os/programs.h"
+
+namespace kubus::cli {
+
+Browser::~Browser() {
+  if (!file_.empty()) ::unlink(file_.c_str());
+}
+
+std::string Browser::program() {
+  for (const std::string& name : split(environment_value("BROWSER"), ':')) {
+    if (name.empty()) continue;
+    std::string path = name.find('/') == std::string::npos ? find_program(name) : name;
+    if (exists(path)) return path;
+  }
+  bool desktop =
+      !environment_value("DISPLAY").empty() || !environment_value("WAYLAND_DISPLAY").empty();
+  return desktop && environment_value("SSH_CONNECTION").empty() ? find_program("xdg-open") : "";
+}
+
+Status Browser::open(const std::string& program, const std::string& link) {
+  constexpr std::string_view kSuffix = ".html";
+  std::string folder = environment_value("TMPDIR");
+  std::string path = fmt::format("{}/kubus-ui-XXXXXX{}", folder.empty() ? "/tmp" : folder, kSuffix);
+  int file = ::mkstemps(path.data(), static_cast<int>(kSuffix.size()));
+  if (file < 0) return errno_error(path);
+  file_ = path;
+  bool written = write_all(file, fmt::format(R"(<!doctype html><title>Kubus</title>
+<meta http-equiv="refresh" content="0;url={0}"><a href="{0}">Open the dashboard</a>
+)",
+                                             link));
+  Status status = written ? Status() : errno_error(path);
+  ::close(file);
+  if (!status) return status;
+  // In a session of its own, so that Ctrl-C doesn't end the browser.
+  auto started = output_of_program(
+      {"sh", "-c", R"(setsid -f "$@" </dev/null >/dev/null 2>&1)", "sh", program, path});
+  return started ? Status() : started.error();
+}
+
+std::string ssh_tunnel_command(int port) {
+  // The client's address and port, then the server's.
+  std::vector<std::string> ends = split(environment_value("SSH_CONNECTION"), ' ');
+  if (ends.size() != 4) return "";
+  std::string user = environment_value("USER");
+  return printable(fmt::format("ssh -N -L {0}:127.0.0.1:{0} {1}{2}{3}", port,
+                               ends[3] == "22" ? "" : fmt::format("-p {} ", ends[3]),
+                               user.empty() ? "" : fmt::format("{}@", user), ends[2]));
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,181 @@
+#include "cli/ui/gateway_link.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/command/remote.h"
+#include "cli/ui/guard.h"
+#include "services/common/remote/first_dial.h"
+#include "services/common/remote/frames.h"
+
+namespace kubus::cli {
+namespace {
+
+void start_passed_answer(http::Exchange& exchange, int status, const http::Headers& received) {
+  constexpr int kNoContent = 204;
+  http::Headers headers = ui_data_headers();
+  bool endless = false;
+  for (const auto& [name, value] : received) {
+    if (name == "content-type" || name == "warning" || name == "retry-after")
+      headers.emplace_back(name, value);
+    // The gateway closes the connection after a watch or a log, and keeps it after other answers.
+    if (name == "connection" && value == "close") endless = true;
+  }
+  if (status == kNoContent) return exchange.respond(status, "", "", std::move(headers));
+  if (!endless) exchange.limit_pauses();
+  exchange.start_stream(status, "", std::move(headers));
+}
+
+}  // namespace
+
+GatewayLink::~GatewayLink() {
+  while (!passages_.empty()) passages_.extract(passages_.begin());  // see end()
+}
+
+void GatewayLink::pass(std::shared_ptr<http::Exchange> exchange) {
+  const http::HttpRequest& r = exchange->request();
+  if (r.method == "HEAD" || !r.header("upgrade").empty() || !r.target.starts_with('/')) {
+    return answer_ui_error(
+        *exchange, Error(Code::kBadRequest, "`kubus ui` passes on only the dashboard's requests"));
+  }
+  uint64_t id = ++last_id_;
+  exchange->on_gone([this, id] { end(id, {}); });
+  passages_[id].exchange = std::move(exchange);
+  when_connected([this, id](const Status& connected) {
+    auto found = passages_.find(id);
+    if (found != passages_.end()) connected ? send(id, &found->second) : end(id, connected);
+  });
+}
+
+void GatewayLink::get(const std::string& path,
+                      const std::function<void(Result<http::ClientAnswer>)>& done) {
+  when_connected([this, path, done](const Status& connected) {
+    constexpr size_t kMaxBytes = 64 << 10;
+    constexpr std::chrono::seconds kMaxWait{30};
+    if (!connected) return done(connected.error());
+    http::ClientRequest request = request_for("GET", path);
+    request.timeout = kMaxWait;
+    client_->fetch(std::move(request), kMaxBytes, done);
+  });
+}
+
+void GatewayLink::when_connected(std::function<void(const Status&)> then) {
+  if (client_) return then({});
+  waiting_.push_back(std::move(then));
+  if (waiting_.size() > 1) return;
+  if (Status s = dial(); !s) report(s);
+}
+
+// Reads the credentials again each time: a token's file may have been renewed.
+Status GatewayLink::dial() {
+  auto targets = targets_of(context_);
+  if (!targets) return targets.error();
+  using Dialed = Result<std::shared_ptr<http::WebSocket>>;
+  auto chosen = std::make_shared<http::WebSocketTarget>();
+  std::vector<remote::Dial> dials;
+  for (const http::WebSocketTarget& target : *targets) {
+    dials.emplace_back([this, target, chosen](const http::WebSocketDialed& done) {
+      return http::dial_websocket(host_.loop(), target, [=](Dialed socket) {
+        *chosen = target;
+        done(std::move(socket));
+      });
+    });
+  }
+  dialing_ = remote::dial_first(host_.ports().clock, std::move(dials), [this, chosen](Dialed s) {
+    report(s ? use(*chosen, *std::move(s)) : Status(connection_error(context_, s.error())));
+  });
+  return {};
+}
+
+Status GatewayLink::use(const http::WebSocketTarget& target,
+                        std::shared_ptr<http::WebSocket> socket) {
+  using Authority = http::DownloadOptions::Authority;
+  constexpr std::chrono::hours kMaxSilence{24};    // of a log; the socket detects a dead gateway
+  constexpr uint32_t kMaxHeaderBytes = 256 << 10;  // for the warnings about a manifest
+  http::DownloadOptions options;
+  options.max_silence = kMaxSilence;
+  options.max_header_bytes = kMaxHeaderBytes;
+  options.authority = target.authority_pem.empty() ? Authority::kSystem : Authority::kGiven;
+  if (!target.verifies) options.authority = Authority::kAny;
+  options.rereads_files = false;
+  options.keeps_connection = true;
+  options.ca_pem = target.authority_pem;
+  options.certificate_pem = target.certificate_pem;
+  options.key_pem = target.key_pem;
+  auto client = http::Downloader::create(host_.loop(), std::move(options));
+  if (!client) return client.error();
+  client_ = *std::move(client);
+  target_ = target;
+  socket_ = std::move(socket);
+  socket_->listen(
+      {.message = [](std::string_view, bool) {}, .room = nullptr, .gone = [this] { on_lost(); }});
+  return {};
+}
+
+void GatewayLink::report(const Status& status) {
+  for (const auto& then : std::exchange(waiting_, {})) then(status);
+}
+
+void GatewayLink::on_lost() {
+  socket_.reset();
+  client_.reset();
+  while (!passages_.empty())
+    end(passages_.begin()->first, Error(Code::kUnavailable, "the cluster's connection was lost"));
+}
+
+http::ClientRequest GatewayLink::request_for(const std::string& method,
+                                             const std::string& target) const {
+  std::string_view prefix = target_.path;
+  prefix.remove_suffix(std::string_view(remote::kPath).size());
+  http::ClientRequest out{.host = target_.server_name.empty() ? target_.host : target_.server_name,
+                          .port = target_.port,
+                          .method = method,
+                          .target = fmt::format("{}{}", prefix, target),
+                          .headers = target_.headers,
+                          .via_host = target_.host,
+                          .repeats_headers = true};
+  bool ipv6 = target_.host.find(':') != std::string::npos;
+  std::string host = ipv6 ? fmt::format("[{}]", target_.host) : target_.host;
+  out.headers.emplace_back("Host", fmt::format("{}:{}", host, target_.port));
+  return out;
+}
+
+// `passage` outlives its download, which makes no call after it is destroyed.
+void GatewayLink::send(uint64_t id, Passage* passage) {
+  const http::HttpRequest& r = passage->exchange->request();
+  http::ClientRequest request = request_for(r.method, r.target);
+  request.body = r.body;
+  for (const char* name : {"accept", "content-type", "last-event-id", "kubectl-session"}) {
+    if (std::string value = r.header(name); !value.empty())
+      request.headers.emplace_back(name, std::move(value));
+  }
+  http::Downloader::Handlers handlers;
+  handlers.begin = [passage](int status, const http::Headers& headers) {
+    passage->started = true;
+    start_passed_answer(*passage->exchange, status, headers);
+  };
+  handlers.data = [passage](std::string_view part) {
+    passage->exchange->write(http::text_chunk(std::string(part)));
+    if (passage->exchange->queued_bytes() >= http::kRoomBytes) passage->download->pause(true);
+  };
+  handlers.end = [this, id](const Status& status) { end(id, status); };
+  passage->download = client_->send(std::move(request), std::move(handlers));
+  passage->exchange->on_room([this, id] {
+    if (auto found = passages_.find(id); found != passages_.end())
+      found->second.download->pause(false);
+  });
+}
+
+// Removes the passage from the map before it is destroyed: an unfinished exchange then breaks its
+// connection off and calls this again.
+void GatewayLink::end(uint64_t id, const Status& status) {
+  auto ended = passages_.extract(id);
+  if (ended.empty()) return;
+  http::Exchange& exchange = *ended.mapped().exchange;
+  if (status) return exchange.finish();
+  if (!ended.mapped().started)
+    answer_ui_error(exchange, Error(Code::kUnavailable, status.error().message));
+}
+
+}  // namespace kubus::cli

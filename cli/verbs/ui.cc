@@ -1,0 +1,44 @@
+#include "cli/command/remote.h"
+#include "cli/ui/serving.h"
+
+namespace kubus::cli::verb_ui {
+namespace {
+
+void declare(Options* options) {
+  constexpr int kMaxPort = 65535;
+  options->text("namespace,n", "NAME", "Namespace to show first (default: all)");
+  options->number("port", "PORT", "Port on 127.0.0.1 (default: any free one)").range(0, kMaxPort);
+  options->flag("no-open", "Only print the link, and open no browser");
+}
+
+Status run(const Invocation& call) {
+  if (!call.words.empty()) return Error(Code::kBadRequest, "`kubus ui` takes only options");
+  auto session = open_session(call);
+  if (!session) return session.error();
+  auto context = call.remote != nullptr
+                     ? Result<remote::Context>(call.remote->context)
+                     : remote::read_context({(*session)->layout().kubeconfig()}, "");
+  if (!context) return context.error();
+  return serve_ui(call, **session, {"local", "", *std::move(context)});
+}
+
+}  // namespace
+
+extern const Verb kVerb{
+    .name = "ui",
+    .group = VerbGroup::kHistory,
+    .summary = "Open the dashboard in a browser",
+    .usage = {"ui [options]"},
+    .details =
+        "Serves the dashboard on 127.0.0.1 until you press Ctrl-C. It acts with your own "
+        "permissions. The printed link logs one browser in; press Enter for another link. Over "
+        "SSH, the command also prints how to forward the port.\n\n"
+        "The variable BROWSER names the program to open, in place of xdg-open.",
+    .examples = {{"kubus ui"},
+                 {"kubus ui --kubeconfig ann.yaml -n shop"},
+                 {"kubus ui --port 8001 --no-open"}},
+    .declare = declare,
+    .run = run,
+};
+
+}  // namespace kubus::cli::verb_ui
