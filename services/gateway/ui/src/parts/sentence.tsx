@@ -8,8 +8,8 @@ export function sentenceOf(event: HistoryEvent): string {
   return safe(event.sentence ?? `${event.author} ${VERBS[event.type]} ${kind}/${event.name}`);
 }
 
-/** The server's sentence for an event, with a person's name and the object's name emphasized. */
-export function Sentence({ event }: { event: HistoryEvent }) {
+/** The server's sentence for an event, with a person's name and the object's name emphasized. `brief` omits its fields. */
+export function Sentence({ event, brief }: { event: HistoryEvent; brief?: boolean }) {
   const text = sentenceOf(event);
   const author = text.startsWith(`${safe(event.author)} `) ? safe(event.author) : '';
   const [, before = text.slice(author.length), name, after] =
@@ -19,7 +19,7 @@ export function Sentence({ event }: { event: HistoryEvent }) {
       {event.byPerson ? <strong>{author}</strong> : <span className="muted">{author}</span>}
       {before}
       {name && <strong>{name}</strong>}
-      {after}
+      {brief && before === ` changed ${event.kind?.toLowerCase()}/` ? after?.match(/ \(an undo\)$/)?.[0] : after}
     </span>
   );
 }

@@ -176,7 +176,7 @@ export function EventDetail({ revision, trace, onSelect, children }: DetailProps
       <>
         <section>
           <p className="event-headline">
-            <Sentence event={event} />
+            <Sentence event={event} brief />
           </p>
           <p className="muted">
             <ObjectLink object={event} withNamespace params={event.type === 'deleted' ? { at: revision - 1 } : {}} /> ·{' '}

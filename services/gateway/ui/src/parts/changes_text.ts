@@ -1,0 +1,34 @@
+import { formatValue, safe, shortPath } from '../core/format';
+
+/** Values up to this length are shown whole. */
+const SHORT = 32;
+const CONTEXT = 20;
+const MAX_SHOWN = 400;
+
+/** Returns `image of web`, `env PORT of web` or `replicas`. */
+export function fieldLabel(path: string): string {
+  if (path.endsWith('[kubectl.kubernetes.io/restartedAt]')) return 'restarted at';
+  const short = shortPath(path).replace(/env\[name=([^\]]*)\]\.value$/, 'env $1');
+  return safe(short.replace(/^containers\[name=([^\]]*)\]\.(.+)$/, '$2 of $1'));
+}
+
+/** Returns two values on one line each. Of long texts, only the part around their difference is left. */
+export function differingParts(before: unknown, after: unknown): [string, string] {
+  const cut = (text: string) => (text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}…` : text);
+  if (typeof before !== 'string' || typeof after !== 'string' || Math.max(before.length, after.length) <= SHORT) {
+    return [cut(formatValue(before)), cut(formatValue(after))];
+  }
+  const shortest = Math.min(before.length, after.length);
+  let start = 0;
+  while (start < shortest && before[start] === after[start]) start++;
+  let end = 0;
+  while (end < shortest - start && before.at(-end - 1) === after.at(-end - 1)) end++;
+  // Cuts at a line or a folder if one is near.
+  const near = Math.max(before.lastIndexOf('\n', start - 1), before.lastIndexOf('/', start - 1)) + 1;
+  const from = start - near <= 2 * CONTEXT ? near : start - CONTEXT;
+  const tail = before.slice(before.length - end).search(/\n/);
+  const dropped = Math.max(end - (tail >= 0 ? Math.min(tail, CONTEXT) : CONTEXT), 0);
+  const part = (text: string) =>
+    cut(formatValue(`${from > 0 ? '…' : ''}${text.slice(from, text.length - dropped)}${dropped > 0 ? '…' : ''}`));
+  return [part(before), part(after)];
+}
