@@ -1,3 +1,6 @@
 component(explanation_answers
   TESTS answers_test.cc
   TEST_DEPS kubus_explanation kubus_store_testing)
+component(graph_answers
+  TESTS graph_test.cc
+  TEST_DEPS kubus_graph kubus_store_testing)

@@ -10,6 +10,15 @@
 
 namespace kubus::diagnosis {
 
+std::string selector_of(const Object& workload) {
+  auto spec = codec::part_to_value(workload.kind(), workload.bytes(), "spec");
+  boost::json::value selector = value_in(spec, "selector");
+  if (selector.is_null()) return "";
+  if (workload.kind().group.empty()) selector = boost::json::object{{"matchLabels", selector}};
+  auto parsed = selectors::LabelSelector::from_value(selector);
+  return parsed ? parsed->str() : "";
+}
+
 struct SourceView::Impl {
   // The answer to one list, with indexes.
   struct Listing {
@@ -23,16 +32,6 @@ struct SourceView::Impl {
     if (object.kind().kind == "Event") return object.field("involvedObject.uid").value_or("");
     if (object.kind().kind != "EndpointSlice") return std::string(controller_uid(object));
     return std::string(object.label("kubernetes.io/service-name").value_or(""));
-  }
-
-  // Returns the label selector of a workload; "" if it has none.
-  static std::string selector_of(const Object& workload) {
-    auto spec = codec::part_to_value(workload.kind(), workload.bytes(), "spec");
-    boost::json::value selector = value_in(spec, "selector");
-    if (selector.is_null()) return "";
-    if (workload.kind().group.empty()) selector = boost::json::object{{"matchLabels", selector}};
-    auto parsed = selectors::LabelSelector::from_value(selector);
-    return parsed ? parsed->str() : "";
   }
 
   void note(const schema::KindInfo& kind, const Error& error) {

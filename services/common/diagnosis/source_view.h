@@ -10,6 +10,9 @@
 
 namespace kubus::diagnosis {
 
+// Returns the label selector of a workload; "" if it has none.
+std::string selector_of(const Object& workload);
+
 class SourceView : public View {
  public:
   // `revision` 0: the present. `moment.now`: the time of that state.

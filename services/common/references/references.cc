@@ -42,6 +42,10 @@ constexpr Row kOfIngress[] = {
     {"tls.secretName", "", "secrets", Use::kRouting},
     {"ingressClassName", "networking.k8s.io", "ingressclasses", Use::kRouting},
 };
+constexpr Row kOfRoute[] = {
+    {"rules.backendRefs.name", "", "services", Use::kRouting},
+    {"parentRefs.name", "gateway.networking.k8s.io", "gateways", Use::kRouting},
+};
 
 struct Walk {
   std::string_view ns;
@@ -66,7 +70,13 @@ struct Walk {
   void add(const Row& row, std::string_view name, const json::object& holder) {
     if (name.empty()) return;
     const schema::KindInfo& kind = schema::builtin_kind(row.group, row.resource);
-    Reference one{{&kind, std::string(kind.namespaced ? ns : ""), std::string(name)}, row.use, {}};
+    // The references of a route may name another kind or namespace.
+    if (holder.contains("kind") && text_in(holder, "kind") != kind.kind) return;
+    std::string_view where = holder.contains("namespace") ? text_in(holder, "namespace") : ns;
+    Reference one{{&kind, std::string(kind.namespaced ? where : ""), std::string(name)},
+                  row.use,
+                  {},
+                  flag_in(holder, "optional")};
     if (holder.contains("key")) one.keys.push_back(string_in(holder, "key"));
     for (const json::value& item : array_in(holder, "items"))
       one.keys.push_back(string_in(item, "key"));
@@ -92,6 +102,7 @@ std::vector<Reference> references_of(const schema::KindInfo& kind, const json::o
   Walk walk{text_in(meta, "namespace"), {}};
   if (kind.resource == "persistentvolumeclaims") walk.rows(kOfClaim, object_in(object, "spec"));
   if (kind.resource == "ingresses") walk.rows(kOfIngress, object_in(object, "spec"));
+  if (kind.resource == "httproutes") walk.rows(kOfRoute, object_in(object, "spec"));
   const json::object& spec = pod_spec_of(kind, object);
   walk.rows(kOfPod, spec);
   for (const char* list : {"initContainers", "containers", "ephemeralContainers"}) {

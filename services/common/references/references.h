@@ -23,10 +23,11 @@ struct Reference {
   ObjectKey target;
   Use use = Use::kEnvironment;
   std::vector<std::string> keys;  // of a ConfigMap or Secret; empty: all
+  bool optional = false;          // the holder works without the target
 };
 
-// Returns the references of a Pod, a workload's Pod template, a claim or an Ingress. A
-// target may occur several times. Owners are no references.
+// Returns the references of a Pod, a workload's Pod template, a claim, an Ingress or an
+// HTTPRoute. A target may occur several times. Owners are no references.
 std::vector<Reference> references_of(const schema::KindInfo& kind,
                                      const boost::json::object& object);
 

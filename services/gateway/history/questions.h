@@ -23,6 +23,7 @@ Answer answer_table(const Question& question);
 Answer answer_diff(const Question& question);
 Answer answer_causes(const Question& question);
 Answer answer_diagnosis(const Question& question);
+Answer answer_graph(const Question& question);
 Answer answer_undo(const Question& question);
 
 // Returns an event as every route shows it. `before`: the version that it modified, if it is known.

@@ -1,9 +1,11 @@
-// The answers about what is wrong and how to get back: diagnosis and undo.
+// The answers about what is wrong and how to get back: diagnosis, graph and undo.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/explanation/explanation.h"
+#include "services/common/graph/graph.h"
 #include "services/common/undo/undo.h"
 #include "services/gateway/history/questions.h"
 
@@ -45,6 +47,27 @@ Answer answer_diagnosis(const Question& q) {
   auto one = explanation::explain(q.source, *key, options);
   if (!one) return one.error();
   return explanation::to_json(*one);
+}
+
+Answer answer_graph(const Question& q) {
+  const Arguments& a = q.arguments;
+  auto key = a.object();
+  if (!key) return key.error();
+  if (!graph::has_graph(*key->kind))
+    return bad_parameter("kind", "must be Pod or a kind that creates Pods");
+  auto at = inquiry::resolve_point(q.source, a.point("at"), {}, q.notes);
+  if (!at) return at.error();
+  auto revision = at->revision ? Result<Revision>(at->revision)
+                               : inquiry::resolve_end(q.source, {}, {}, q.notes);
+  if (!revision) return revision.error();
+  auto found = graph::graph_of(q.source, {*key, *at, a.number("offset"), a.number("limit", 20)});
+  if (!found) return found.error();
+  found->json["revision"] = revision->value();
+  found->json["time"] = codec::format_micro_time(at->time_ns / 1'000);
+  boost::json::array& changes = found->json["changes"].emplace_array();
+  for (const graph::Change& one : found->changes)
+    changes.push_back(shown_event(one.event, one.before, false));
+  return std::move(found->json);
 }
 
 // A plan with conflicts is an answer to a dry run, and an error otherwise.

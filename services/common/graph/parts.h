@@ -1,0 +1,70 @@
+// What the parts of a graph's answer share. Internal to this folder.
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/common/diagnosis/source_view.h"
+#include "services/common/explanation/reader.h"
+#include "services/common/graph/graph.h"
+
+namespace kubus::graph {
+
+// The worst first.
+enum class Health : uint8_t { kMissing, kProblem, kProgressing, kHealthy, kStopped, kUnknown };
+std::string_view name_of(Health health);
+
+struct Standing {
+  Health health = Health::kHealthy;
+  std::string state;   // a few words: "Crashing", "2 of 3 ready"
+  std::string detail;  // may have text of objects
+};
+
+struct Member {
+  Object pod;
+  Standing standing;
+};
+
+// The workload and its parts.
+struct Family {
+  Object workload;
+  boost::json::object value;  // the workload as JSON
+  std::vector<Object> sets;   // ReplicaSets or Jobs, newest first
+  std::vector<Member> pods;   // the worst first
+  bool pods_known = true;
+};
+
+struct Context {
+  explanation::Reader& reader;
+  diagnosis::SourceView& view;
+};
+
+// ---- standing.cc ----
+Standing standing_of(const diagnosis::Finding& finding);
+Standing pod_standing(const Object& pod, diagnosis::Moment& moment);
+// Of any other object: its finding, or else what its status reports.
+Standing standing_of(diagnosis::View& view, const Object& object);
+// Returns desired, ready and updated Pods as the workload's status counts them.
+struct Replicas {
+  int64_t desired = 0, ready = 0, updated = 0, present = 0;
+};
+Replicas replicas_of(const schema::KindInfo& kind, const boost::json::object& workload);
+
+// ---- boxes.cc ----
+boost::json::object reference_json(const ObjectKey& key);
+// Adds `boxes` and `edges`. Returns the Services, routes and inputs that the reader may read.
+std::vector<ObjectKey> add_boxes(const Context& context, const Family& family,
+                                 boost::json::object* out);
+
+// ---- past.cc ----
+// Returns the number of a ReplicaSet or ControllerRevision in its workload's rollouts.
+int64_t rollout_number(const Object& version);
+// Adds the rollout and the changes of the workload and of the objects `around` it.
+void add_past(const Context& context, const Family& family, const std::vector<ObjectKey>& around,
+              Graph* out);
+// Returns when a workload that doesn't exist at the reader's revision was deleted or created.
+boost::json::object absence_of(explanation::Reader& reader, const ObjectKey& key);
+
+}  // namespace kubus::graph

@@ -1,0 +1,166 @@
+// The health of each kind in a few words. Only the diagnosis decides what is a problem, except for
+// routes and Gateways, whose controller reports it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/value.hpp>
+#include <map>
+
+#include "schemas/discovery/v1/discovery_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/diagnosis/checks.h"
+#include "services/common/graph/parts.h"
+
+namespace kubus::graph {
+namespace {
+
+namespace json = boost::json;
+using enum Health;
+
+std::string_view words_of(diagnosis::Reason reason) {
+  static constexpr std::string_view kWords[] = {
+      "Out of memory",  "Crashing",      "Image unavailable",   "Configuration missing",
+      "Volume missing", "Can't start",   "Fits on no node",     "Node lost",
+      "Probe failing",  "Failed",        "Stuck terminating",   "Quota exceeded",
+      "Pods refused",   "Rollout stuck", "Job failed",          "No backends",
+      "Not ready",      "Full",          "Certificate expires", "Certificate expired"};
+  static_assert(std::size(kWords) ==
+                static_cast<size_t>(diagnosis::Reason::kCertificateExpired) + 1);
+  return kWords[static_cast<size_t>(reason)];
+}
+
+std::string counted(size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+const json::value* condition_with(const json::value& holder, std::string_view type,
+                                  std::string_view status) {
+  for (const json::value& condition : array_in(holder, "conditions")) {
+    if (text_in(condition, "type") == type && text_in(condition, "status") == status)
+      return &condition;
+  }
+  return nullptr;
+}
+
+Standing workload_standing(const schema::KindInfo& kind, const json::object& value) {
+  const json::value &spec = value_in(value, "spec"), &status = value_in(value, "status");
+  if (flag_in(spec, "suspend")) return {kStopped, "Suspended", ""};
+  if (kind.kind == "CronJob") {
+    bool runs = !array_in(status, "active").empty();
+    return {kHealthy, runs ? "Running" : "Scheduled", string_in(spec, "schedule")};
+  }
+  if (kind.kind == "Job") {
+    if (condition_with(status, "Complete", "True")) return {kStopped, "Finished", ""};
+    return number_in(status, "ready") > 0 ? Standing{kHealthy, "Running", ""}
+                                          : Standing{kProgressing, "Starting", ""};
+  }
+  Replicas r = replicas_of(kind, value);
+  if (r.desired == 0 && r.present == 0)
+    return {kStopped, kind.kind == "DaemonSet" ? "On no node" : "Scaled to zero", ""};
+  std::string ready = fmt::format("{} of {} ready", r.ready, r.desired);
+  if (r.updated < r.present)
+    return {kProgressing, flag_in(spec, "paused") ? "Rollout paused" : "Rolling out", ready};
+  if (r.present > r.desired) return {kProgressing, "Scaling down", ready};
+  return {r.ready < r.desired ? kProgressing : kHealthy, ready, ""};
+}
+
+Standing service_standing(diagnosis::View& view, const Object& service, const json::object& value) {
+  std::vector<std::string> ports;
+  for (const json::value& port : array_in(object_in(value, "spec"), "ports"))
+    ports.push_back(std::to_string(number_in(port, "port")));
+  std::string detail = ports.empty() ? "" : fmt::format("port {}", fmt::join(ports, ", "));
+  auto slices = view.slices(service);
+  if (!slices) return {kUnknown, "Endpoints not visible", detail};
+  // Each address family has slices of its own.
+  std::map<std::string, size_t> families;
+  size_t ready = 0;
+  for (const Object& object : *slices) {
+    const auto* slice = object.as<discovery::v1::EndpointSlice>();
+    for (const auto* endpoint : Elements(slice->endpoints())) {
+      if (!endpoint->conditions() || endpoint->conditions()->ready().value_or(true))
+        ready = std::max(ready, ++families[string_of(slice->address_type())]);
+    }
+  }
+  if (ready == 0) return {kStopped, "No endpoints", detail};
+  return {kHealthy, counted(ready, "endpoint"), detail};
+}
+
+Standing route_standing(const json::object& value) {
+  const json::value &spec = value_in(value, "spec"), &status = value_in(value, "status");
+  json::array holders = array_in(status, "parents");
+  holders.push_back(status);
+  for (const json::value& holder : holders) {
+    for (const char* type : {"Accepted", "Programmed", "ResolvedRefs"}) {
+      if (const json::value* refused = condition_with(holder, type, "False"))
+        return {kProblem, string_in(refused, "reason"), string_in(refused, "message")};
+    }
+  }
+  if (const json::array& listeners = array_in(spec, "listeners"); !listeners.empty())
+    return {kHealthy, counted(listeners.size(), "listener"), ""};
+  std::vector<std::string> hosts;
+  for (const json::value& host : array_in(spec, "hostnames")) hosts.emplace_back(host.as_string());
+  for (const json::value& rule : array_in(spec, "rules")) {
+    std::string host = string_in(rule, "host");
+    if (!host.empty() && std::ranges::find(hosts, host) == hosts.end()) hosts.push_back(host);
+  }
+  return {kHealthy, hosts.empty() ? "Any host" : fmt::format("{}", fmt::join(hosts, ", ")), ""};
+}
+
+}  // namespace
+
+std::string_view name_of(Health health) {
+  static constexpr std::string_view kNames[] = {"missing", "problem", "progressing",
+                                                "healthy", "stopped", "unknown"};
+  return kNames[static_cast<size_t>(health)];
+}
+
+Replicas replicas_of(const schema::KindInfo& kind, const json::object& workload) {
+  const json::object &spec = object_in(workload, "spec"), &status = object_in(workload, "status");
+  if (kind.kind == "DaemonSet") {
+    return {number_in(status, "desiredNumberScheduled"), number_in(status, "numberReady"),
+            number_in(status, "updatedNumberScheduled"),
+            number_in(status, "currentNumberScheduled")};
+  }
+  int64_t present = number_in(status, "replicas");
+  bool rolls = kind.kind == "Deployment" || kind.kind == "StatefulSet";
+  return {number_in(spec, "replicas", 1), number_in(status, "readyReplicas"),
+          rolls ? number_in(status, "updatedReplicas") : present, present};
+}
+
+Standing standing_of(const diagnosis::Finding& finding) {
+  return {kProblem, std::string(words_of(finding.reason)), finding.text()};
+}
+
+Standing pod_standing(const Object& pod, diagnosis::Moment& moment) {
+  diagnosis::PodState state = diagnosis::state_of(pod, moment);
+  if (state.reason) return {kProblem, std::string(words_of(*state.reason)), state.message};
+  if (state.working) return {kHealthy, "Ready", ""};
+  if (pod.terminating()) return {kProgressing, "Terminating", ""};
+  if (!state.live) return {kStopped, "Finished", ""};
+  return {kProgressing, pod.field("spec.nodeName").value_or("").empty() ? "Pending" : "Starting",
+          ""};
+}
+
+Standing standing_of(diagnosis::View& view, const Object& object) {
+  if (auto finding = diagnosis::diagnose(view, object)) return standing_of(*finding);
+  if (object.terminating()) return {kProgressing, "Terminating", ""};
+  const std::string& kind = object.kind().kind;
+  if (kind == "Pod") return pod_standing(object, view.moment());
+  if (kind == "Node") {
+    bool cordoned = object.field("spec.unschedulable") == "true";
+    return {cordoned ? kStopped : kHealthy, cordoned ? "Cordoned" : "Ready", ""};
+  }
+  json::object value = explanation::json_of(object);
+  if (diagnosis::is_workload(object.kind())) return workload_standing(object.kind(), value);
+  if (kind == "Service") return service_standing(view, object, value);
+  if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway") return route_standing(value);
+  if (kind == "PersistentVolumeClaim") {
+    const json::object& status = object_in(value, "status");
+    if (text_in(status, "phase") != "Bound") return {kProgressing, "Waits for a volume", ""};
+    return {kHealthy, "Bound", string_in(object_in(status, "capacity"), "storage")};
+  }
+  size_t keys = object_in(value, "data").size() + object_in(value, "binaryData").size();
+  return {kHealthy, counted(keys, "key"), ""};
+}
+
+}  // namespace kubus::graph
