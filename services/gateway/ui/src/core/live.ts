@@ -10,6 +10,8 @@ export interface Listener {
   gap(): void;
   /** The connection is back after a cut. */
   resumed?(): void;
+  /** The stream has sent a bookmark, as it does at least every five seconds. */
+  bookmark?(): void;
 }
 
 /** The extent of the history. */
@@ -64,6 +66,7 @@ function deliver(lines: string[]): void {
   const frames: Frame[] = lines.filter(Boolean).map((line) => JSON.parse(line));
   const events = frames.filter(isEvent);
   if (events.length > 0) for (const listener of [...listeners]) listener.events(events);
+  if (frames.some((frame) => frame.type === 'bookmark')) for (const listener of [...listeners]) listener.bookmark?.();
   const newest = frames.reduce((max, frame) => Math.max(max, frame.type === 'error' ? 0 : frame.revision), 0);
   if (newest > extent.get().newest) extent.set({ ...extent.get(), newest });
   for (const frame of frames) {

@@ -1,6 +1,200 @@
-import type { Ref } from '../core/types';
-import { Empty } from '../parts/states';
+import { useRef } from 'react';
+import { count, formatNumber, safe } from '../core/format';
+import { findKind, kinds, paramsOf, refOf } from '../core/kinds';
+import { goTo, useMoment } from '../core/moment';
+import { useQuery } from '../core/query';
+import { pathOf, useParam } from '../core/router';
+import type { HistoryEvent, Ref } from '../core/types';
+import { Explanation } from '../parts/explanation';
+import { HealthMark } from '../parts/health';
+import { Icon } from '../parts/icon';
+import { Link, ObjectLink } from '../parts/link';
+import { Empty, Loaded, Note } from '../parts/states';
+import { Age, Time } from '../parts/text';
+import { WorkloadGraph } from './workload/graph';
+import { plural } from './workload/layout';
+import { Logs } from './workload/logs';
+import { Panel } from './workload/panel';
+import { LastOutputs, RecentChanges, RolloutPanel } from './workload/past';
+import { PodList } from './workload/pod_list';
+import type { Box, Graph } from './workload/types';
+import { Usage } from './workload/usage';
+import './workload.css';
 
-export function WorkloadView(_: { object: Ref }) {
-  return <Empty title="Workload" />;
+/** Objects of these kinds can enter a graph whatever their name is. */
+const AROUND = ['services', 'ingresses', 'httproutes', 'problems', 'lastoutputs'];
+
+function wordsOf(hidden: string): string {
+  const kind = kinds.get().find((one) => one.plural === hidden)?.kind;
+  return hidden === 'pods/log' ? 'the output of containers' : kind ? plural(kind) : hidden;
+}
+
+function isConcerned(object: Ref, graph: Graph | undefined, event: HistoryEvent): boolean {
+  if (!graph) return event.namespace === object.namespace;
+  const drawn = (box: Box) =>
+    box.namespace === event.namespace &&
+    // The names of parts start with their owner's, and those of EndpointSlices with their Service's.
+    (box.role === 'node'
+      ? box.name === event.name && event.resource === 'nodes'
+      : box.name && event.name.startsWith(box.name));
+  if (graph.boxes.some(drawn)) return true;
+  const own = event.name.startsWith(object.name.slice(0, 50)) || AROUND.includes(event.resource);
+  return own && event.namespace === object.namespace;
+}
+
+function Header({ object, graph }: { object: Ref; graph?: Graph }) {
+  const box = graph?.boxes.find((one) => one.role === 'workload');
+  return (
+    <header className="workload-header">
+      <div className="grow">
+        <div className="toolbar">
+          <h1>{safe(object.name)}</h1>
+          {box && box.health !== 'missing' && (
+            <span className={`badge ${box.health}`}>
+              <HealthMark health={box.health} label={box.state} />
+            </span>
+          )}
+        </div>
+        <p className="muted">
+          {safe(graph?.subject.kind ?? findKind(object)?.kind ?? object.resource)} in {safe(object.namespace)}
+          {graph?.partOf && (
+            <>
+              {' · part of '}
+              <ObjectLink object={graph.partOf} />
+            </>
+          )}
+          {graph?.created && (
+            <>
+              {' · created '}
+              <Age time={graph.created} ago />
+            </>
+          )}
+          {box?.detail && box.health !== 'problem' && ` · ${safe(box.detail)}`}
+        </p>
+      </div>
+      <Link to={pathOf('object', object)} className="button">
+        <Icon name="file" size={14} />
+        YAML and versions
+      </Link>
+    </header>
+  );
+}
+
+function Absent({ graph }: { graph: Graph }) {
+  const { live } = useMoment();
+  const { deleted, created } = graph.absent ?? {};
+  const what = `This ${graph.subject.kind}`;
+  const title = deleted
+    ? `${what} was deleted`
+    : created
+      ? `${what} didn't exist yet`
+      : `${what} ${live ? "doesn't" : "didn't"} exist`;
+  return (
+    <div className="card workload-absent">
+      <Empty icon="clock" title={title}>
+        {deleted && (
+          <p>
+            {safe(deleted.author)} deleted it at <Time time={deleted.time} />.
+          </p>
+        )}
+        {created && (
+          <p>
+            {safe(created.author)} created it {deleted && 'again'} at <Time time={created.time} />.
+          </p>
+        )}
+        {!deleted && !created && <p>The history has no record of it.</p>}
+        {deleted && (
+          <button type="button" className="button" onClick={() => goTo(deleted.revision - 1)}>
+            <Icon name="previous" size={14} />
+            Go to its last moment
+          </button>
+        )}
+        {created && (
+          <button type="button" className="button" onClick={() => goTo(created.revision)}>
+            Go to its creation
+            <Icon name="next" size={14} />
+          </button>
+        )}
+      </Empty>
+    </div>
+  );
+}
+
+function PodCounts({ graph: { pods, subject } }: { graph: Graph }) {
+  const [, setPage] = useParam('pods');
+  if (!pods?.total || subject.kind === 'Pod') return null;
+  const words = { problem: 'failing', progressing: 'in progress', healthy: 'ready', stopped: 'finished' };
+  return (
+    <>
+      {(['problem', 'progressing', 'healthy', 'stopped'] as const).map(
+        (health) =>
+          pods[health] > 0 && (
+            <HealthMark key={health} health={health} label={`${formatNumber(pods[health])} ${words[health]}`} />
+          ),
+      )}
+      <button type="button" className="link" onClick={() => setPage(1)}>
+        List {count(pods.total, 'Pod')}
+      </button>
+    </>
+  );
+}
+
+function Body({ graph }: { graph: Graph }) {
+  // A route or Service can have a problem of its own while the workload is well.
+  const troubled = ['workload', 'service', 'route'].flatMap((role) =>
+    graph.boxes.filter((box) => box.role === role && box.health === 'problem' && box.kind !== 'HTTPRoute'),
+  )[0];
+  const hidden = graph.hidden.map(wordsOf);
+  return (
+    <>
+      {troubled && (
+        <section className="card card-body workload-problem" aria-label="Problem">
+          <Explanation object={refOf(troubled)} bare={troubled.role === 'workload'} />
+        </section>
+      )}
+      <Panel
+        title="Graph"
+        aside={
+          <span className="workload-counts">
+            <PodCounts graph={graph} />
+          </span>
+        }
+      >
+        <div className="card-body stack">
+          <WorkloadGraph graph={graph} />
+          {hidden.length > 0 && (
+            <Note icon="lock">
+              You don't have permission to see {hidden.join(', ').replace(/, ([^,]*)$/, ' or $1')}.
+            </Note>
+          )}
+        </div>
+      </Panel>
+      <div className="workload-panels">
+        <div className="stack">
+          <LastOutputs graph={graph} />
+          <Logs graph={graph} />
+          <RecentChanges graph={graph} />
+        </div>
+        <div className="stack">
+          {graph.rollout && <RolloutPanel rollout={graph.rollout} />}
+          <Usage graph={graph} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+export function WorkloadView({ object }: { object: Ref }) {
+  const last = useRef<Graph>();
+  const concerns = (event: HistoryEvent) => isConcerned(object, last.current, event);
+  const query = useQuery<Graph>('/graph', paramsOf(object), { concerns });
+  last.current = query.data;
+  const [page] = useParam('pods');
+  return (
+    <div className="page workload">
+      <Header object={object} graph={query.data} />
+      <Loaded query={query}>{(graph) => (graph.absent ? <Absent graph={graph} /> : <Body graph={graph} />)}</Loaded>
+      {page && <PodList object={object} concerns={concerns} />}
+    </div>
+  );
 }

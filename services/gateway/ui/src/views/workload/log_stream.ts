@@ -1,0 +1,100 @@
+import { useEffect, useMemo, useState, useSyncExternalStore } from 'react';
+import { type ApiError, request, toApiError } from '../../core/api';
+import { LogBuffer, type LogLine } from './log_buffer';
+import type { Container, Pod } from './types';
+
+const TAIL_LINES = 1000;
+const DRAW_MS = 100;
+/** After this much in one interval of drawing, reading pauses, which slows the sender. */
+const BURST_BYTES = 512 << 10;
+
+export interface Log {
+  lines: LogLine[];
+  dropped: boolean;
+  state: 'connecting' | 'following' | 'ended' | 'cut' | 'failed';
+  error?: ApiError;
+}
+
+interface Reading {
+  path: string;
+  container: string;
+  previous: boolean;
+  running: boolean;
+  buffer: LogBuffer;
+  signal: AbortSignal;
+  show(state: Log['state'], error?: ApiError): void;
+}
+
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+async function readOnce({ path, container, previous, running, buffer, signal, show }: Reading): Promise<void> {
+  const sinceTime = buffer.resume();
+  const follow = running && !previous;
+  const tailLines = sinceTime ? undefined : TAIL_LINES;
+  const response = await request(
+    path,
+    { container, previous, follow, timestamps: true, sinceTime, tailLines },
+    { signal },
+  );
+  const reader = response.body?.getReader();
+  const state = follow ? 'following' : 'connecting';
+  show(state);
+  let burst = 0;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const draw = () => {
+    timer = undefined;
+    burst = 0;
+    show(state);
+  };
+  try {
+    for (let piece = await reader?.read(); piece?.value && !signal.aborted; piece = await reader?.read()) {
+      buffer.add(piece.value);
+      timer ??= setTimeout(draw, DRAW_MS);
+      burst += piece.value.length;
+      if (burst > BURST_BYTES) await pause(DRAW_MS);
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+  // A running container may still finish its line.
+  if (!follow && !signal.aborted) buffer.finish();
+}
+
+/** Reads the log to its end. A stream that is cut, or that ends while the container runs, is resumed. */
+async function read(reading: Reading): Promise<void> {
+  for (let failures = 0; !reading.signal.aborted; failures++) {
+    const began = Date.now();
+    const error = await readOnce(reading).then(() => undefined, toApiError);
+    if (error && error.code >= 400 && error.code < 500 && !error.temporary) return reading.show('failed', error);
+    if (!error && (reading.previous || !reading.running)) return reading.show('ended');
+    reading.show(error ? 'cut' : 'ended', error);
+    if (Date.now() - began > 5000) failures = 0;
+    await pause(Math.min(500 * 2 ** failures, 15_000));
+  }
+}
+
+function onVisibility(listener: () => void): () => void {
+  document.addEventListener('visibilitychange', listener);
+  return () => document.removeEventListener('visibilitychange', listener);
+}
+
+/** Follows a container's log across its restarts. The stream is closed while the page is hidden. */
+export function useLog(namespace: string, pod: Pod, container: Container, previous: boolean): Log {
+  const hidden = useSyncExternalStore(onVisibility, () => document.hidden);
+  const identity = `${pod.uid} ${container.name} ${previous && container.restarts}`;
+  const { buffer } = useMemo(() => ({ identity, buffer: new LogBuffer() }), [identity]);
+  const [shown, setShown] = useState<{ buffer: LogBuffer; restarts: number; log: Log }>();
+  const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod.name)}/log`;
+  const { name, state, restarts } = container;
+  useEffect(() => {
+    if (hidden) return;
+    const stop = new AbortController();
+    const show: Reading['show'] = (now, error) => {
+      const log = { lines: [...buffer.lines], dropped: buffer.dropped, state: now, error };
+      if (!stop.signal.aborted) setShown({ buffer, restarts, log });
+    };
+    void read({ path, container: name, previous, running: state === 'running', buffer, signal: stop.signal, show });
+    return () => stop.abort();
+  }, [hidden, buffer, path, name, previous, state, restarts]);
+  return shown?.buffer === buffer ? shown.log : { lines: [], dropped: false, state: 'connecting' };
+}

@@ -1,0 +1,240 @@
+import { memo, type ReactNode, useLayoutEffect, useRef, useState } from 'react';
+import { count, formatTime, safe } from '../../core/format';
+import { useMoment } from '../../core/moment';
+import { setParams, useParam } from '../../core/router';
+import { Icon } from '../../parts/icon';
+import { Empty, Failure } from '../../parts/states';
+import type { LogLine } from './log_buffer';
+import { type Log, useLog } from './log_stream';
+import { OnlyLive } from './panel';
+import type { Container, Graph, Pod } from './types';
+
+const PAGE_LINES = 300;
+const MAX_MARKS = 20;
+const STATES = {
+  connecting: 'Loading…',
+  following: 'Following',
+  ended: 'End of the log',
+  cut: 'Reconnecting…',
+  failed: '',
+};
+
+function marked(text: string, search: RegExp | undefined): ReactNode {
+  if (!search) return text;
+  const pieces = text.split(search);
+  const rest = pieces.splice(2 * MAX_MARKS).join('');
+  let offset = 0;
+  const nodes = pieces.map((piece, index) => {
+    offset += piece.length;
+    return index % 2 ? <mark key={offset}>{piece}</mark> : piece;
+  });
+  return [...nodes, rest];
+}
+
+const patternOf = (search: string) =>
+  search ? new RegExp(`(${search.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')})`, 'i') : undefined;
+
+const Line = memo(({ line, search }: { line: LogLine; search: string }) => (
+  <div className="workload-log-line">
+    <time>{line.time && formatTime(line.time)}</time>
+    <span>
+      {marked(line.text, patternOf(search))}
+      {line.cut > 0 && <i> … and {count(line.cut, 'more character')}</i>}
+    </span>
+  </div>
+));
+
+function NoLines({ log, search }: { log: Log; search: string }) {
+  if (log.error?.code === 403) return <Failure error={log.error} />;
+  if (log.error)
+    return (
+      <Empty title="No log" icon="file">
+        {safe(log.error.message)}
+      </Empty>
+    );
+  if (log.state === 'connecting') return null;
+  const title = search && log.lines.length > 0 ? 'No line matches' : 'The container has written nothing';
+  return <Empty title={title} icon={search ? 'search' : 'file'} />;
+}
+
+/** Draws the newest matching lines. While the reader has scrolled up, the lines stay as they are. */
+function Lines({ log, search, wrap }: { log: Log; search: string; wrap: boolean }) {
+  const area = useRef<HTMLDivElement>(null);
+  const [held, setHeld] = useState<LogLine[]>();
+  const [limit, setLimit] = useState(PAGE_LINES);
+  const pattern = patternOf(search);
+  const matching = (held ?? log.lines).filter((line) => !pattern || pattern.test(line.text));
+  const fromEnd = useRef<number>();
+  useLayoutEffect(() => {
+    if (area.current && (!held || fromEnd.current))
+      area.current.scrollTop = area.current.scrollHeight - (fromEnd.current ?? 0);
+    fromEnd.current = undefined;
+  });
+  const follow = () => {
+    setHeld(undefined);
+    setLimit(PAGE_LINES);
+  };
+  const onScroll = () => {
+    const { scrollHeight = 0, scrollTop = 0, clientHeight = 0 } = area.current ?? {};
+    if (scrollHeight - scrollTop - clientHeight < 8) follow();
+    else if (!held) setHeld(log.lines);
+  };
+  const showEarlier = () => {
+    fromEnd.current = (area.current?.scrollHeight ?? 0) - (area.current?.scrollTop ?? 0);
+    setLimit(limit + PAGE_LINES);
+  };
+  return (
+    <>
+      <div
+        ref={area}
+        className={`workload-log ${wrap ? 'wrap' : ''}`}
+        role="log"
+        aria-label="Log"
+        aria-live="off"
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls by keyboard
+        tabIndex={0}
+        onScroll={onScroll}
+      >
+        {matching.length > limit && (
+          <button type="button" className="link" onClick={showEarlier}>
+            Show earlier lines
+          </button>
+        )}
+        {matching.slice(-limit).map((line) => (
+          <Line key={line.id} line={line} search={search} />
+        ))}
+        {matching.length === 0 && <NoLines log={log} search={search} />}
+      </div>
+      <footer>
+        <span className="grow clip">
+          {search ? `${count(matching.length, 'match', 'matches')} in the last ` : log.dropped ? 'The last ' : ''}
+          {count((held ?? log.lines).length, 'line')}
+        </span>
+        {held ? (
+          <button type="button" className="link" onClick={follow}>
+            <Icon name="down" size={14} /> Go to the end
+          </button>
+        ) : (
+          <span role="status" className="clip">
+            {log.state === 'failed' && log.lines.length > 0 ? safe(log.error?.message ?? '') : STATES[log.state]}
+          </span>
+        )}
+      </footer>
+    </>
+  );
+}
+
+function defaultContainer(pod: Pod): Container | undefined {
+  const blocking = pod.containers.find((one) => one.init && one.state !== 'terminated' && one.restarts > 0);
+  const main = pod.containers.filter((one) => !one.init);
+  const started = main.some((one) => one.state !== 'waiting' || one.restarts > 0);
+  const init = started ? undefined : (blocking ?? pod.containers.find((one) => one.state === 'running'));
+  return init ?? main.find((one) => one.state !== 'running' && one.restarts > 0) ?? main[0];
+}
+
+function Toggle({ name, disabled, children }: { name: string; disabled?: boolean; children: string }) {
+  const [value, set] = useParam(name);
+  return (
+    <button
+      type="button"
+      className="button quiet"
+      aria-pressed={Boolean(value)}
+      disabled={disabled && !value}
+      onClick={() => set(value ? undefined : 1)}
+    >
+      {children}
+    </button>
+  );
+}
+
+function LogOf({ graph, pod, container }: { graph: Graph; pod: Pod; container: Container }) {
+  const [search, setSearch] = useParam('find');
+  const previous = Boolean(useParam('previous')[0]);
+  const wrap = Boolean(useParam('wrap')[0]);
+  const log = useLog(graph.subject.namespace, pod, container, previous);
+  const pods = graph.pods?.items ?? [];
+  return (
+    <>
+      <header>
+        <h2>Logs</h2>
+        {pods.length > 1 && (
+          <select
+            className="input"
+            aria-label="Pod"
+            value={pod.name}
+            onChange={(event) => setParams({ pod: event.target.value })}
+          >
+            {pods.map((one) => (
+              <option key={one.uid} value={one.name}>
+                {safe(one.health === 'healthy' ? one.name : `${one.name} (${one.state})`)}
+              </option>
+            ))}
+          </select>
+        )}
+        {pod.containers.length > 1 && (
+          <select
+            className="input"
+            aria-label="Container"
+            value={container.name}
+            onChange={(event) => setParams({ container: event.target.value })}
+          >
+            {pod.containers.map((one) => (
+              <option key={one.name} value={one.name}>
+                {safe(one.init ? `${one.name} (init)` : one.name)}
+              </option>
+            ))}
+          </select>
+        )}
+        <input
+          type="search"
+          className="input"
+          aria-label="Search the log"
+          placeholder="Search"
+          value={search}
+          onChange={(event) => setSearch(event.target.value)}
+        />
+        <Toggle name="previous" disabled={container.restarts === 0}>
+          Previous run
+        </Toggle>
+        <Toggle name="wrap">Wrap</Toggle>
+      </header>
+      <Lines key={`${pod.uid} ${container.name} ${previous}`} log={log} search={search} wrap={wrap} />
+    </>
+  );
+}
+
+export function Logs({ graph }: { graph: Graph }) {
+  const { present } = useMoment();
+  const [podName] = useParam('pod');
+  const [containerName] = useParam('container');
+  // Without a choice, the worst Pod is shown, and stays while its health changes.
+  const last = useRef({ pod: '', container: '' });
+  const pods = graph.pods?.items ?? [];
+  const pod = pods.find((one) => one.name === podName) ?? pods.find((one) => one.name === last.current.pod) ?? pods[0];
+  const named = (name: string, init: boolean) =>
+    pod?.containers.find((one) => one.name === name && (init || !one.init));
+  const container =
+    pod && (named(containerName, true) ?? named(last.current.container, false) ?? defaultContainer(pod));
+  last.current =
+    present && pod && container ? { pod: pod.name, container: container.name } : { pod: '', container: '' };
+  return (
+    <section className="card workload-logs" aria-label="Logs">
+      {present && pod && container ? (
+        <LogOf graph={graph} pod={pod} container={container} />
+      ) : (
+        <>
+          <header>
+            <h2>Logs</h2>
+          </header>
+          {present ? (
+            <p className="card-body muted">
+              {graph.pods ? 'There is no Pod.' : "You don't have permission to list its Pods."}
+            </p>
+          ) : (
+            <OnlyLive what="Logs are" />
+          )}
+        </>
+      )}
+    </section>
+  );
+}
