@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <charconv>
 
@@ -126,11 +127,14 @@ Status PrivateReplay::run(const PrivateReplayOptions& options) {
   if (!replay) return replay.error();
   auto ready = (*replay)->line();
   if (!ready) return Error(Code::kBadRequest, ready.error().message);
-  return options.api.empty() ? Status() : run_gateway();
+  return options.api.empty() ? Status() : run_gateway(options);
 }
 
-Status PrivateReplay::run_gateway() {
-  auto gateway = add(gateway_of(config_, layout_).argv, "gateway");
+Status PrivateReplay::run_gateway(const PrivateReplayOptions& options) {
+  std::vector<std::string> argv = gateway_of(config_, layout_).argv;
+  if (std::ranges::count(options.range, "--standing") > 0)
+    argv.insert(argv.end(), {"--exported-at", std::to_string(time_ns_)});
+  auto gateway = add(argv, "gateway");
   if (!gateway) return gateway.error();
   for (int poll = 0; poll < kMaxPolls; ++poll) {
     if (listens(config_.listen, config_.api_port)) return {};

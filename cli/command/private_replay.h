@@ -46,7 +46,7 @@ class PrivateReplay {
   Status make_directory();
   Status prepare(const PrivateReplayOptions& options);
   Status run(const PrivateReplayOptions& options);
-  Status run_gateway();
+  Status run_gateway(const PrivateReplayOptions& options);
   Result<ChildProcess*> add(const std::vector<std::string>& argv, const std::string& log);
 
   Layout layout_;

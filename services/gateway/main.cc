@@ -25,8 +25,9 @@ int main(int argc, char** argv) {
   kit::PastClock clock(host.ports());
   if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
   gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
-  gateway::history::HistoryApi history(host.ports(), gateway.client(),
-                                       [&](std::function<void()> f) { host.post(std::move(f)); });
+  gateway::history::HistoryApi history(
+      host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
+      options->exported_ns);
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
   dashboard::PageSession page{"gateway", credentials.cluster, ""};

@@ -31,12 +31,14 @@ void declare_options(Options* options) {
   options->text(
       "service-account-key", "FILE",
       "Public key that verifies service account tokens, PEM; without it they are rejected");
+  options->number("exported-at", "NANOSECONDS", "Unix time of the export that a replay serves", 0);
 }
 
 Result<GatewayOptions> read_options(const OptionValues& given) {
   constexpr size_t kMaxConnections = 32768;
   constexpr uint32_t kMaxStreams = 1000;
   GatewayOptions out;
+  out.exported_ns = given.number("exported-at");
   out.http.max_connections = kMaxConnections;
   out.http.max_streams = kMaxStreams;
   out.http.certificate_file = given.text("cert");

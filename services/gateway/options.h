@@ -11,7 +11,8 @@ void declare_options(Options* options);
 
 struct GatewayOptions {
   HttpOptions http;
-  std::string token_key;  // PEM; without it, bearer tokens are refused
+  std::string token_key;    // PEM; without it, bearer tokens are refused
+  int64_t exported_ns = 0;  // 0: a living cluster
 };
 
 // kBadRequest names the option that is malformed.

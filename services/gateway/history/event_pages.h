@@ -23,6 +23,7 @@ class EventPages {
 
   // The last page reached the store's newest revision, or the end of the range.
   bool current() const { return current_; }
+  bool follows() const { return follow_; }
   bool ended() const { return ended_; }
   // A browser has reconnected after the end of the range.
   bool resumed_at_end() const { return resumed_at_end_; }

@@ -149,17 +149,20 @@ class EventStreams::Stream : public std::enable_shared_from_this<Stream> {
   bool behind_ = true, heartbeat_due_ = false, streaming_ = false;
 };
 
-EventStreams::EventStreams(bus::Ports ports, kit::Client& client, Post post)
+EventStreams::EventStreams(bus::Ports ports, kit::Client& client, Post post, int64_t exported_ns)
     : ports_(ports),
       client_(client),
+      exported_(exported_ns != 0),
       admission_("event streams", kMaxStreams, kMaxStreamsPerUser),
-      pool_(ports, client, std::move(post), kStreamThreads) {}
+      pool_(ports, client, std::move(post), kStreamThreads, exported_ns) {}
 
 EventStreams::~EventStreams() = default;
 
 void EventStreams::start(std::shared_ptr<Exchange> exchange, const Arguments& arguments) {
   auto pages = EventPages::of(exchange->request(), arguments);
   if (!pages) return answer_error(*exchange, pages.error());
+  if (exported_ && pages->follows())
+    return answer_error(*exchange, bad_parameter("follow", "an export gets no new events"));
   auto admitted = admission_.admit(exchange->request().peer.user);
   if (!admitted) return answer_error(*exchange, admitted.error());
   // Subscribes before the first read, so every later event wakes the stream.

@@ -16,7 +16,7 @@ Headers private_headers();
 
 class EventStreams {
  public:
-  EventStreams(bus::Ports ports, kit::Client& client, Post post);
+  EventStreams(bus::Ports ports, kit::Client& client, Post post, int64_t exported_ns);
   ~EventStreams();
 
   void start(std::shared_ptr<Exchange> exchange, const Arguments& arguments);
@@ -29,6 +29,7 @@ class EventStreams {
 
   bus::Ports ports_;
   kit::Client& client_;
+  bool exported_;
   Admission admission_;
   Pool pool_;
   std::set<std::shared_ptr<Stream>> streams_;

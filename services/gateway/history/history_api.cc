@@ -32,11 +32,12 @@ Error no_route(const HttpRequest& request) {
 
 }  // namespace
 
-HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post)
+HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns)
     : ports_(ports),
+      exported_(exported_ns != 0),
       admission_("questions about the history", kMaxQuestions, kMaxQuestionsPerUser),
-      pool_(ports, client, post, kQuestionThreads),
-      streams_(ports, client, post) {}
+      pool_(ports, client, post, kQuestionThreads, exported_ns),
+      streams_(ports, client, post, exported_ns) {}
 
 void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
@@ -48,6 +49,10 @@ void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
   if (r.method != route->method) {
     return answer_error(*exchange, Error(Code::kMethodNotAllowed,
                                          fmt::format("{} takes {}", route->path, route->method)));
+  }
+  if (exported_ && route->answer == answer_undo) {
+    return answer_error(*exchange, Error(Code::kMethodNotAllowed,
+                                         "an export can't be changed; undo in the cluster"));
   }
   auto arguments = Arguments::parse(r, route->parameters, ports_.kinds);
   if (!arguments) return answer_error(*exchange, arguments.error());

@@ -12,7 +12,9 @@ struct Route;
 
 class HistoryApi {
  public:
-  HistoryApi(bus::Ports ports, kit::Client& client, const Post& post);
+  // `exported_ns`: 0 for a living cluster. Otherwise the store serves an export of this time: ages
+  // count from it, and undo and follow are refused.
+  HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns = 0);
 
   // Answers an authenticated client, now or later. Never blocks.
   void answer(std::shared_ptr<Exchange> exchange);
@@ -22,6 +24,7 @@ class HistoryApi {
   void ask(std::shared_ptr<Exchange> exchange, const Route& route, Arguments arguments);
 
   bus::Ports ports_;
+  bool exported_;
   Admission admission_;
   Pool pool_;
   EventStreams streams_;

@@ -69,12 +69,26 @@ struct HistoryApiTest : ::testing::Test {
   std::mutex mutex;
   std::condition_variable arrived;
   std::vector<std::function<void()>> posted;
-  HistoryApi api{ports, bus_client, [this](std::function<void()> f) {
-                   std::lock_guard lock(mutex);
-                   posted.push_back(std::move(f));
-                   arrived.notify_one();
-                 }};
+  Post post = [this](std::function<void()> f) {
+    std::lock_guard lock(mutex);
+    posted.push_back(std::move(f));
+    arrived.notify_one();
+  };
+  HistoryApi api{ports, bus_client, post};
 };
+
+TEST_F(HistoryApiTest, AnExportHasEventsButNoFutureAndNoUndo) {
+  uint64_t written = put("one");
+  HistoryApi exported(ports, bus_client, post, ports.clock.wall_ns());
+  auto ask = [&](const char* method, const char* target) {
+    auto client = std::make_shared<FakeExchange>(method, fmt::format("/history/v1{}", target));
+    exported.answer(client);
+    return complete(client);
+  };
+  EXPECT_THAT(revisions(ask("GET", "/events?kind=cm")), ::testing::ElementsAre(written));
+  EXPECT_THAT(ask("GET", "/events?follow=true")->body, HasSubstr("an export gets no new events"));
+  EXPECT_EQ(ask("POST", "/undo")->status, 405);
+}
 
 TEST_F(HistoryApiTest, AStreamHasOldAndNewValuesAndSurvivesLostMessages) {
   uint64_t first = put("one"), second = put("two");

@@ -90,10 +90,11 @@ class Pool::ClientSource : public inquiry::Source {
   size_t read_bytes_ = 0;
 };
 
-Pool::Pool(bus::Ports ports, kit::Client& client, Post post, int threads)
+Pool::Pool(bus::Ports ports, kit::Client& client, Post post, int threads, int64_t exported_ns)
     : ports_(ports),
       client_(client),
       post_(std::move(post)),
+      exported_ns_(exported_ns),
       running_(static_cast<size_t>(threads)) {}
 
 Pool::~Pool() {
@@ -142,7 +143,7 @@ void Pool::start(size_t slot, const std::shared_ptr<Job>& job) {
   if (!threads_)
     threads_ = std::make_unique<bus::ThreadWorkers>(static_cast<int>(running_.size()), post_);
   running_[slot] = job;
-  auto work = [this, job, now_ns = ports_.clock.wall_ns()] {
+  auto work = [this, job, now_ns = exported_ns_ != 0 ? exported_ns_ : ports_.clock.wall_ns()] {
     ClientSource source(*this, job, now_ns);
     try {
       job->result = job->cancelled() ? Job::cancellation() : job->work(source);

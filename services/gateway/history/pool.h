@@ -26,7 +26,8 @@ class Pool {
   using Work = std::function<Status(inquiry::Source&)>;
   static constexpr size_t kMaxReadBytes = 256 << 20;
 
-  Pool(bus::Ports ports, kit::Client& client, Post post, int threads);
+  // `exported_ns`: the time of its sources; 0: the clock's.
+  Pool(bus::Ports ports, kit::Client& client, Post post, int threads, int64_t exported_ns = 0);
   // Cancels all jobs and waits for the threads. No `done` is called.
   ~Pool();
   Pool(const Pool&) = delete;
@@ -45,6 +46,7 @@ class Pool {
   bus::Ports ports_;
   kit::Client& client_;
   Post post_;
+  int64_t exported_ns_;
   std::list<std::shared_ptr<Job>> waiting_;
   std::vector<std::shared_ptr<Job>> running_;  // by thread; null: idle
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
