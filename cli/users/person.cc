@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "agents/machine/setup/components.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/kit/requests.h"
@@ -45,14 +46,12 @@ Result<ApiEndpoint> endpoint_of(const Invocation& call, Session& session) {
   auto url = [&](const std::string& address) {
     return fmt::format("https://{}:{}", address, config->api_port);
   };
-  if (*plane && !(*plane)->api_address.empty())
-    return ApiEndpoint{cluster, url((*plane)->api_address), *authority, {}};
+  ApiEndpoint out{cluster, api_url_of(*config, session.layout()), *authority, {}};
+  if (*plane && !(*plane)->api_address.empty()) return out;
   auto list = read_machine_list(session.layout());
   if (!list) return list.error();
-  std::string own = config->address.empty() ? config->listen : config->address;
-  ApiEndpoint out{cluster, url(own), *authority, {}};
   for (const auto& machine : list->machines) {
-    if (machine.address != own) out.other_servers.push_back(url(machine.address));
+    if (url(machine.address) != out.server) out.other_servers.push_back(url(machine.address));
   }
   return out;
 }

@@ -31,6 +31,7 @@ expect created subscribe maps 'kinds: [configmaps], by: people' --as bob
 k apply -f - >/dev/null <<<'{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}},
   template: {metadata: {labels: {app: web}, annotations: {kubus.io/fake-exit: 1 after 0s}}, spec: {containers: [{name: c, image: i}]}}}}'
 eventually 60 Crashing cat "$work/taken"
+expect "\"link\":\"https://$(jq -r '"\(.address):\(.apiPort)"' "$KUBUS_STATE/config.json")/ui/workload/deployments.apps/shop/web?at=" cat "$work/taken"
 k delete deployment web >/dev/null
 eventually 60 io.kubus.problems.kubus.io.deleted cat "$work/taken"
 eventually 20 Active k get subscription crashes
@@ -44,9 +45,10 @@ refuse "subscription/maps in shop doesn't deliver: Failing" kubus doctor
 refuse "" grep horse <(k get subscriptions -o yaml)
 kubus down --force >/dev/null
 start_sink
-kubus up >/dev/null
+kubus up --dashboard-url https://kubus.example.com/ui/ >/dev/null
 k create configmap three >/dev/null
 eventually 60 one,two,three, maps
+expect '"link":"https://kubus.example.com/ui/object/configmaps/shop/three?at=' cat "$work/taken"
 
 say "It ends with its writer's rights, until somebody adopts it"
 k delete rolebinding bob >/dev/null

@@ -1,5 +1,6 @@
 #include "agents/machine/setup/components.h"
 
+#include <fmt/format.h>
 #include <signal.h>
 
 #include <cstdlib>
@@ -303,6 +304,17 @@ Status check_kubelet_args(const ClusterConfig& c) {
                              checked.error().message.substr(0, checked.error().message.find('\n')));
 }
 
+std::string api_url_of(const ClusterConfig& c, const Layout& layout) {
+  std::string address = shared_api_address(layout);
+  if (address.empty()) address = c.address.empty() ? c.listen : c.address;
+  return fmt::format("https://{}:{}", address, c.api_port);
+}
+
+std::string dashboard_url_of(const ClusterConfig& c, const Layout& layout) {
+  if (c.dashboard_url == "off") return "";
+  return fmt::format("{}/ui/", c.dashboard_url.empty() ? api_url_of(c, layout) : c.dashboard_url);
+}
+
 ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
   std::string port = ":" + std::to_string(c.api_port);
   std::vector<std::string> more{"--listen",
@@ -357,9 +369,10 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
   if (read_needs(layout).subscriptions) {
-    out.push_back(elected("subscriptions", layout,
-                          {"--allow-addresses", c.subscription_addresses, "--machines",
-                           PlaneFiles(layout).machines()}));
+    out.push_back(
+        elected("subscriptions", layout,
+                {"--allow-addresses", c.subscription_addresses, "--machines",
+                 PlaneFiles(layout).machines(), "--dashboard", dashboard_url_of(c, layout)}));
   }
   if (c.hollow > 0) {
     out.push_back(

@@ -14,6 +14,12 @@ std::vector<ChildSpec> components_of(const ClusterConfig& config, const Layout& 
 // The gateway alone.
 ChildSpec gateway_of(const ClusterConfig& config, const Layout& layout);
 
+// Returns "https://ADDRESS:PORT" for people on other machines: the control plane's shared address
+// if it has one, else this machine's.
+std::string api_url_of(const ClusterConfig& config, const Layout& layout);
+// Returns the dashboard's URL for links, which ends with "/ui/"; "" if links are turned off.
+std::string dashboard_url_of(const ClusterConfig& config, const Layout& layout);
+
 // Lets the kubelet check --kubelet-arg. kBadRequest has its message.
 Status check_kubelet_args(const ClusterConfig& config);
 

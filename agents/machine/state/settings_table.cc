@@ -194,6 +194,18 @@ Status accept_provider(C* c) {
   return unless(name == "local" || name == "nfs", name + " is built in and needs no option");
 }
 
+Status accept_dashboard_url(C* c) {
+  std::string& url = c->dashboard_url;
+  if (url == "auto") url.clear();
+  if (url.empty() || url == "off") return {};
+  if (!is_mirror_url(url))
+    return Error(Code::kBadRequest,
+                 fmt::format("takes a URL such as https://kubus.example.com, not \"{}\"", url));
+  while (url.ends_with('/')) url.pop_back();
+  if (url.ends_with("/ui") && !url.ends_with("//ui")) url.resize(url.size() - 3);
+  return {};
+}
+
 Status accept_queues_server(C* c) {
   if (!c->queues_server.empty()) c->queues_server = std::filesystem::absolute(c->queues_server);
   return {};
@@ -284,6 +296,10 @@ std::vector<Setting> control_plane() { return {
    "Loopback, link-local and machines' addresses to which Subscriptions may send, as FIRST-LAST or "
    "a CIDR; several are separated by commas. off: none", 0, 0, {},
    accept_range<&C::subscription_addresses>},
+  {"dashboard-url", "dashboardURL", field<&C::dashboard_url>(), kCluster, kWithRestart, "URL",
+   "Address at which people reach the API, for links to the dashboard, such as "
+   "https://kubus.example.com. auto (default): the one in users' kubeconfigs; off: no links", 0, 0,
+   {}, accept_dashboard_url},
   {"hollow", "hollow", field<&C::hollow>(), kMachine, kNever, "N",
    "Number of simulated nodes, hollow-0, hollow-1, …, for scale tests. This machine then runs no "
    "Pods unless --node names it", 0, kMaxHollow},

@@ -57,10 +57,17 @@ TEST(Settings, RegistriesCannotEscapeFromTheirFiles) {
     EXPECT_NE(error_of({"--registry-ca", ca}), "") << ca;
 }
 
+TEST(Settings, TheDashboardsUrlIsSafeInEveryMessage) {
+  for (const char* url : {"https://k.example.com:8443/ui/", "http://10.0.0.1", "auto", "off"})
+    EXPECT_EQ(error_of({"--dashboard-url", url}), "") << url;
+  for (const char* url : {"k.example.com", "javascript:x", "https://a/|b>", "https://u:p@a"})
+    EXPECT_NE(error_of({"--dashboard-url", url}), "") << url;
+}
+
 TEST(Settings, AWrongValueIsNamed) {
   EXPECT_EQ(error_of({"--ingress", "yes"}), "--ingress must be on or off, not \"yes\"");
   for (const char* option : {"--keep-kind", "--load-balancer-range", "--cloud-provider",
-                             "--proxy-mode", "--ingress-trusted-proxies"})
+                             "--proxy-mode", "--ingress-trusted-proxies", "--dashboard-url"})
     EXPECT_TRUE(error_of({option, "?"}).starts_with(option)) << option;
 }
 

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/bridge/sinks/links.h"
 #include "services/common/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
@@ -32,9 +33,14 @@ bool is_of_problem(const Message& m) {
 
 // ---- chat ----
 
+// Mattermost understands Slack's syntax in webhooks.
+std::string chat_link(const std::string& link, std::string_view words) {
+  return link.empty() ? "" : fmt::format(" <{}|{}>", link, words);
+}
+
 std::string chat_line(const Message& m) {
   const char* sign = m.warning ? "🔴 " : m.type == Message::Type::kResolved ? "✅ " : "";
-  return fmt::format("{}{}", sign, m.sentence.chat());
+  return fmt::format("{}{}{}", sign, m.sentence.chat(), chat_link(m.link, "Open"));
 }
 
 // "12 × pod created in shop: a, b, c, d, e, …"
@@ -62,8 +68,9 @@ std::string summary_of(Messages messages) {
   std::map<Key, std::vector<const Message*>> groups;
   for (const Message& m : messages) groups[Key(!m.warning, m.ns, m.kind, m.type)].push_back(&m);
   std::string out =
-      fmt::format("And {} more, in revisions {} to {}:", messages.size(),
-                  messages.front().revision.value(), messages.back().revision.value());
+      fmt::format("And {} more, in revisions {} to {}:{}", messages.size(),
+                  messages.front().revision.value(), messages.back().revision.value(),
+                  chat_link(link_between(messages.front(), messages.back()), "Compare"));
   size_t shown = 0, left = messages.size();
   for (const auto& [key, group] : groups) {
     if (shown++ == kSummaryGroups) return fmt::format("{}\n• {} × others", out, left);
@@ -99,10 +106,12 @@ json::object alert_of(const Message& m, const json::object& more_labels, int64_t
       m.type == Message::Type::kResolved
           ? m.time_ns
           : std::max(now_ns, m.time_ns) + std::chrono::nanoseconds(kAlertLifetime).count();
-  return {{"labels", std::move(labels)},
-          {"annotations", std::move(annotations)},
-          {"startsAt", time_text(is_of_problem(m) ? m.start_ns : m.time_ns)},
-          {"endsAt", time_text(end)}};
+  json::object alert{{"labels", std::move(labels)},
+                     {"annotations", std::move(annotations)},
+                     {"startsAt", time_text(is_of_problem(m) ? m.start_ns : m.time_ns)},
+                     {"endsAt", time_text(end)}};
+  if (!m.link.empty()) alert["generatorURL"] = m.link;
+  return alert;
 }
 
 // ---- OTLP: the numbers are those of opentelemetry/proto/{logs,common,resource}/v1 ----

@@ -45,6 +45,7 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
   json::value spec = codec::part_to_value(problem.kind(), problem.bytes(), "spec");
   m->kind = string_in(object_in(spec, "subject"), "kind");
   m->name = string_in(object_in(spec, "subject"), "name");
+  m->api_version = string_in(object_in(spec, "subject"), "apiVersion");
   m->reason = string_in(spec, "reason");
   m->impact = string_in(spec, "impact");
   auto start = codec::parse_time(text_in(spec, "start"));
@@ -67,6 +68,7 @@ void describe_event_object(const Object& object, Message* m) {
   const json::object& about = object_in(whole, core ? "involvedObject" : "regarding");
   m->kind = string_in(about, "kind");
   m->name = string_in(about, "name");
+  m->api_version = string_in(about, "apiVersion");
   m->reason = string_in(whole, "reason");
   m->warning = text_in(whole, "type") == "Warning";
 }
@@ -176,7 +178,8 @@ json::object json_of(const Message& m) {
                                                          {"who", &m.who},
                                                          {"reason", &m.reason},
                                                          {"impact", &m.impact},
-                                                         {"command", &m.command}}) {
+                                                         {"command", &m.command},
+                                                         {"link", &m.link}}) {
     if (!text->empty()) out[name] = clipped_to_bytes(*text, kMaxChangeBytes);
   }
   if (!m.changes.empty()) out["changes"] = inquiry::json_of(m.changes);

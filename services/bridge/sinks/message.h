@@ -23,12 +23,14 @@ struct Message {
   bool warning = false;
   std::string cluster;
   std::string kind, ns, name;  // for a Problem or an Event, of the object that it is about
+  std::string api_version;     // of that object; only for a Problem or an Event
   std::string who;
   Sentence sentence;
   // Without values for confidential kinds; without old values if the history no longer has them.
   std::vector<inquiry::FieldChange> changes;
   std::string reason, impact, command;  // `command` shows more
   int64_t start_ns = 0;                 // of a Problem
+  std::string dashboard, link;          // set by add_link()
   std::optional<kit::EventView> event;  // not for kLost and kTest
 };
 

@@ -6,6 +6,7 @@
 #include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/bridge/sinks/links.h"
 #include "services/common/inquiry/object_reads.h"
 #include "services/common/subscriptions/filter.h"
 
@@ -39,6 +40,17 @@ struct MessageSource::Gathering {
   }
 };
 
+std::shared_ptr<MessageSource::Gathering> MessageSource::gather(Done done) const {
+  auto all = std::make_shared<Gathering>();
+  all->done = [this, done = std::move(done)](Result<std::vector<Message>> messages) {
+    if (messages) {
+      for (Message& m : *messages) add_link(context_.dashboard, context_.client.kinds(), &m);
+    }
+    done(std::move(messages));
+  };
+  return all;
+}
+
 std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
   if (adopts_own_secret(event)) return std::nullopt;
   if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind()) &&
@@ -58,8 +70,7 @@ void MessageSource::call(wire::RequestT request, kit::Client::Done<kit::Answer> 
 }
 
 void MessageSource::read(const Items& items, size_t detailed, Done done) {
-  auto all = std::make_shared<Gathering>();
-  all->done = std::move(done);
+  auto all = gather(std::move(done));
   all->messages.resize(items.size());
   for (size_t i = 0; i < items.size(); ++i) {
     if (items[i]->object.resource.empty()) {
@@ -97,8 +108,7 @@ void MessageSource::read_before(const std::shared_ptr<Gathering>& all, size_t in
 }
 
 void MessageSource::read_open_problems(Done done) {
-  auto all = std::make_shared<Gathering>();
-  all->done = std::move(done);
+  auto all = gather(std::move(done));
   const kit::EventFilter& filter = context_.filter;
   for (const char* resource : {"problems", "clusterproblems"}) {
     const schema::KindInfo& kind = schema::builtin_kind("kubus.io", resource);

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/bridge/sinks/formats.h"
+#include "services/bridge/sinks/links.h"
 #include "services/bridge/sinks/message_source.h"
 #include "services/bridge/sinks/nats_subjects.h"
 #include "services/common/targets/spec.h"
@@ -123,8 +124,10 @@ class MessageSink : public TargetSink {
   virtual void send(const Items& items, Messages messages, Done done) = 0;
 
   Message sample() const {
-    return test_message(context_.client.options().cluster.value(), context_.ns, context_.name,
-                        context_.ports.clock.wall_ns());
+    Message message = test_message(context_.client.options().cluster.value(), context_.ns,
+                                   context_.name, context_.ports.clock.wall_ns());
+    add_link(context_.dashboard, context_.client.kinds(), &message);
+    return message;
   }
   const TargetContext& context() const { return context_; }
   MessageSource& source() { return source_; }

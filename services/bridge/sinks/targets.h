@@ -32,6 +32,7 @@ struct TargetContext {
   std::function<Result<std::unique_ptr<HttpClient>>(const std::string& ca_pem)> http = {};
   // Called from the loop when TargetSink::trouble() has changed.
   std::function<void()> on_trouble = {};
+  std::string dashboard = {};  // "https://HOST:PORT/ui/"; "": messages have no links
 };
 
 class TargetSink : public Sink {

@@ -61,6 +61,7 @@ struct TargetsTest : ::testing::Test {
       return std::unique_ptr<HttpClient>(std::make_unique<ReceiverClient>(ports.clock, receiver));
     };
     context.on_trouble = [this] { ++troubles; };
+    context.dashboard = dashboard;
     return make_target(std::move(context), json::parse(target), secret);
   }
   void start(const char* target, const SecretData& secret = {}) {
@@ -77,7 +78,7 @@ struct TargetsTest : ::testing::Test {
         problems, "shop",
         json::parse(fmt::format(
             R"({{"metadata":{{"name":"deployment.web"}},"spec":{{"reason":"{}","impact":"no Pod is ready",)"
-            R"("subject":{{"kind":"Deployment","name":"web"}}}}}})",
+            R"("subject":{{"apiVersion":"apps/v1","kind":"Deployment","name":"web"}}}}}})",
             reason)));
     c.world.run_for(seconds(3));
   }
@@ -94,6 +95,7 @@ struct TargetsTest : ::testing::Test {
   testing::MemoryPositions positions{ports.workers, disk};
   Receiver receiver;
   int troubles = 0;
+  std::string dashboard;
   std::optional<Route> route;
 };
 
@@ -119,6 +121,60 @@ TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
       "deployment/web -n shop`");
   EXPECT_THAT(string_in(receiver.body(1), "text"),
               StartsWith("✅ Resolved: `deployment/web` in `shop` (OutOfMemory"));
+}
+
+TEST_F(TargetsTest, EveryFormatLinksToTheWorkloadWhileItHadTheProblem) {
+  dashboard = "https://k.example/ui/";
+  using Case = std::pair<const char*, const char*>;
+  for (auto [target, around] :
+       {Case{kSlack, "` <{}|Open>"}, Case{kAlerts, R"("generatorURL":"{}")"},
+        Case{R"({"type":"Webhook","url":"http://a.example"})", R"("link":"{}")"},
+        Case{R"({"type":"OTLP","url":"http://a.example"})", "{}"},
+        Case{R"({"type":"JSON","url":"http://a.example","template":"[\"{{link}}\"]"})",
+             R"(["{}"])"}}) {
+    start(target);
+    receiver.posts.clear();
+    put_problem("Crashing");
+    std::string link = fmt::format("{}workload/deployments.apps/shop/web?at={}", dashboard,
+                                   c.store.revision().value());
+    resolve_problem();
+    ASSERT_EQ(receiver.posts.size(), 2U) << target;
+    for (const HttpPost& post : receiver.posts)
+      EXPECT_THAT(post.body, HasSubstr(fmt::format(fmt::runtime(around), link)));
+  }
+}
+
+TEST_F(TargetsTest, NamesCannotLeadALinkElsewhere) {
+  dashboard = "/ui/";
+  start(R"({"type":"JSON","url":"http://a.example","template":"\"{{link}}\""})");
+  auto view_of_last = [&] {
+    c.world.run_for(seconds(1));
+    std::string link(receiver.body(receiver.posts.size() - 1).as_string());
+    return link.substr(0, link.rfind("?at="));
+  };
+  auto view_about = [&](const char* kind, const char* name) {
+    json::object about{{"apiVersion", "v1"}, {"kind", kind}, {"name", name}};
+    c.put("events", "shop",
+          json::serialize(json::object{{"metadata", {{"name", "e"}}}, {"involvedObject", about}}));
+    return view_of_last();
+  };
+  EXPECT_EQ(view_about("Service", "a|b> <!here>/?#"),
+            "/ui/object/services/shop/a%7Cb%3E%20%3C%21here%3E%2F%3F%23");
+  EXPECT_EQ(view_about("Node", "n1"), "/ui/object/nodes/_/n1");
+  EXPECT_EQ(view_about("Service", ".."), "/ui/object/events/shop/e");
+  EXPECT_EQ(view_about("../x", "a"), "/ui/object/events/shop/e");
+}
+
+TEST_F(TargetsTest, ADeletedObjectIsLinkedAtItsLastMoment) {
+  dashboard = "/ui/";
+  start(kSlack);
+  c.put("configmaps", "shop", R"({"metadata":{"name":"m"}})");
+  uint64_t last = c.put("configmaps", "shop", R"({"metadata":{"name":"other"}})").value();
+  c.world.run_for(seconds(5));
+  c.store.erase({&schema::builtin_kind("", "configmaps"), "shop", "m"});
+  c.world.run_for(seconds(5));
+  EXPECT_THAT(receiver.posts.back().body,
+              HasSubstr(fmt::format("</ui/object/configmaps/shop/m?at={}|Open>", last)));
 }
 
 TEST_F(TargetsTest, AStormIsCountedInFewChatMessages) {

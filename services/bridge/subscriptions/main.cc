@@ -10,6 +10,7 @@ int main(int argc, char** argv) {
                        "Loopback, link-local and machines' addresses that targets may have: "
                        "FIRST-LAST or a CIDR; several are separated by commas");
   program.options.text("machines", "FILE", "The machines of a replicated control plane");
+  program.options.text("dashboard", "URL", "The dashboard to which messages link, up to /ui/");
   bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   std::string text = program.values().text("allow-addresses");
@@ -32,6 +33,7 @@ int main(int argc, char** argv) {
       [&](bridge::TargetContext context, const boost::json::value& target,
           const bridge::SecretData& secret) {
         context.http = http;
+        context.dashboard = program.values().text("dashboard");
         return bridge::make_target(std::move(context), target, secret);
       });
   return host.run();
