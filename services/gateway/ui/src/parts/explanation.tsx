@@ -107,7 +107,12 @@ function WayBack({ way }: { way: Diagnosis['wayBack'] }) {
       )}
       {way.advice && (
         <p className={way.undo ? 'muted' : undefined}>
-          <Prose text={way.advice} />
+          <Prose
+            text={way.advice.replace(
+              /^(?!kubus|kubectl|helm)[a-z]+ /,
+              (word) => word.charAt(0).toUpperCase() + word.slice(1),
+            )}
+          />
         </p>
       )}
     </Fact>
@@ -155,7 +160,9 @@ export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?
         )}
         {reported && (
           <Fact label="Reported">
-            <p>{safe(reported)}</p>
+            <p>
+              <Prose text={reported} />
+            </p>
           </Fact>
         )}
         {lastOutput.length > 0 && (

@@ -2,7 +2,7 @@ import './timeline.css';
 import { useState } from 'react';
 import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
-import { extent, serverNow } from '../core/live';
+import { extent } from '../core/live';
 import { useRead } from '../core/query';
 import { setParams, useNamespace, useParam, useRoute } from '../core/router';
 import { zoomed } from '../core/scale';
@@ -20,11 +20,6 @@ const FIRST_ROWS = 100;
 const MAX_ROWS = 1000;
 /** Of workloads and Problems. */
 const GROUPS = ['apps', 'batch', 'kubus.io'];
-const PRESETS = [
-  ['5 min', 300_000],
-  ['1 h', 3_600_000],
-  ['6 h', 21_600_000],
-] as const;
 
 const move: Move = ({ scale = 1, anchor, shift = 0 }) => {
   const span = currentSpan();
@@ -60,7 +55,7 @@ function Tool({
 }
 
 function Toolbar() {
-  const [range, setRange] = useParam('range');
+  const [range] = useParam('range');
   const [search, setSearch] = useParam('search');
   const { start, following } = useSpan();
   const oldest = extent.get().oldestTime;
@@ -77,22 +72,6 @@ function Toolbar() {
         onChange={(event) => setSearch(event.target.value)}
       />
       <div className="timeline-tools">
-        {PRESETS.filter(([, length]) => length < serverNow() - oldest).map(([label, length]) => (
-          <button
-            key={label}
-            type="button"
-            className="button"
-            title={`The last ${label}`}
-            onClick={() => setRange(length)}
-          >
-            {label}
-          </button>
-        ))}
-        <button type="button" className="button" title="The entire history" onClick={() => setRange(undefined)}>
-          All
-        </button>
-      </div>
-      <div className="timeline-tools">
         <Tool icon="left" label="Earlier" disabled={start <= oldest} onClick={() => move({ shift: -0.5 })} />
         <Tool icon="minus" label="Zoom out" disabled={!range} onClick={() => move({ scale: 2 })} />
         <Tool icon="plus" label="Zoom in" onClick={() => move({ scale: 0.5 })} />
@@ -108,6 +87,10 @@ function Legend() {
       <span>
         <i className="timeline-life" />
         Healthy
+      </span>
+      <span>
+        <i className="timeline-progress" />
+        In progress
       </span>
       <span>
         <i className="timeline-problem" />

@@ -1,12 +1,12 @@
 import { type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
-import { formatDay, formatTime } from '../core/format';
+import { formatDay, formatTime, safe } from '../core/format';
 import { fromHandle, goTo, useMoment, useNow } from '../core/moment';
 import { type Span as Period, ticksOf } from '../core/scale';
 import { useStore } from '../core/store';
 import { Icon } from '../parts/icon';
 import { useWidth, VirtualList } from '../parts/virtual_list';
 import { type Drawing, isInvolved, LineOf, Markers, placeOf, type Scale } from './timeline_lines';
-import { keyOf, type Line, type Marker } from './timeline_model';
+import { keyOf, type Line, type Marker, msOf } from './timeline_model';
 import type { Highlight } from './timeline_selection';
 
 export type Move = (change: { scale?: number; anchor?: number; shift?: number }) => void;
@@ -29,9 +29,11 @@ const TICK_GAP = 96;
 const DRAG_START = 4;
 
 function Axis({ period, scale }: { period: Period; scale: Scale }) {
+  const moment = scale.x(useNow());
+  const ticks = ticksOf(period, scale.width / TICK_GAP).filter(({ time }) => Math.abs(scale.x(time) - moment) > 58);
   return (
     <>
-      {ticksOf(period, scale.width / TICK_GAP).map(({ time: tick, label }) => (
+      {ticks.map(({ time: tick, label }) => (
         <button
           key={tick}
           type="button"
@@ -48,27 +50,60 @@ function Axis({ period, scale }: { period: Period; scale: Scale }) {
   );
 }
 
-/** A stem from the selected change down to the rows that it affected, with a branch to each problem. */
+/** A stem from the selected change down to the rows that it affected, an arrow to each problem, and a caption. */
 function Links({ lines, highlight, scale }: { lines: Line[]; highlight: Highlight; scale: Scale }) {
   if (!highlight.origin) return null;
   const x = scale.x(highlight.origin.time);
   const middle = (index: number) => (index + 0.5) * LINE_HEIGHT;
-  const lowest = lines.reduce(
-    (last, line, index) => (line.type === 'row' && isInvolved(line.row, highlight) ? index : last),
-    -1,
+  const involved = lines.flatMap((line, index) =>
+    line.type === 'row' && isInvolved(line.row, highlight) ? [index] : [],
   );
-  const branches = highlight.incidents.map(({ row, span }) => {
+  const arrows = highlight.incidents.map(({ row, span }) => {
     const index = lines.findIndex((line) => line.key === keyOf(row));
     const end = placeOf(scale, span)?.left ?? 0;
-    if (index < 0 || end - x < 20) return '';
-    return `M${Math.max(x, 0)} ${middle(index)}H${end - 3}m-5 -4.5l5 4.5l-5 4.5`;
+    if (index < 0 || end - x < 24) return '';
+    return `M${Math.max(x, 0)} ${middle(index)}H${end - 5}m-5 -4.5l5 4.5l-5 4.5`;
   });
-  const stem = x >= 0 && x <= scale.width && lowest >= 0 ? `M${x} 0V${middle(lowest)}` : '';
+  const inside = x >= 0 && x <= scale.width;
+  const top = middle(involved[0] ?? 0);
+  // The caption goes before the marker, or above it where it wouldn't fit.
+  const start = x - highlight.origin.caption.length * 6.5 - 36;
+  const first = lines[involved[0] ?? -1];
+  const marks =
+    first?.type === 'row' ? [...first.row.markers, ...first.row.spans.map((span) => span.to ?? span.from)] : [];
+  const before = start > 0 && !marks.some((mark) => scale.x(msOf(mark)) > start && scale.x(msOf(mark)) < x - 12);
+  const place = before
+    ? { right: scale.width - x + 18, top: top - 11 }
+    : x < scale.width / 2
+      ? { left: x + 8, top: top - 36 }
+      : { right: scale.width - x + 8, top: top - 36 };
   return (
-    <svg className="timeline-links" width={scale.width} height={lines.length * LINE_HEIGHT} aria-hidden="true">
-      <path d={stem + branches.join('')} />
-    </svg>
+    <div className="timeline-links" style={{ width: scale.width }} aria-hidden="true">
+      <svg width={scale.width} height={lines.length * LINE_HEIGHT} aria-hidden="true">
+        {inside && <path className="stem" d={`M${x} 0V${middle(involved.at(-1) ?? -0.5)}`} />}
+        <path d={arrows.join('')} />
+      </svg>
+      {inside && involved.length > 0 && (
+        <span className="clip" style={place}>
+          {safe(highlight.origin.caption)}
+        </span>
+      )}
+    </div>
   );
+}
+
+/** Scrolls to the row of a newly selected problem, if it is out of sight. */
+function useReveal(ref: RefObject<HTMLElement>, lines: Line[], highlight: Highlight | undefined): void {
+  const row = highlight?.incidents[0]?.row;
+  const key = row && keyOf(row);
+  const index = useRef(-1);
+  index.current = lines.findIndex((line) => line.key === key);
+  useEffect(() => {
+    const element = ref.current;
+    if (!element || !key || index.current < 0) return;
+    const top = index.current * LINE_HEIGHT - element.scrollTop;
+    if (top < 0 || top > element.clientHeight - 3 * LINE_HEIGHT) element.scrollBy(0, top - element.clientHeight / 3);
+  }, [ref, key]);
 }
 
 /** The slider's handles as lines, and a veil over what comes after its moment. */
@@ -140,6 +175,7 @@ export function Chart({ lines, markers, period, highlight, onMove, onFold, child
   const width = Math.max(whole - label - 2 * MARGIN, 1);
   const scale: Scale = { width, x: (ms) => ((ms - period.start) / (period.end - period.start)) * width };
   const gestures = useGestures(ref, label + MARGIN, width, onMove);
+  useReveal(ref, lines, highlight);
   const drawing: Drawing = { scale, at, highlight, onFold };
   const sizes: Record<string, string> = { '--label': `${label}px`, '--margin': `${MARGIN}px` };
   return (

@@ -112,7 +112,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
       <section>
         {diagnosedAt && <h3>As it was then</h3>}
         <Loaded query={diagnosis} what="the explanation">
-          {(data) => <ExplanationOf diagnosis={data} bare />}
+          {(data) => <ExplanationOf diagnosis={span.to ? { ...data, wayBack: {} } : data} bare />}
         </Loaded>
       </section>
       <section>

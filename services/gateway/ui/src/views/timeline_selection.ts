@@ -6,9 +6,10 @@ import { useMoment } from '../core/moment';
 import { type Query, useQuery, useRead } from '../core/query';
 import { setParams, useRoute } from '../core/router';
 import { currentSpan } from '../core/span';
-import type { Diagnosis } from '../core/types';
+import type { Change, Diagnosis, HistoryEvent } from '../core/types';
+import { sentenceOf } from '../parts/sentence';
 import { type Trace, useTrace } from './event_detail';
-import { effectsByRow, keyOf, type Marker, type Row, type Span, spanKey, type Timeline } from './timeline_model';
+import { effectsByRow, keyOf, type Marker, msOf, type Row, type Span, spanKey, type Timeline } from './timeline_model';
 
 export interface Incident {
   row: Row;
@@ -18,7 +19,7 @@ export interface Incident {
 /** What the chart emphasizes. */
 export interface Highlight {
   /** The revision and time of the selected change, or of the selected problem's cause. */
-  origin?: { revision: number; time: number };
+  origin?: { revision: number; time: number; caption: string };
   /** The revisions of a selected group of markers. */
   range?: [number, number];
   incidents: Incident[];
@@ -80,6 +81,19 @@ function useCaused(revision: number | undefined, rows: Row[]): { incidents: Inci
   return { incidents, partial: later.length > candidates.length || Boolean(error) };
 }
 
+function originOf(
+  cause: Change | undefined,
+  event: HistoryEvent | undefined,
+  markers: Marker[] = [],
+): Highlight['origin'] {
+  if (event) return { revision: event.revision, time: msOf(event), caption: sentenceOf(event).replace(/: .*/s, '') };
+  if (!cause) return undefined;
+  const { revision, author, type, object } = cause;
+  // A diagnosis has only whole seconds.
+  const time = msOf(markers.find((marker) => marker.revision === revision) ?? cause);
+  return { revision, time, caption: `${author} ${type} ${object.kind.toLowerCase()}/${object.name}` };
+}
+
 export interface Selection {
   change?: number;
   range?: [number, number];
@@ -115,7 +129,7 @@ export function useSelected(timeline: Timeline | undefined): Selection {
   const diagnosedAt = open ? undefined : Number(start);
   const diagnosis = useQuery<Diagnosis>(
     incident ? '/diagnosis' : null,
-    incident && { ...paramsOf(refOf(incident.row)), at: diagnosedAt },
+    incident && { ...paramsOf(refOf(incident.row)), at: diagnosedAt, wayBack: !incident.span.to },
     {
       timeless: true,
       concerns: (event) => !diagnosedAt && (!incident?.row.namespace || event.namespace === incident.row.namespace),
@@ -128,9 +142,11 @@ export function useSelected(timeline: Timeline | undefined): Selection {
     () => effectsByRow(items?.filter((item) => change && item.revision >= change) ?? [], rows ?? []),
     [items, change, rows],
   );
-  const source = incident ? diagnosis.data?.cause : items?.find((item) => item.revision === change);
-  const known = timeline?.markers.find((one) => one.revision === (source?.revision ?? change)) ?? source;
-  const origin = known && { revision: known.revision, time: Date.parse(known.time) };
+  const origin = originOf(
+    incident && diagnosis.data?.cause,
+    items?.find((item) => item.revision === change),
+    timeline?.markers,
+  );
   const incidents = incident ? [incident] : caused.incidents;
   const highlight = change || range || incident ? { origin, range, incidents, effects } : undefined;
   const row = rows?.find((one) => keyOf(one) === rowKey);
