@@ -72,7 +72,7 @@ function Problem({ object }: { object: Ref }) {
   if (data?.state !== 'problem') return null;
   return (
     <section className="card card-body" aria-label="Problem">
-      <ExplanationOf diagnosis={data} />
+      <ExplanationOf diagnosis={data} bare />
     </section>
   );
 }

@@ -1,6 +1,7 @@
 // The difference between two texts by lines, in bounded time.
 import { diffArrays } from 'diff';
 import { type Line, textOf } from './lines';
+import { type Pointer, parentOf } from './paths';
 
 export interface ChangedLine {
   change: 'same' | 'added' | 'removed';
@@ -53,26 +54,39 @@ export function compareLines(before: Line[], after: Line[]): ChangedLine[] {
   return out;
 }
 
+/** Returns the field whose further lines follow this one: that of `spec:`, or the item that `- name: web` starts. */
+function openedBy(line: Line): Pointer | undefined {
+  if (line.key !== '' && line.indent.endsWith('- ')) return parentOf(line.pointer);
+  return line.key !== '' && /^(\|-?)?$/.test(line.value) ? line.pointer : undefined;
+}
+
 /** Keeps the changes, three lines around them and the lines of the fields that contain them. Empty without changes. */
 export function foldEqualLines(lines: ChangedLine[]): DifferenceRow[] {
   if (lines.every(({ change }) => change === 'same')) return [];
-  const shown = lines.map(() => false);
-  let open: number[] = [];
-  lines.forEach(({ change, line }, i) => {
-    open = open.filter((outer) => line.pointer.startsWith(`${lines[outer]?.line.pointer}/`));
+  const near = lines.map(() => false);
+  const outer = new Set<number>();
+  let open: { at: number; field: Pointer }[] = [];
+  lines.forEach(({ change, line }, at) => {
+    open = open.filter(({ field }) => `${line.pointer}/`.startsWith(`${field}/`));
+    const field = openedBy(line);
     if (change !== 'same') {
-      shown.fill(true, Math.max(0, i - CONTEXT), i + CONTEXT + 1);
-      for (const outer of open) shown[outer] = true;
-    } else if (line.key !== '' && line.value === '') {
-      open.push(i);
+      near.fill(true, Math.max(0, at - CONTEXT), at + CONTEXT + 1);
+      for (const opener of open) outer.add(opener.at);
+    } else if (field !== undefined) {
+      open.push({ at, field });
     }
   });
   const out: DifferenceRow[] = [];
-  lines.forEach((line, i) => {
-    const last = out[out.length - 1];
-    if (shown[i] || (shown[i + 1] && (i === 0 || shown[i - 1]))) out.push(line);
-    else if (last?.change === 'folded') last.count++;
-    else out.push({ change: 'folded', count: 1 });
+  // One fold stands for all omitted lines up to the next change, also for those between its outer fields.
+  let fold: { change: 'folded'; count: number } | undefined;
+  lines.forEach((line, at) => {
+    if (near[at]) fold = undefined;
+    if (near[at] || outer.has(at)) out.push(line);
+    else if (fold) fold.count++;
+    else {
+      fold = { change: 'folded', count: 1 };
+      out.push(fold);
+    }
   });
   return out;
 }

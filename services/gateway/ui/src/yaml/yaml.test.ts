@@ -177,6 +177,6 @@ test('folding keeps the fields around a change', () => {
     foldEqualLines(compareLines(lines(7), lines(8))).map((row) =>
       row.change === 'folded' ? row.count : textOf(row.line).trim(),
     ),
-    [2, 'spec:', 'list:', 3, '- 4', '- 5', '- 6', '- 7', '- 8'],
+    [5, 'spec:', 'list:', '- 4', '- 5', '- 6', '- 7', '- 8'],
   );
 });

@@ -6,7 +6,9 @@ import { useRead } from '../../core/query';
 import type { HistoryEvent, State } from '../../core/types';
 import { Explanation } from '../../parts/explanation';
 import { type Health, HealthMark } from '../../parts/health';
-import { ObjectLink } from '../../parts/link';
+import { Link, ObjectLink } from '../../parts/link';
+import { Sentence } from '../../parts/sentence';
+import { pathOf } from '../../core/router';
 import { Loaded, Note } from '../../parts/states';
 import { Time } from '../../parts/text';
 import { UndoButton } from '../../parts/undo';
@@ -30,7 +32,6 @@ const RESULTS = {
   unknown: ['No answer', 'progressing'],
   skipped: ['Not applied', ''],
 };
-const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 
 const namedOf = ({ step }: Outcome): Named => ({
   resource: step.kind?.resource,
@@ -77,12 +78,8 @@ function Effects({ written, concerns }: { written: Outcome[]; concerns(event: Hi
             {effects.slice(0, MAX_EFFECTS).map((event) => (
               <li key={event.revision}>
                 <Time time={event.time} />
-                <span>
-                  {safe(event.author)} {event.subresource === 'binding' ? 'placed' : VERBS[event.type]}{' '}
-                  <ObjectLink object={event} view="object" params={{ change: event.revision }} />
-                  {event.subresource === 'binding' && event.node && ` on ${safe(event.node)}`}
-                </span>
-              </li>
+<Link to={pathOf('object', refOf(event))} params={{ change: event.revision }}><Sentence event={event} /></Link>
+</li>
             ))}
             {effects.length > MAX_EFFECTS && <li>and {count(effects.length - MAX_EFFECTS, 'earlier change')}</li>}
             {effects.length === 0 && <li>No other object has changed because of it so far.</li>}
@@ -118,7 +115,7 @@ function OutcomeRow({ outcome, workload, explained }: { outcome: Outcome; worklo
       </div>
       {workload && explained && (
         <div className="card-body">
-          <Explanation object={refOf(workload)} />
+          <Explanation object={refOf(workload)} bare />
         </div>
       )}
     </li>

@@ -39,7 +39,7 @@ test('refusals are placed at the lines of their fields', () => {
   ]);
   assert.deepEqual(
     errors({ details: { causes: [{ field: 'spec.containers[0].image', message: 'Required value' }] } }),
-    ['6 image: Required value.'],
+    ['6 spec.containers[0].image is required.'],
   );
   assert.deepEqual(errors({ message: 'pods "p" is forbidden: quota' }), ['1 pods "p" is forbidden: quota.']);
   assert.deepEqual(warningsIn('299 - "a \\"b\\", c", 299 - "d"'), ['a "b", c', 'd']);

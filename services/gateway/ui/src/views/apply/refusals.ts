@@ -1,5 +1,6 @@
 // Turns the API's refusals and warnings into remarks about the lines of a manifest.
 import type { Manifest, Remark } from '../../yaml/manifests';
+import { FieldFinder } from '../../yaml/paths';
 import { memberAt, textAt } from '../../yaml/scalars';
 
 /** A field that another field manager owns, with another value. */
@@ -27,12 +28,21 @@ export function lastName(path: string): string {
   return /[^.[\]]+(\[[^\]]*\])*$/.exec(path)?.[0] ?? path;
 }
 
+/** Omits what the line itself shows: the way to the field, and its value. */
+function fieldProblem(manifest: Manifest, path: string, problem: string): string {
+  const written = new FieldFinder(manifest.value).find(path).rest === '';
+  const name = written ? lastName(path) : path;
+  const rule = written && /^Invalid value: (?:"(?:[^"\\]|\\.)*"|[^:"]*): (must .*)/s.exec(problem)?.[1];
+  if (problem === 'Required value') return `${name} is required.`;
+  return sentence(rule ? `${name} ${rule}` : `${name}: ${problem}`);
+}
+
 /** Places a message that may start with the path of a field, as warnings and wrong types do. */
 export function remarkOf(manifest: Manifest, message: string): Remark {
   const [, path, problem = ''] = LEADING_PATH.exec(message) ?? [];
   if (!path) return { line: manifest.line, message: sentence(message) };
   const remedy = NOT_A_STRING.test(problem) ? '; put the value in quotes' : '';
-  return { line: manifest.lineOf(path), message: sentence(`${lastName(path)}: ${problem}${remedy}`) };
+  return { line: manifest.lineOf(path), message: fieldProblem(manifest, path, problem + remedy) };
 }
 
 function remarksOfMessage(manifest: Manifest, code: number, message: string): Remark[] {
@@ -63,7 +73,7 @@ export function objectionsOf(manifest: Manifest, code: number, status: unknown):
     const line = manifest.lineOf(path);
     if (textAt(cause, 'reason') === 'FieldManagerConflict')
       out.conflicts.push({ line, path: path.replace(/^\./, ''), manager: /"(.*?)"/.exec(message)?.[1] ?? message });
-    else out.errors.push({ line, message: sentence(`${lastName(path)}: ${message}`) });
+    else out.errors.push({ line, message: fieldProblem(manifest, path, message) });
   }
   if (out.errors.length + out.conflicts.length === 0)
     out.errors = remarksOfMessage(manifest, code, textAt(status, 'message') || `The server answered with ${code}`);

@@ -31,7 +31,7 @@ export function Blame({ found, lines }: { found: Existing; lines: Line[] }) {
     let previous: Origin | undefined;
     return lines.map((line, i) => {
       // Some fields have no origin, such as resourceVersion. They don't end a run.
-      const origin = origins[i];
+      const origin = i === 0 ? origins.find(Boolean) : origins[i];
       const starts = origin && origin.revision !== previous?.revision;
       previous = origin ?? previous;
       return { line, start: starts ? origin : undefined, latest: origin && origin.revision === latest };

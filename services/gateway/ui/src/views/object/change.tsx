@@ -96,7 +96,7 @@ function ChangeOf({ object, version }: { object: Ref; version: HistoryEvent }) {
           <Deed version={version} />
           <div className="faint">
             <Time time={version.time} /> · revision {revision}
-            {version.manager && version.manager !== version.author && ` · with ${safe(version.manager)}`}
+            {version.manager && version.manager !== version.actor && ` · with ${safe(version.manager)}`}
             {at !== undefined && at < revision && ' · after this moment'}
           </div>
         </div>
