@@ -24,7 +24,7 @@ function useCheck(namespace: string, online: boolean): boolean {
     const stop = new AbortController();
     const timer = setTimeout(async () => {
       const result = await checkText(text, namespace, online, stop.signal);
-      if (!stop.signal.aborted && draft.get().text === text) draft.set({ text, checked: result });
+      if (!stop.signal.aborted && draft.get().text === text) draft.set({ ...draft.get(), checked: result });
     }, TYPING_PAUSE_MS);
     return () => {
       clearTimeout(timer);
@@ -91,7 +91,7 @@ export function ApplyView() {
   const session = useSession();
   const { present } = useMoment();
   const namespace = useNamespace() || session.namespace || 'default';
-  const { text, checked, applying = false, outcomes } = useStore(draft);
+  const { text, checked, applying = false, outcomes, undone } = useStore(draft);
   const stale = useCheck(namespace, present);
   const files = useFiles();
   const area = useRef<HTMLTextAreaElement>(null);
@@ -121,6 +121,11 @@ export function ApplyView() {
           <header>
             <h2>{outcomes ? 'What happened' : 'What would happen'}</h2>
           </header>
+          {undone && (
+            <div className="apply-bar" role="status">
+              <Note icon="undo">The apply was undone. This is what another one would do.</Note>
+            </div>
+          )}
           {outcomes ? (
             <Consequences outcomes={outcomes} onLine={onLine} />
           ) : checked ? (

@@ -1,14 +1,15 @@
 // What an apply has written, and what follows from it, live.
+import { useState } from 'react';
 import { getHistory } from '../../core/api';
 import { count, safe } from '../../core/format';
 import { isWorkload, type Named, refOf } from '../../core/kinds';
 import { useRead } from '../../core/query';
+import { pathOf } from '../../core/router';
 import type { HistoryEvent, State } from '../../core/types';
 import { Explanation } from '../../parts/explanation';
 import { type Health, HealthMark } from '../../parts/health';
 import { Link, ObjectLink } from '../../parts/link';
 import { Sentence } from '../../parts/sentence';
-import { pathOf } from '../../core/router';
 import { Loaded, Note } from '../../parts/states';
 import { Time } from '../../parts/text';
 import { UndoButton } from '../../parts/undo';
@@ -23,6 +24,7 @@ type Workload = Named & { health: Health; state: string; ready: number; desired:
 const MAX_TRACED = 16;
 const MAX_NAMESPACES = 8;
 const MAX_EFFECTS = 60;
+const MAX_ROWS = 6;
 const MAX_EXPLAINED = 3;
 const RESULTS = {
   created: ['Created', 'healthy'],
@@ -78,8 +80,10 @@ function Effects({ written, concerns }: { written: Outcome[]; concerns(event: Hi
             {effects.slice(0, MAX_EFFECTS).map((event) => (
               <li key={event.revision}>
                 <Time time={event.time} />
-<Link to={pathOf('object', refOf(event))} params={{ change: event.revision }}><Sentence event={event} /></Link>
-</li>
+                <Link to={pathOf('object', refOf(event))} params={{ change: event.revision }}>
+                  <Sentence event={event} />
+                </Link>
+              </li>
             ))}
             {effects.length > MAX_EFFECTS && <li>and {count(effects.length - MAX_EFFECTS, 'earlier change')}</li>}
             {effects.length === 0 && <li>No other object has changed because of it so far.</li>}
@@ -144,16 +148,25 @@ export function Consequences({ outcomes, onLine }: { outcomes: Outcome[]; onLine
   const rank = ({ outcome, workload }: (typeof rows)[number]) =>
     outcome.errors.length > 0 ? 0 : outcome.result === 'unchanged' ? 3 : workload ? 1 : 2;
   const first = written[0]?.revision;
+  rows.sort((a, b) => rank(a) - rank(b));
+  // A long list would push the effects off the screen. After a failure, each row matters.
+  const [all, setAll] = useState(failuresOf(outcomes).length > 0);
+  const shown = all || rows.length <= MAX_ROWS + 1 ? rows : rows.slice(0, MAX_ROWS);
   return (
     <>
       <div className="apply-results">
         <Remarks marks={failuresOf(outcomes)} onLine={onLine} />
         <ul className="apply-steps" aria-label="Objects">
-          {rows
-            .sort((a, b) => rank(a) - rank(b))
-            .map((row) => (
-              <OutcomeRow key={keyOf(refOf(namedOf(row.outcome)))} {...row} explained={explained.includes(row)} />
-            ))}
+          {shown.map((row) => (
+            <OutcomeRow key={keyOf(refOf(namedOf(row.outcome)))} {...row} explained={explained.includes(row)} />
+          ))}
+          {shown.length < rows.length && (
+            <li>
+              <button type="button" className="apply-step link" onClick={() => setAll(true)}>
+                Show all {rows.length} objects
+              </button>
+            </li>
+          )}
         </ul>
         {first && <Effects written={written} concerns={concerns} />}
       </div>

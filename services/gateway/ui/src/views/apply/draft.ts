@@ -1,11 +1,14 @@
 // The manifest and what became of it. It stays in memory while the user visits other views, and is never saved.
 import { ApiError, request, toApiError, token } from '../../core/api';
 import { readVersions } from '../../core/kinds';
+import { subscribe } from '../../core/live';
 import { Store } from '../../core/store';
 import { parseManifests, type Remark } from '../../yaml/manifests';
 import { apply, check, isSamePlan, type Outcome, type Send, type Step } from './plan';
 
 export interface Checked {
+  /** Counts the checks. */
+  number: number;
   /** The inputs of the check. */
   text: string;
   namespace: string;
@@ -24,10 +27,22 @@ export interface Draft {
   checked?: Checked;
   applying?: boolean;
   outcomes?: Outcome[];
+  /** The text was applied, and that was undone. */
+  undone?: boolean;
 }
 
 export const draft = new Store<Draft>({ text: '' });
 token.subscribe(() => draft.set({ text: '' }));
+
+// The writes of an undo have the undone revision in their request ID.
+subscribe({
+  events(events) {
+    const { text, outcomes = [] } = draft.get();
+    const undoes = (id = '') => outcomes.some(({ revision }) => id.startsWith(`undo-${revision}-`));
+    if (events.some(({ byPerson, requestId }) => byPerson && undoes(requestId))) draft.set({ text, undone: true });
+  },
+  gap() {},
+});
 
 export function edit(text: string): void {
   if (!draft.get().applying) draft.set({ text, checked: text.trim() ? draft.get().checked : undefined });
@@ -37,7 +52,7 @@ export function checkAgain(): void {
   draft.set({ text: draft.get().text });
 }
 
-function sender(signal?: AbortSignal): Send {
+export function sender(signal?: AbortSignal): Send {
   return async (method, path, headers, body) => {
     try {
       const response = await request(path, {}, { method, headers, body, signal });
@@ -53,10 +68,12 @@ function sender(signal?: AbortSignal): Send {
   };
 }
 
+let checks = 0;
+
 /** Without `online`, only parses the text. */
 export async function checkText(text: string, namespace: string, online: boolean, signal?: AbortSignal) {
   const { manifests, errors } = parseManifests(text);
-  const out: Checked = { text, namespace, online, errors, steps: [] };
+  const out: Checked = { number: ++checks, text, namespace, online, errors, steps: [] };
   if (!online || manifests.length === 0) return out;
   try {
     out.steps = await check(manifests, { send: sender(signal), kinds: await readVersions(), namespace });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Kind } from '../../core/kinds';
 import { type Manifest, parseManifests } from '../../yaml/manifests';
 import type { Mapping } from '../../yaml/scalars';
-import { apply, check, isSamePlan, type Send } from './plan';
+import { apply, check, compareSecret, isSamePlan, type Send, type Step } from './plan';
 import { objectionsOf, warningsIn } from './refusals';
 
 const kinds = ['Namespace', 'ConfigMap', 'Secret', 'Pod', 'ServiceAccount'].map((kind): Kind => {
@@ -115,6 +115,17 @@ test('only objects with conflicts are forced, and a failure stops the rest', asy
     requests.slice(-2).map(({ line }) => line.includes('force')),
     [true, false],
   );
+});
+
+test('a Secret that would lose keys gets a warning, and its comparison has no values', async () => {
+  const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': 'horse' };
+  const { steps, send } = await checked([object('Secret', 's')], (request) => {
+    const data: Mapping = request.startsWith('GET') ? { a: 'horse', b: 'horse' } : { a: 'zebra' };
+    return [200, { metadata: { annotations }, data, rows: [{ cells: ['s', Object.keys(data).length] }] }];
+  });
+  assert.match(steps[0]?.warnings[0]?.message ?? '', /has 2 keys and would have 1/);
+  const rows = JSON.stringify(await compareSecret(send, steps[0] as Step));
+  assert.ok(rows.includes('(hidden, changed)') && !/horse|zebra/.test(rows), rows);
 });
 
 test('no request asks for the values of a Secret', async () => {

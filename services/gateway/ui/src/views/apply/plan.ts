@@ -4,7 +4,7 @@ import { compareLines, type DifferenceRow, foldEqualLines } from '../../yaml/dif
 import { linesOf } from '../../yaml/lines';
 import type { Manifest, Remark } from '../../yaml/manifests';
 import { type Mapping, memberAt, textAt, toJson } from '../../yaml/scalars';
-import { comparable, isSecret, withoutMetadata, withoutStatus } from '../object/shown';
+import { comparable, isSecret, masked, withoutMetadata, withoutStatus } from '../object/shown';
 import { type Conflict, objectionsOf, remarkOf, sentence, warningsIn } from './refusals';
 
 export interface Reply {
@@ -65,7 +65,7 @@ function bodyOf(step: Step, namespace: string): string {
 }
 
 function patch(send: Send, step: Step, kind: Kind, options: string, headers = {}): Promise<Reply> {
-  const all = { ...headers, ...acceptFor(kind), 'Content-Type': 'application/apply-patch+yaml' };
+  const all = { ...acceptFor(kind), ...headers, 'Content-Type': 'application/apply-patch+yaml' };
   return send('PATCH', `${objectPath(step, kind)}?${WRITE_OPTIONS}${options}`, all, bodyOf(step, step.namespace));
 }
 
@@ -133,13 +133,38 @@ async function checkInNewNamespace(send: Send, step: Step, kind: Kind): Promise<
   return [403, 404, 409].includes(reply.code) ? undefined : reply;
 }
 
+/** Returns the number of keys of a Secret: the only number in its table row. */
+function keysIn({ body }: Reply): number {
+  const cells = memberAt([body.rows].flat()[0], 'cells');
+  return Number([cells].flat().find((cell) => typeof cell === 'number'));
+}
+
+/** Reads the values of an existing Secret to find the keys that would change. The result has none of the values. */
+export async function compareSecret(send: Send, step: Step): Promise<DifferenceRow[]> {
+  const kind = step.kind as Kind;
+  const [current, result] = await Promise.all([
+    send('GET', objectPath(step, kind)),
+    patch(send, step, kind, '&dryRun=All&force=true', { Accept: 'application/json' }),
+  ]);
+  const refused = [current, result].find((reply) => !succeeded(reply));
+  if (refused) throw new Error(textAt(refused.body, 'message'));
+  const lines = ({ body }: Reply) => linesOf(comparable(masked(body, current.body)));
+  return foldEqualLines(compareLines(lines(current), lines(result)));
+}
+
 async function compare(send: Send, step: Step, kind: Kind, result: Reply): Promise<void> {
   const current = await send('GET', `${objectPath(step, kind)}?includeObject=None`, acceptFor(kind));
   step.action = 'write';
   if (!succeeded(current)) return;
   step.version = versionOf(current);
-  if (isSecret(kind)) return;
-  const lines = ({ body }: Reply) => linesOf(withoutStatus(comparable(body)));
+  if (isSecret(kind)) {
+    const [before, after] = [keysIn(current), keysIn(result)];
+    const message = `The Secret has ${before} keys and would have ${after}: an apply removes keys that the manifest omits.`;
+    if (after < before) step.warnings.push({ line: step.manifest.line, message });
+    return;
+  }
+  const lines = ({ body }: Reply) =>
+    linesOf(withoutStatus(withoutMetadata(comparable(body), 'uid', 'creationTimestamp')));
   step.difference = foldEqualLines(compareLines(lines(current), lines(result)));
   step.action = step.difference.length > 0 ? 'change' : 'none';
 }

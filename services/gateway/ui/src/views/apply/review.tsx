@@ -1,12 +1,14 @@
 // The result of a check: errors by line, conflicts, and what each object would become.
 import { useState } from 'react';
 import { count, safe } from '../../core/format';
+import { useRead } from '../../core/query';
 import { Icon } from '../../parts/icon';
-import { Empty, Note } from '../../parts/states';
+import { Empty, Loaded, Note } from '../../parts/states';
 import { CodeDifference } from '../object/code';
-import { applyChecked, type Checked, checkAgain } from './draft';
+import { isSecret } from '../object/shown';
+import { applyChecked, type Checked, checkAgain, sender } from './draft';
 import type { Marked } from './editor';
-import type { Step } from './plan';
+import { compareSecret, type Step } from './plan';
 import { lastName } from './refusals';
 
 const MAX_REMARKS = 100;
@@ -17,7 +19,7 @@ export function marksOf({ errors, steps }: Checked): Marked[] {
   const warnings = [
     ...conflicts.map(({ line, path, manager }) => ({
       line,
-      message: `${lastName(path)} has another value in the cluster, which "${manager}" manages.`,
+      message: `${lastName(path)} has another value in the cluster, set by the field manager "${manager}".`,
     })),
     ...steps.flatMap((step) => step.warnings),
   ];
@@ -60,15 +62,28 @@ export function StepName({ step }: { step: Step }) {
 const ACTIONS = {
   create: ['New', 'healthy'],
   change: ['Changes', 'accent'],
-  write: ['Exists', 'accent'],
+  write: ['Overwrites', 'accent'],
   none: ['Unchanged', ''],
 };
+
+function SecretDifference({ step }: { step: Step }) {
+  const read = (_: unknown, signal: AbortSignal) => compareSecret(sender(signal), step);
+  const query = useRead('', read, { timeless: true, concerns: () => false });
+  return (
+    <Loaded query={query}>
+      {(rows) =>
+        rows.length > 0 ? <CodeDifference rows={rows} /> : <p className="apply-step muted">Nothing differs.</p>
+      }
+    </Loaded>
+  );
+}
 
 function StepRow({ step, open, onLine }: { step: Step; open: boolean; onLine(line: number): void }) {
   const [opened, setOpened] = useState<boolean>();
   const [word, tone] = step.errors.length > 0 ? ['Refused', 'problem'] : ACTIONS[step.action];
-  const differs = step.difference.length > 0;
-  const shown = differs && (opened ?? open);
+  const secret = step.action === 'write' && step.kind !== undefined && isSecret(step.kind);
+  const differs = secret || step.difference.length > 0;
+  const shown = differs && (opened ?? (open && !secret));
   return (
     <li>
       <button
@@ -82,11 +97,14 @@ function StepRow({ step, open, onLine }: { step: Step; open: boolean; onLine(lin
         </span>
         <span className="grow">
           <StepName step={step} /> {step.namespace && <span className="faint">in {safe(step.namespace)}</span>}
-          {step.action === 'write' && <span className="faint"> · its values are applied without a comparison</span>}
+          {step.action === 'write' && !secret && (
+            <span className="faint"> · you may not read it, so it isn't compared</span>
+          )}
         </span>
+        {secret && !shown && <span className="link">Compare values</span>}
         {differs && <Icon name={shown ? 'down' : 'right'} size={14} />}
       </button>
-      {shown && <CodeDifference rows={step.difference} />}
+      {shown && (secret ? <SecretDifference step={step} /> : <CodeDifference rows={step.difference} />)}
     </li>
   );
 }
@@ -186,7 +204,7 @@ export function Review(props: ReviewProps) {
         <ul className="apply-steps" aria-label="Objects">
           {ordered.map((step) => (
             <StepRow
-              key={steps.indexOf(step)}
+              key={`${checked.number} ${steps.indexOf(step)}`}
               step={step}
               open={changing.indexOf(step) < MAX_OPEN_DIFFERENCES}
               onLine={onLine}
