@@ -1,10 +1,10 @@
 import { useMemo } from 'react';
 import { type ApiError, getHistory, toApiError } from './api';
 import { markBusy } from './busy';
-import { extent, serverNow, subscribe } from './live';
+import { extent, readExtent, serverNow, subscribe } from './live';
 import { route, setParams } from './router';
 import { Serial } from './serial';
-import { useSession } from './session';
+import { session, useSession } from './session';
 import { Store, useSelection, useStore } from './store';
 import type { Range } from './types';
 
@@ -100,6 +100,12 @@ export function currentAt(): number | undefined {
 /** Moves the slider to a revision or a time; undefined is live. Adds an entry to the browser's history. */
 export function goTo(point: number | string | undefined): void {
   setParams({ at: point }, { push: true });
+}
+
+/** Asks the server first, because compaction moves the start of the history. */
+export async function goToOldest(): Promise<void> {
+  await readExtent(session.get().mode === 'file').catch(() => {});
+  goTo(extent.get().oldest + 1);
 }
 
 export function useMoment(): Moment {

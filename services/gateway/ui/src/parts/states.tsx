@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import type { ApiError } from '../core/api';
 import { safe } from '../core/format';
-import { goTo, useMoment } from '../core/moment';
+import { goTo, goToOldest, useMoment } from '../core/moment';
 import type { Query } from '../core/query';
 import { Icon, type IconName } from './icon';
 
@@ -40,9 +40,14 @@ export function Failure({ error, retry }: { error: ApiError; retry?: () => void 
       <Empty icon={icon} title={title}>
         <p>{safe(error.message)}</p>
         {error.code === 410 && !live && (
-          <button type="button" className="button" onClick={() => goTo(undefined)}>
-            Go to the newest state
-          </button>
+          <>
+            <button type="button" className="button" onClick={() => goToOldest()}>
+              Go to the oldest moment
+            </button>{' '}
+            <button type="button" className="button" onClick={() => goTo(undefined)}>
+              Go to the newest
+            </button>
+          </>
         )}
         {retry && (error.temporary || error.code === 500) && (
           <button type="button" className="button" onClick={retry}>

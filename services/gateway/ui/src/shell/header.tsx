@@ -82,7 +82,7 @@ export function Header() {
         </span>
         <strong>Kubus</strong>
         {mode === 'file' && <Icon name="file" size={14} />}
-        <span className="clip muted">{safe(name)}</span>
+        {name !== 'default' && <span className="clip muted">{safe(name)}</span>}
       </Link>
       <NamespacePicker />
       <Navigation />

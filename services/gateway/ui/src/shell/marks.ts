@@ -19,6 +19,7 @@ export interface Marks {
 }
 
 const NONE: Marks = { markers: [], trouble: [] };
+const MARKER_PIXELS = 8;
 const SNAP_PIXELS = 5;
 
 function concerns(event: HistoryEvent): boolean {
@@ -34,6 +35,17 @@ export function useMarks(): Marks {
     { timeless: true, keep: true, background: true, pauseMs: 300, concerns },
   );
   return query.data ?? NONE;
+}
+
+/** Returns the markers in a span that don't overlap a later one. Narrowing the span shows the others. */
+export function spaced(markers: Marker[], span: Span, width: number): Marker[] {
+  let free = span.following ? Infinity : width;
+  return [...markers].reverse().filter((marker) => {
+    const x = fractionOf(span, Date.parse(marker.time)) * width;
+    if (x < 0 || x > free) return false;
+    free = x - MARKER_PIXELS;
+    return true;
+  });
 }
 
 /** Returns the marker or the short problem that is within a few pixels of `x`, with words for it. */

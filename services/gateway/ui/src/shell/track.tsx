@@ -7,10 +7,10 @@ import { useSession } from '../core/session';
 import { currentSpan, setSpan, useSpan } from '../core/span';
 import { useStore } from '../core/store';
 import { useWidth } from '../parts/virtual_list';
-import { type Marks, markAt, useMarks } from './marks';
+import { type Marks, markAt, spaced, useMarks } from './marks';
 import { cursor, goLive, grab, type HandleName, place, seek, step, togglePlay } from './travel';
 
-const LABEL_PIXELS = 90;
+const LABEL_PIXELS = 70;
 const DRAG_PIXELS = 3;
 
 const percent = (fraction: number) => `${clamp(fraction, 0, 1) * 100}%`;
@@ -26,7 +26,6 @@ export function useHandleTime(handle: HandleName): number | undefined {
 
 const Scale = memo(({ span, marks, width }: { span: Span; marks: Marks; width: number }) => {
   const at = (time: string) => fractionOf(span, Date.parse(time));
-  const inside = (fraction: number) => fraction >= 0 && (fraction <= 1 || span.following);
   return (
     <div aria-hidden="true">
       {ticksOf(span, width / LABEL_PIXELS)
@@ -42,11 +41,9 @@ const Scale = memo(({ span, marks, width }: { span: Span; marks: Marks; width: n
         const style = { left: percent(left), right: percent(1 - right) };
         return <i key={from.revision} className="track-trouble" style={style} />;
       })}
-      {marks.markers
-        .filter((marker) => inside(at(marker.time)))
-        .map((marker) => (
-          <i key={marker.revision} className="track-marker" style={{ left: percent(at(marker.time)) }} />
-        ))}
+      {spaced(marks.markers, span, width).map((marker) => (
+        <i key={marker.revision} className="track-marker" style={{ left: percent(at(marker.time)) }} />
+      ))}
     </div>
   );
 });

@@ -64,6 +64,7 @@ function pause(): void {
 
 function release(): void {
   pause();
+  remark.set('');
   cursor.set(undefined);
 }
 
@@ -89,6 +90,7 @@ export function grab(handle: HandleName): void {
 }
 
 export function seek(handle: HandleName, time: number): void {
+  remark.set('');
   // The history's first time has microseconds, and a time before it may be compacted.
   cursor.set({ handle, time: Math.max(time, extent.get().oldestTime + 1) });
   seeker.now();

@@ -1,14 +1,14 @@
 import './overview.css';
 import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
-import { refOf } from '../core/kinds';
+import { paramsOf, refOf } from '../core/kinds';
 import { describe, knownEvent, latestChanges, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem } from '../core/overview';
-import { type Query, useRead } from '../core/query';
+import { type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
-import type { HistoryEvent } from '../core/types';
-import { Explanation } from '../parts/explanation';
+import type { Diagnosis, HistoryEvent } from '../core/types';
+import { ExplanationOf } from '../parts/explanation';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { Link, ObjectLink } from '../parts/link';
@@ -20,6 +20,7 @@ import { Nodes, useNames, Workloads } from './overview_health';
 
 /** Each explanation is a request at each move of the slider. Further problems open on a click. */
 const EXPLAINED = 3;
+const EXPLANATION_PAUSE_MS = 1000;
 const LISTED_PROBLEMS = 8;
 const MAX_UNFOLDED = 2000;
 
@@ -75,24 +76,35 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
   );
 }
 
-function ProblemCard({ problem, open, toggle }: { problem: Problem; open: boolean; toggle(): void }) {
-  if (open) {
+/** Shows a problem on one line until its explanation is wanted and has arrived. */
+function ProblemCard({ problem, open, explain }: { problem: Problem; open: boolean; explain(): void }) {
+  const { namespace } = problem.subject;
+  const { data, error } = useQuery<Diagnosis>(open ? '/diagnosis' : null, paramsOf(refOf(problem.subject)), {
+    concerns: (event) => !namespace || event.namespace === namespace || event.resource === 'nodes',
+    pauseMs: EXPLANATION_PAUSE_MS,
+  });
+  if (data) {
     return (
       <article className="card card-body overview-problem">
-        <Explanation object={refOf(problem.subject)} />
+        <ExplanationOf diagnosis={data} />
       </article>
     );
   }
   return (
-    <article className="card overview-problem overview-row">
-      <HealthMark health="problem" />
-      <span className="clip grow">
-        <ObjectLink object={problem.subject} withNamespace /> <span className="muted">{safe(problem.impact)}</span>
-      </span>
-      <span className="badge problem">{safe(problem.reason)}</span>
-      <button type="button" className="button quiet" onClick={toggle}>
-        Explain
-      </button>
+    <article className="card overview-problem">
+      <div className="overview-row">
+        <HealthMark health="problem" />
+        <span className="clip grow">
+          <ObjectLink object={problem.subject} withNamespace /> <span className="muted">{safe(problem.impact)}</span>
+        </span>
+        <span className="badge problem">{safe(problem.reason)}</span>
+        {!open && (
+          <button type="button" className="button quiet" onClick={explain}>
+            Explain
+          </button>
+        )}
+      </div>
+      {error && error.code !== 404 && <Note icon="warning">No explanation: {safe(error.message)}</Note>}
     </article>
   );
 }
@@ -108,7 +120,7 @@ function Problems({ overview }: { overview: Overview }) {
       {listed.map((problem, index) => {
         const key = keyOf(problem.subject);
         const open = index < EXPLAINED || key === chosen;
-        return <ProblemCard key={key} problem={problem} open={open} toggle={() => choose(key)} />;
+        return <ProblemCard key={key} problem={problem} open={open} explain={() => choose(key)} />;
       })}
       {rest > 0 && listed.length < overview.problems.length && (
         <button type="button" className="button quiet" onClick={() => setAll('all')}>
