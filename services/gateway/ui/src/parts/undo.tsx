@@ -88,6 +88,8 @@ function writes(plan: Plan): boolean {
 function obstacleOf(plan: Plan): string {
   if (plan.conflicts) return 'These fields were changed again later. Undo the later change first, or edit the object.';
   if (plan.complete) return writes(plan) ? '' : 'There is nothing to undo: everything is already as it was before.';
+  const forbidden = plan.steps.some((step) => step.lost && step.note?.includes(' is forbidden: User '));
+  if (forbidden) return `You don't have permission to undo ${writes(plan) ? 'all of ' : ''}this change.`;
   return writes(plan) ? 'Only a part of this change can be undone.' : "This change can't be undone.";
 }
 
@@ -149,7 +151,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
     timeless: true,
     concerns: () => false,
   });
-  const { event, plan = undefined } = preview.data ?? {};
+  const { event, plan } = preview.data ?? {};
   const { running, done } = outcome;
   const run = async () => {
     setOutcome({ running: true });
@@ -196,6 +198,11 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
         {error && <Refusal error={error} />}
         {done && (
           <Notice done>{done.undoneAt ? `Undone at revision ${done.undoneAt}.` : 'It was already undone.'}</Notice>
+        )}
+        {possible && (event?.manager === 'helm' || event?.source?.includes('Helm/')) && (
+          <Notice>
+            Helm made this change, and won't learn of the undo. <code>helm rollback</code> reverts the entire release.
+          </Notice>
         )}
         {shown && <Preview plan={shown} done={Boolean(done)} />}
       </div>

@@ -83,7 +83,7 @@ function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing
   const time = span.to
     ? `from ${formatTime(span.from.time)} to ${formatTime(span.to.time)}`
     : `since ${formatTime(span.from.time)}`;
-  const reason = safe(span.reason ?? 'In progress');
+  const reason = safe(span.reason || 'In progress');
   if (span.health !== 'problem')
     return <span className="timeline-progress" style={place} title={`${reason} ${time}`} />;
   const chosen = drawing.highlight?.incidents.some(
