@@ -71,7 +71,7 @@ function Problem({ object }: { object: Ref }) {
   const { data } = useQuery<Diagnosis>('/diagnosis', paramsOf(object), { concerns });
   if (data?.state !== 'problem') return null;
   return (
-    <section className="card card-body" aria-label="Problem">
+    <section className="card card-body object-problem" aria-label="Problem">
       <ExplanationOf diagnosis={data} bare />
     </section>
   );

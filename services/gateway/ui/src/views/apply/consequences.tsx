@@ -1,6 +1,6 @@
 // What an apply has written, and what follows from it, live.
 import { useState } from 'react';
-import { getHistory } from '../../core/api';
+import { getEvents, getHistory } from '../../core/api';
 import { count, safe } from '../../core/format';
 import { isWorkload, type Named, refOf } from '../../core/kinds';
 import { useRead } from '../../core/query';
@@ -23,7 +23,7 @@ type Workload = Named & { health: Health; state: string; ready: number; desired:
 
 const MAX_TRACED = 16;
 const MAX_NAMESPACES = 8;
-const MAX_EFFECTS = 60;
+const MAX_EFFECTS = 40;
 const MAX_ROWS = 6;
 const MAX_EXPLAINED = 3;
 const RESULTS = {
@@ -44,18 +44,38 @@ const namedOf = ({ step }: Outcome): Named => ({
 export const failuresOf = (outcomes: Outcome[]): Marked[] =>
   outcomes.flatMap(({ errors }) => errors.map((remark): Marked => ({ ...remark, severity: 'error' })));
 
-/** Returns the effects up to `at`, newest first. Of a large manifest, those of its workloads come first. */
-async function readEffects(written: Outcome[], at: number | undefined, signal: AbortSignal): Promise<HistoryEvent[]> {
+/** Returns the effects up to `at`, oldest first. Of a large manifest, it prefers those of the workloads. */
+async function traceEffects(written: Outcome[], at: number | undefined, signal: AbortSignal): Promise<HistoryEvent[]> {
   const runs = (outcome: Outcome) => Number(isWorkload(refOf(namedOf(outcome)).resource));
   const found = new Map<number, HistoryEvent>();
   for (const { revision } of [...written].sort((a, b) => runs(b) - runs(a)).slice(0, MAX_TRACED)) {
     const { items } = await getHistory<State<HistoryEvent>>('/causes', { revision, direction: 'effects' }, signal);
     for (const item of items) found.set(item.revision, item);
   }
-  for (const { revision = 0 } of written) found.delete(revision);
   return [...found.values()]
-    .filter((e) => !e.routine && e.revision <= (at ?? Infinity))
-    .sort((a, b) => b.revision - a.revision);
+    .filter((event) => !event.byPerson && event.kind !== 'Event' && event.revision <= (at ?? Infinity))
+    .sort((a, b) => a.revision - b.revision);
+}
+
+/** Returns the latest effects, newest first, and the number of the others. */
+async function readEffects(written: Outcome[], at: number | undefined, signal: AbortSignal) {
+  // Each step of a rollout changes a status. Only the last one of each object is news.
+  const traced = await traceEffects(written, at, signal);
+  const latest = new Map(traced.map((event) => [event.type === 'modified' ? event.uid : event.revision, event]));
+  const effects = [...latest.values()].sort((a, b) => b.revision - a.revision);
+  const shown = effects.slice(0, MAX_EFFECTS);
+  const [newest, oldest] = [shown[0], shown[shown.length - 1]];
+  if (!newest || !oldest) return { shown, omitted: 0 };
+  // The sentences of /events also have the values. That route needs the permission to watch.
+  const name = [...new Set(shown.map((event) => event.name))].join();
+  const detailed = await getEvents({ since: oldest.revision - 1, until: newest.revision, name }, signal).catch(
+    () => [],
+  );
+  const byRevision = new Map(detailed.map((event) => [event.revision, event]));
+  return {
+    shown: shown.map((event) => byRevision.get(event.revision) ?? event),
+    omitted: effects.length - shown.length,
+  };
 }
 
 async function readWorkloads(namespaces: string[], at: number | undefined, signal: AbortSignal): Promise<Workload[]> {
@@ -75,9 +95,9 @@ function Effects({ written, concerns }: { written: Outcome[]; concerns(event: Hi
     <section className="apply-effects" aria-label="What followed">
       <h3>What followed</h3>
       <Loaded query={query}>
-        {(effects) => (
+        {({ shown, omitted }) => (
           <ol>
-            {effects.slice(0, MAX_EFFECTS).map((event) => (
+            {shown.map((event) => (
               <li key={event.revision}>
                 <Time time={event.time} />
                 <Link to={pathOf('object', refOf(event))} params={{ change: event.revision }}>
@@ -85,8 +105,8 @@ function Effects({ written, concerns }: { written: Outcome[]; concerns(event: Hi
                 </Link>
               </li>
             ))}
-            {effects.length > MAX_EFFECTS && <li>and {count(effects.length - MAX_EFFECTS, 'earlier change')}</li>}
-            {effects.length === 0 && <li>No other object has changed because of it so far.</li>}
+            {omitted > 0 && <li>and {count(omitted, 'earlier change')}</li>}
+            {shown.length === 0 && <li>No other object has changed because of it so far.</li>}
           </ol>
         )}
       </Loaded>

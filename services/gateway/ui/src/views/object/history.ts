@@ -1,5 +1,4 @@
 // The list of an object's versions, without markup.
-import { shortPath } from '../../core/format';
 import type { HistoryEvent } from '../../core/types';
 
 /** Joins adjacent routine versions. Every other version is alone in its group. */
@@ -13,20 +12,12 @@ export function foldRoutine(versions: HistoryEvent[]): HistoryEvent[][] {
   return groups;
 }
 
-/** Returns `image` for `spec.template.spec.containers[name=web].image`, and `PORT` for `…env[name=PORT].value`. */
-function fieldName(path: string): string {
-  if (path.startsWith('status')) return 'the status';
-  const short = shortPath(path).replace(/^(initC|c)ontainers\[[^\]]*\]\./, '');
-  return /^(?:env\[name=|data[.[])([^\]]+)/.exec(short)?.[1] ?? /^[^.[]*/.exec(short)?.[0] ?? short;
-}
-
-/** Returns what follows the author's name: "changed image and replicas". */
-export function deedOf(version: HistoryEvent): string {
-  if (version.type === 'added') return 'created it';
-  if (version.type === 'deleted') return 'deleted it';
-  if (version.changed.includes('metadata.deletionTimestamp')) return 'started its deletion';
-  const names = [...new Set(version.changed.filter((path) => path !== '…').map(fieldName))];
-  if (names.length === 0) return 'wrote it without changing a value';
-  if (names.length > 3) return `changed ${names.slice(0, 2).join(', ')} and ${names.length - 2} more`;
-  return `changed ${names.slice(0, -1).join(', ')}${names.length > 1 ? ' and ' : ''}${names[names.length - 1]}`;
+/** Returns the sentence of a version without the object's name, which the page shows already. */
+export function withoutName(sentence: string, name: string): string {
+  const slash = sentence.indexOf(`/${name}`);
+  if (slash < 0) return sentence;
+  const before = sentence.slice(0, sentence.lastIndexOf(' ', slash) + 1);
+  const after = sentence.slice(slash + 1 + name.length);
+  if (before === '') return `It${after}`;
+  return before.endsWith(' changed ') && after.startsWith(': ') ? before + after.slice(2) : `${before}it${after}`;
 }

@@ -5,19 +5,22 @@ import { useRead } from '../../core/query';
 import { setParams } from '../../core/router';
 import type { HistoryEvent, Ref } from '../../core/types';
 import { Icon } from '../../parts/icon';
+import { sentenceOf } from '../../parts/sentence';
 import { Loaded, Note } from '../../parts/states';
 import { Time } from '../../parts/text';
-import { deedOf, foldRoutine } from './history';
+import { foldRoutine, withoutName } from './history';
 import { isAbout, keyOf, readVersions } from './reads';
 
 const PAGE = 100;
 
 export function Deed({ version }: { version: HistoryEvent }) {
-  const author = safe(version.author);
+  const text = withoutName(sentenceOf(version), safe(version.name));
+  const person = version.byPerson && text.startsWith(safe(version.author)) ? safe(version.author) : '';
   return (
-    <>
-      {version.byPerson ? <strong>{author}</strong> : author} {safe(deedOf(version))}
-    </>
+    <span className="object-deed">
+      <strong>{person}</strong>
+      {text.slice(person.length)}
+    </span>
   );
 }
 
@@ -30,26 +33,27 @@ function Version({ version, selected }: { version: HistoryEvent; selected?: numb
       onClick={() => setParams({ change: version.revision, tab: 'change' }, { push: true })}
     >
       <Time time={version.time} />
-      <span>
-        <Deed version={version} />
-      </span>
+      <Deed version={version} />
     </button>
   );
 }
 
+/** Shows the newest version, and the others on request. */
 function Group({ versions, selected }: { versions: HistoryEvent[]; selected?: number }) {
   const [opened, setOpened] = useState<boolean>();
-  const folds = versions.length > 1;
-  const open = !folds || (opened ?? versions.some(({ revision }) => revision === selected));
+  const older = versions.slice(1);
+  const open = opened ?? older.some(({ revision }) => revision === selected);
+  const show = (version: HistoryEvent) => <Version key={version.revision} version={version} selected={selected} />;
   return (
     <li>
-      {folds && (
+      {versions.slice(0, 1).map(show)}
+      {older.length > 0 && (
         <button type="button" className="object-fold" aria-expanded={open} onClick={() => setOpened(!open)}>
           <Icon name={open ? 'down' : 'right'} size={12} />
-          {count(versions.length, 'routine update')}
+          {count(older.length, 'earlier routine update')}
         </button>
       )}
-      {open && versions.map((version) => <Version key={version.revision} version={version} selected={selected} />)}
+      {open && older.map(show)}
     </li>
   );
 }

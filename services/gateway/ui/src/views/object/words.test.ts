@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HistoryEvent } from '../../core/types';
 import { pluralOf, tableAge } from '../objects/words';
-import { deedOf, foldRoutine } from './history';
+import { foldRoutine, withoutName } from './history';
 import { decodedValues } from './shown';
 
 test('ages are written as in the tables of the server', () => {
@@ -14,10 +14,13 @@ test('ages are written as in the tables of the server', () => {
   assert.equal(pluralOf({ kind: 'NetworkPolicy', plural: 'networkpolicies' }), 'NetworkPolicies');
 });
 
-test('a version names its fields, and adjacent routine ones are joined', () => {
-  const container = 'spec.template.spec.containers[name=web]';
-  const changed = ['spec.replicas', `${container}.image`, `${container}.env[name=PORT].value`];
-  assert.equal(deedOf({ type: 'modified', changed } as HistoryEvent), 'changed replicas, image and PORT');
+test('a version omits the name of its object, and adjacent routine ones are joined', () => {
+  for (const [sentence, short] of Object.entries({
+    'ann changed pod/web: image a/web → b/web': 'ann changed image a/web → b/web',
+    'scheduler assigned pod/web to n1': 'scheduler assigned it to n1',
+    'pod/web is ready': 'It is ready',
+  }))
+    assert.equal(withoutName(sentence, 'web'), short);
   const versions = [true, true, false, false, true].map((routine) => ({ routine }) as HistoryEvent);
   assert.deepEqual(
     foldRoutine(versions).map(({ length }) => length),

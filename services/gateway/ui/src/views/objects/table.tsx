@@ -128,7 +128,11 @@ function useRows(kind: Kind, namespace: string, filter: string, first: number) {
     (refOf(event).resource === kind.resource || event.kind === kind.kind) &&
     (!namespace || event.namespace === namespace);
   const read = async (at: number | undefined, signal: AbortSignal): Promise<Rows> => {
-    const table = await getHistory<Rows>('/table', { ...params, at, offset, limit, count: false }, signal);
+    const table = await getHistory<Rows>(
+      '/table',
+      { ...params, at, offset: offset || undefined, limit, count: false },
+      signal,
+    );
     return { ...table, offset: Math.min(offset, table.total ?? offset) };
   };
   const query = useRead(queryString({ ...params, offset }), read, { concerns, keep: true, leases: true });
