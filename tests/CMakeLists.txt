@@ -48,6 +48,7 @@ e2e_test(e2e_events ${CMAKE_CURRENT_SOURCE_DIR}/e2e/events.sh)
 e2e_test(e2e_for_people ${CMAKE_CURRENT_SOURCE_DIR}/e2e/for_people.sh)
 e2e_test(e2e_undo ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo.sh SKIP)
 e2e_test(e2e_history_api ${CMAKE_CURRENT_SOURCE_DIR}/e2e/history_api.sh)
+e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
 e2e_test(e2e_why ${CMAKE_CURRENT_SOURCE_DIR}/e2e/why.sh SKIP)
@@ -116,7 +117,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events e2e_for_people
   e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling
-  e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
+  e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
   e2e_client_faults e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring

@@ -1,3 +1,6 @@
+#include <filesystem>
+
+#include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
 #include "cli/ui/serving.h"
 
@@ -11,8 +14,22 @@ void declare(Options* options) {
   options->flag("no-open", "Only print the link, and open no browser");
 }
 
+// A gateway of its own serves the file, so every route is the cluster's.
+Status serve_file(const Invocation& call) {
+  const std::string& file = call.options.text("file");
+  auto replay = PrivateReplay::start({.file = file, .range = {"--standing"}, .api = "127.0.0.1:0"});
+  if (!replay) return replay.error();
+  auto session = Session::open((*replay)->layout());
+  if (!session) return session.error();
+  auto context = remote::read_context({(*replay)->layout().kubeconfig()}, "");
+  if (!context) return context.error();
+  return serve_ui(call, **session,
+                  {"file", std::filesystem::path(file).filename(), *std::move(context)});
+}
+
 Status run(const Invocation& call) {
   if (!call.words.empty()) return Error(Code::kBadRequest, "`kubus ui` takes only options");
+  if (call.options.has("file")) return serve_file(call);
   auto session = open_session(call);
   if (!session) return session.error();
   auto context = call.remote != nullptr
@@ -33,12 +50,16 @@ extern const Verb kVerb{
         "Serves the dashboard on 127.0.0.1 until you press Ctrl-C. It acts with your own "
         "permissions. The printed link logs one browser in; press Enter for another link. Over "
         "SSH, the command also prints how to forward the port.\n\n"
+        "With --file it shows an export and needs no cluster. Nothing can be changed, and there "
+        "are no logs, usage or values of Secrets.\n\n"
         "The variable BROWSER names the program to open, in place of xdg-open.",
     .examples = {{"kubus ui"},
                  {"kubus ui --kubeconfig ann.yaml -n shop"},
+                 {"kubus ui --file incident.kubus"},
                  {"kubus ui --port 8001 --no-open"}},
     .declare = declare,
     .run = run,
+    .reads_history = true,
 };
 
 }  // namespace kubus::cli::verb_ui
