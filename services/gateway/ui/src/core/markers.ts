@@ -1,6 +1,6 @@
 // People's changes, from the markers of /timeline. Unlike /events, that route doesn't scan the history for them.
 
-import { getEvents, getHistory, type Params } from './api';
+import { getEvents, getHistory } from './api';
 import type { Subject } from './overview';
 import type { HistoryEvent } from './types';
 
@@ -36,20 +36,6 @@ export async function changeBeside(revision: number | undefined, by: 1 | -1, nam
     buckets: 1,
   });
   const found: TimedRevision | undefined = by > 0 ? (markers[0]?.first ?? markers[0]) : markers.at(-1);
-  return found;
-}
-
-/** Returns up to `max` changes of a range, newest first. It narrows the range until they are no longer merged. */
-export async function latestChanges(max: number, range: Params, signal: AbortSignal): Promise<Marker[]> {
-  const { markers } = await getHistory<{ markers: Marker[] }>('/timeline', { ...range, rows: false }, signal);
-  const found: Marker[] = [];
-  for (const marker of markers.reverse()) {
-    if (found.length < max) found.push(marker);
-    if (found.length >= max) break;
-    if (!marker.first) continue;
-    const merged = { ...range, since: marker.first.revision - 1, until: marker.revision - 1 };
-    found.push(...(await latestChanges(max - found.length, merged, signal)));
-  }
   return found;
 }
 

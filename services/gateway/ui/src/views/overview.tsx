@@ -2,7 +2,7 @@ import './overview.css';
 import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { paramsOf, refOf } from '../core/kinds';
-import { describe, knownEvent, latestChanges, type Marker, readEvent } from '../core/markers';
+import { describe, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem } from '../core/overview';
 import { type Query, useQuery, useRead } from '../core/query';
@@ -31,7 +31,6 @@ function useOverview(namespace: string): Query<Overview> {
   const read = async (at: number | undefined, signal: AbortSignal) => {
     const get = (params: object) => getHistory<Overview>('/overview', { at, namespace, ...params }, signal);
     const overview = await get({});
-    overview.changes ??= await latestChanges(8, { namespace, until: overview.revision }, signal);
     const rest = { at: overview.revision, limit: MAX_UNFOLDED };
     const groups = overview.groups.map(async (group) => {
       if (group.folded === 0 || !opened.includes(group.namespace)) return group;

@@ -1,5 +1,5 @@
 import { count, formatNumber, safe } from '../core/format';
-import { type Counts, type Group, type Member, type Overview } from '../core/overview';
+import type { Counts, Group, Member, Overview } from '../core/overview';
 import { setParams, useParam } from '../core/router';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
