@@ -9,6 +9,11 @@ export function safe(text: string): string {
   });
 }
 
+/** Removes the sequences that only set colours, in the escaped forms of `safe` and of the server. */
+export function withoutColours(escaped: string): string {
+  return escaped.replace(/\\(?:x|u00)1b\[[\d;]{0,32}m/g, '');
+}
+
 /** Returns `45 s`, `12 min`, `3 h` or `5 d`. */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(Math.floor(ms / 1000), 0);

@@ -1,6 +1,6 @@
 import './explanation.css';
 import type { ReactNode } from 'react';
-import { count, formatValue, safe } from '../core/format';
+import { count, formatValue, safe, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
 import { useQuery } from '../core/query';
 import { useSession } from '../core/session';
@@ -167,7 +167,7 @@ export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?
         )}
         {lastOutput.length > 0 && (
           <Fact label="Last output">
-            <pre>{safe(lastOutput.join('\n'))}</pre>
+            <pre>{withoutColours(safe(lastOutput.join('\n')))}</pre>
           </Fact>
         )}
         <Cause diagnosis={diagnosis} />

@@ -29,6 +29,12 @@ function wordsOf(hidden: string): string {
   return hidden === 'pods/log' ? 'the output of containers' : kind ? plural(kind) : hidden;
 }
 
+const listOf = (resources: string[]) =>
+  resources
+    .map(wordsOf)
+    .join(', ')
+    .replace(/, ([^,]*)$/, ' or $1');
+
 function isConcerned(object: Ref, graph: Graph | undefined, event: HistoryEvent): boolean {
   if (!graph) return event.namespace === object.namespace;
   const drawn = (box: Box) =>
@@ -74,7 +80,9 @@ function Header({ object, graph }: { object: Ref; graph?: Graph }) {
       </div>
       <Link to={pathOf('object', object)} className="button">
         <Icon name="file" size={14} />
-        YAML and versions
+        <span>
+          YAML<span className="workload-roomy"> and versions</span>
+        </span>
       </Link>
     </header>
   );
@@ -144,7 +152,7 @@ function Body({ graph }: { graph: Graph }) {
   const troubled = ['workload', 'service', 'route'].flatMap((role) =>
     graph.boxes.filter((box) => box.role === role && box.health === 'problem' && box.kind !== 'HTTPRoute'),
   )[0];
-  const hidden = graph.hidden.map(wordsOf);
+  const { hidden, pruned = [] } = graph;
   return (
     <>
       {troubled && (
@@ -162,22 +170,20 @@ function Body({ graph }: { graph: Graph }) {
       >
         <div className="card-body stack">
           <WorkloadGraph graph={graph} />
-          {hidden.length > 0 && (
-            <Note icon="lock">
-              You don't have permission to see {hidden.join(', ').replace(/, ([^,]*)$/, ' or $1')}.
-            </Note>
-          )}
+          {hidden.length > 0 && <Note icon="lock">You don't have permission to see {listOf(hidden)}.</Note>}
+          {pruned.length > 0 && <Note icon="clock">The history no longer has {listOf(pruned)} for this moment.</Note>}
         </div>
       </Panel>
       <div className="workload-panels">
         <div className="stack">
-          <LastOutputs graph={graph} />
+          <LastOutputs graph={graph} explained={troubled?.role === 'workload'} />
           <Logs graph={graph} />
-          <RecentChanges graph={graph} />
+          {graph.rollout && <RecentChanges graph={graph} />}
         </div>
         <div className="stack">
           {graph.rollout && <RolloutPanel rollout={graph.rollout} />}
           <Usage graph={graph} />
+          {!graph.rollout && <RecentChanges graph={graph} />}
         </div>
       </div>
     </>

@@ -34,7 +34,7 @@ function BoxLink({ box, workload, room, onPoint }: BoxProps) {
       ? { to: route.path, params: { ...route.params, pods: 1 } }
       : { to: ['objects', ref.resource], params: { ns: ref.namespace || undefined } };
   const kind = box.kind === 'PersistentVolumeClaim' ? 'Claim' : box.kind;
-  const prefix = box.role === 'input' || box.role === 'volume' ? kind : '';
+  const prefix = box.role === 'input' ? kind : '';
   return (
     <Link
       {...target}
@@ -91,7 +91,7 @@ export function WorkloadGraph({ graph }: { graph: Graph }) {
                 <BoxLink
                   box={one.box}
                   workload={graph.subject.name}
-                  room={fits ? (one.width - (one.box.number ? 62 : 40)) / 7.4 : 16}
+                  room={fits ? (one.width - (one.box.number ? 62 : 40)) / 8 : 16}
                   onPoint={setPointed}
                 />
               </li>

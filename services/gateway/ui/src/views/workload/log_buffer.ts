@@ -1,5 +1,5 @@
 // The latest lines of a container's log, as text that is safe to show. Memory is bounded whatever the container writes.
-import { safe } from '../../core/format';
+import { safe, withoutColours } from '../../core/format';
 
 export const MAX_LINES = 5000;
 export const MAX_LINE_LENGTH = 2000;
@@ -11,11 +11,6 @@ export interface LogLine {
   text: string;
   /** The number of characters that were left out at its end. */
   cut: number;
-}
-
-/** Removes the sequences that only set colours, in the escaped forms of `safe` and of the server. */
-export function withoutColours(escaped: string): string {
-  return escaped.replace(/\\(?:x|u00)1b\[[\d;]{0,32}m/g, '');
 }
 
 export class LogBuffer {

@@ -4,6 +4,7 @@ import { LogBuffer, type LogLine } from './log_buffer';
 import type { Container, Pod } from './types';
 
 const TAIL_LINES = 1000;
+const MAX_REFUSALS = 5;
 const DRAW_MS = 100;
 /** After this much in one interval of drawing, reading pauses, which slows the sender. */
 const BURST_BYTES = 512 << 10;
@@ -65,10 +66,12 @@ async function read(reading: Reading): Promise<void> {
   for (let failures = 0; !reading.signal.aborted; failures++) {
     const began = Date.now();
     const error = await readOnce(reading).then(() => undefined, toApiError);
+    if (Date.now() - began > 5000) failures = 0;
     if (error && error.code >= 400 && error.code < 500 && !error.temporary) return reading.show('failed', error);
+    // The gateway answers, but the node doesn't serve logs.
+    if (error?.status && failures >= MAX_REFUSALS) return reading.show('failed', error);
     if (!error && (reading.previous || !reading.running)) return reading.show('ended');
     reading.show(error ? 'cut' : 'ended', error);
-    if (Date.now() - began > 5000) failures = 0;
     await pause(Math.min(500 * 2 ** failures, 15_000));
   }
 }
@@ -79,22 +82,25 @@ function onVisibility(listener: () => void): () => void {
 }
 
 /** Follows a container's log across its restarts. The stream is closed while the page is hidden. */
-export function useLog(namespace: string, pod: Pod, container: Container, previous: boolean): Log {
+export function useLog(namespace: string, pod: Pod, container: Container, previous: boolean): Log & { retry(): void } {
   const hidden = useSyncExternalStore(onVisibility, () => document.hidden);
   const identity = `${pod.uid} ${container.name} ${previous && container.restarts}`;
   const { buffer } = useMemo(() => ({ identity, buffer: new LogBuffer() }), [identity]);
-  const [shown, setShown] = useState<{ buffer: LogBuffer; restarts: number; log: Log }>();
+  const [shown, setShown] = useState<{ buffer: LogBuffer; log: Log }>();
+  const [attempt, setAttempt] = useState(0);
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod.name)}/log`;
   const { name, state, restarts } = container;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a restart or a retry needs a new stream
   useEffect(() => {
     if (hidden) return;
     const stop = new AbortController();
     const show: Reading['show'] = (now, error) => {
       const log = { lines: [...buffer.lines], dropped: buffer.dropped, state: now, error };
-      if (!stop.signal.aborted) setShown({ buffer, restarts, log });
+      if (!stop.signal.aborted) setShown({ buffer, log });
     };
     void read({ path, container: name, previous, running: state === 'running', buffer, signal: stop.signal, show });
     return () => stop.abort();
-  }, [hidden, buffer, path, name, previous, state, restarts]);
-  return shown?.buffer === buffer ? shown.log : { lines: [], dropped: false, state: 'connecting' };
+  }, [hidden, buffer, path, name, previous, state, restarts, attempt]);
+  const log: Log = shown?.buffer === buffer ? shown.log : { lines: [], dropped: false, state: 'connecting' };
+  return { ...log, retry: () => setAttempt(attempt + 1) };
 }

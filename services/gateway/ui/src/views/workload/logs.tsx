@@ -49,7 +49,7 @@ function NoLines({ log, search }: { log: Log; search: string }) {
   if (log.error)
     return (
       <Empty title="No log" icon="file">
-        {safe(log.error.message)}
+        {safe(log.error.message.replace(/^./, (first) => first.toUpperCase()))}
       </Empty>
     );
   if (log.state === 'connecting') return null;
@@ -57,8 +57,32 @@ function NoLines({ log, search }: { log: Log; search: string }) {
   return <Empty title={title} icon={search ? 'search' : 'file'} />;
 }
 
+type Followed = ReturnType<typeof useLog>;
+
+function Footer({ log, summary, onFollow }: { log: Followed; summary: string; onFollow?: () => void }) {
+  const failed = log.state === 'failed';
+  return (
+    <footer>
+      <span className="grow clip">{summary}</span>
+      <span role="status" className="clip">
+        {onFollow ? 'Paused' : failed && log.lines.length > 0 ? safe(log.error?.message ?? '') : STATES[log.state]}
+      </span>
+      {onFollow && (
+        <button type="button" className="link" onClick={onFollow}>
+          <Icon name="down" size={14} /> Go to the end
+        </button>
+      )}
+      {failed && (
+        <button type="button" className="link" onClick={log.retry}>
+          Try again
+        </button>
+      )}
+    </footer>
+  );
+}
+
 /** Draws the newest matching lines. While the reader has scrolled up, the lines stay as they are. */
-function Lines({ log, search, wrap }: { log: Log; search: string; wrap: boolean }) {
+function Lines({ log, search, wrap }: { log: Followed; search: string; wrap: boolean }) {
   const area = useRef<HTMLDivElement>(null);
   const [held, setHeld] = useState<LogLine[]>();
   const [limit, setLimit] = useState(PAGE_LINES);
@@ -70,6 +94,9 @@ function Lines({ log, search, wrap }: { log: Log; search: string; wrap: boolean 
       area.current.scrollTop = area.current.scrollHeight - (fromEnd.current ?? 0);
     fromEnd.current = undefined;
   });
+  const size = count((held ?? log.lines).length, 'line');
+  const whole = log.dropped ? `The last ${size}` : size;
+  const summary = search ? `${count(matching.length, 'match', 'matches')} in the last ${size}` : whole;
   const follow = () => {
     setHeld(undefined);
     setLimit(PAGE_LINES);
@@ -105,21 +132,7 @@ function Lines({ log, search, wrap }: { log: Log; search: string; wrap: boolean 
         ))}
         {matching.length === 0 && <NoLines log={log} search={search} />}
       </div>
-      <footer>
-        <span className="grow clip">
-          {search ? `${count(matching.length, 'match', 'matches')} in the last ` : log.dropped ? 'The last ' : ''}
-          {count((held ?? log.lines).length, 'line')}
-        </span>
-        {held ? (
-          <button type="button" className="link" onClick={follow}>
-            <Icon name="down" size={14} /> Go to the end
-          </button>
-        ) : (
-          <span role="status" className="clip">
-            {log.state === 'failed' && log.lines.length > 0 ? safe(log.error?.message ?? '') : STATES[log.state]}
-          </span>
-        )}
-      </footer>
+      <Footer log={log} summary={summary} onFollow={held && follow} />
     </>
   );
 }
@@ -227,9 +240,7 @@ export function Logs({ graph }: { graph: Graph }) {
             <h2>Logs</h2>
           </header>
           {present ? (
-            <p className="card-body muted">
-              {graph.pods ? 'There is no Pod.' : "You don't have permission to list its Pods."}
-            </p>
+            <p className="card-body muted">{graph.pods ? 'There is no Pod.' : "Its Pods aren't visible to you."}</p>
           ) : (
             <OnlyLive what="Logs are" />
           )}

@@ -1,12 +1,11 @@
 // The panels that come from the history: the rollout, recent changes and the output of failed containers.
 import { useState } from 'react';
-import { count, formatNumber, safe } from '../../core/format';
+import { count, formatNumber, safe, withoutColours } from '../../core/format';
 import { goTo } from '../../core/moment';
 import { Icon } from '../../parts/icon';
 import { Link } from '../../parts/link';
 import { Sentence } from '../../parts/sentence';
 import { Age, Time } from '../../parts/text';
-import { withoutColours } from './log_buffer';
 import { Panel } from './panel';
 import type { Graph, Rollout, RolloutRevision } from './types';
 
@@ -68,7 +67,7 @@ function Revision({ revision: one }: { revision: RolloutRevision }) {
         #{one.number}
       </span>
       <div>
-        {one.images.map((image) => (
+        {[...new Set(one.images)].map((image) => (
           <code key={image} className="clip" title={safe(image)}>
             {safe(image.slice(image.lastIndexOf('/') + 1))}
           </code>
@@ -122,12 +121,13 @@ export function RecentChanges({ graph }: { graph: Graph }) {
   );
 }
 
-export function LastOutputs({ graph }: { graph: Graph }) {
+/** `explained`: the explanation has the newest lines already. */
+export function LastOutputs({ graph, explained }: { graph: Graph; explained: boolean }) {
   if (graph.outputs.length === 0) return null;
   return (
     <Panel title="Last output of failed containers">
       {graph.outputs.map((run, index) => (
-        <details key={`${run.pod} ${run.container}`} className="workload-output" open={index === 0}>
+        <details key={`${run.pod} ${run.container}`} className="workload-output" open={index === 0 && !explained}>
           <summary>
             <Icon name="right" size={14} />
             <span className="grow clip">

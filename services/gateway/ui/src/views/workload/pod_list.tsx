@@ -22,7 +22,7 @@ function PodRow({ pod, namespace }: { pod: Pod; namespace: string }) {
         <HealthMark health={pod.health} label={pod.state} />
       </td>
       <td>{pod.containers.reduce((total, one) => total + one.restarts, 0)}</td>
-      <td className="clip">{safe(pod.node)}</td>
+      <td className="clip">{safe(pod.node) || '–'}</td>
       <td>
         <Age time={pod.created} />
       </td>

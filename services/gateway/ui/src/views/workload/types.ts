@@ -106,4 +106,5 @@ export interface Graph {
   outputs: Output[];
   changes: HistoryEvent[];
   hidden: string[];
+  pruned?: string[];
 }

@@ -55,7 +55,7 @@ function Meter({ pod, metrics, resource }: { pod: Pod; metrics?: Metrics; resour
       {format(used)}
       {(limit || request) > 0 && (
         <>
-          <span className="faint"> {limit ? `of ${format(limit)}` : `(${format(request)})`}</span>
+          <span className="faint"> {limit ? `of ${format(limit)}` : `· ${format(request)} asked`}</span>
           <div className={`workload-meter ${tight ? 'tight' : ''}`}>
             <div style={{ width: percent(used) }} />
             {request > 0 && <i style={{ left: percent(request) }} />}
@@ -83,6 +83,7 @@ function UsageTable({ graph, pods }: { graph: Graph; pods: Pod[] }) {
     const text = error.code === 403 ? "You don't have permission to see usage." : safe(error.message);
     return <p className="card-body muted">{text}</p>;
   }
+  if (data?.length === 0) return <p className="card-body muted">The nodes report no usage of these Pods.</p>;
   const limited = pods.some((pod) => pod.containers.some((one) => one.requests.cpu || one.requests.memory));
   return (
     <table className="workload-usage">
@@ -107,9 +108,7 @@ function UsageTable({ graph, pods }: { graph: Graph; pods: Pod[] }) {
           );
         })}
       </tbody>
-      <caption>
-        {limited ? 'A tick marks the request; "of" names the limit.' : 'No requests or limits are set.'}
-      </caption>
+      <caption>{limited ? 'Used, of the limit. A tick marks the request.' : 'No requests or limits are set.'}</caption>
     </table>
   );
 }
