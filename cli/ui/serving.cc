@@ -23,8 +23,9 @@ Result<std::string> name_of_gateway(Session& session, GatewayLink& gateway) {
   constexpr int kOk = 200, kNotFound = 404;
   auto answer = session.await<http::ClientAnswer>(
       [&](const auto& done) { gateway.get(dashboard::kSessionPath, done); });
-  if (!answer) return answer.error();
-  if (answer->status == kNotFound) {
+  if (!answer && answer.error().code != Code::kNotFound) return answer.error();
+  // Still older releases lack the WebSocket too.
+  if (!answer || answer->status == kNotFound) {
     return Error(Code::kUnavailable,
                  "the cluster runs a release of Kubus without the dashboard; upgrade it with "
                  "`kubus upgrade`");
