@@ -118,6 +118,7 @@ Status Arguments::check(const Parameter& p, const std::string& value,
     case Parameter::Type::kFlag:
       return expect(is_yes(value) || value == "false" || value == "0", "true or false");
     case Parameter::Type::kNumber:
+      if (value == "0" && p.name == "offset") return {};
       return expect(whole_number(value) >= 1 && whole_number(value) <= p.max,
                     fmt::format("a number from 1 to {}", p.max));
     case Parameter::Type::kPoint:

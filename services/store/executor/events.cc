@@ -5,6 +5,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/store/executor/dispatch.h"
+#include "services/store/executor/outline_keeper.h"
 #include "services/store/executor/scope.h"
 #include "services/store/state/event_builder.h"
 
@@ -142,7 +143,10 @@ Status run_events_after(Scope& s) {
 }
 
 Status run_heads(Scope& s) {
-  if (!filtered_lane(s.op).empty()) return read_point(s, s.env.state.committed());
+  if (!filtered_lane(s.op).empty()) {
+    bool asks = s.op.patch() != nullptr && s.op.patch()->size() > 0;
+    return asks ? s.env.outline->answer(s) : read_point(s, s.env.state.committed());
+  }
   auto lane = lane_of(s.op, s.kind);
   if (!lane) return lane.error();
   View view = s.env.state.committed();

@@ -109,10 +109,12 @@ Executor::Executor(Environment environment, const bus::Subjects& subjects, FairQ
                   [this](const Incoming& i) {
                     if (!refuse_if_late(i)) answer(i.reply_to, run_operations(i));
                   }),
+      outline_(env_.ports, env_.state, options.outline_ahead),
       asker_(env_.ports, subjects, [this](Incoming incoming) {
         admitted_.push_back(std::move(incoming));
         wake();
       }) {
+  env_.outline = &outline_;
   env_.state.on_relief([this] { wake(); });
 }
 

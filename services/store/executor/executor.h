@@ -13,6 +13,7 @@
 #include "services/store/executor/bulk_reads.h"
 #include "services/store/executor/event_share.h"
 #include "services/store/executor/list_reads.h"
+#include "services/store/executor/outline_keeper.h"
 #include "services/store/executor/refusals.h"
 #include "services/store/executor/scope.h"
 #include "services/store/intake/queues.h"
@@ -32,6 +33,8 @@ struct ExecutorOptions {
   // How long answers to refused writes are remembered, and how much of them.
   bus::Duration remember_refusals = std::chrono::minutes(10);
   size_t refusal_bytes = 16 << 20;
+  // Whether the outline follows the history before anybody asks for it.
+  bool outline_ahead = false;
 };
 
 struct ExecutorStats {
@@ -139,6 +142,7 @@ class Executor {
   BulkReads bulk_reads_;
   EventShare event_share_;
   ListReads list_reads_;
+  OutlineKeeper outline_;
   Asker asker_;
   std::unordered_set<std::string> asking_;  // of the writes that wait for admission
   std::vector<Incoming> admitted_;          // requests that admission approved

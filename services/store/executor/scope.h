@@ -29,6 +29,7 @@ struct Identity;
 namespace kubus::store {
 
 class AdmissionPass;
+class OutlineKeeper;
 class PageText;
 
 namespace json = boost::json;
@@ -52,6 +53,7 @@ struct Environment {
   LookupCache lookups = {};
   QuotaLedger quotas = {};
   Brake brake = {};
+  OutlineKeeper* outline = nullptr;  // set by the executor
 };
 
 struct Caller {

@@ -115,6 +115,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.api_port = static_cast<int>(given.number("api-port"));
   store.api_address = given.text("api-address");
   store.reserved_address = given.text("reserved-address");
+  store.executor.outline_ahead = true;
   store.ingress = given.flag("ingress");
   store.pod_eviction_seconds = given.number("pod-eviction-seconds");
   store.cloud_provider = given.flag("cloud-provider");

@@ -15,7 +15,7 @@ const schema::KindInfo& quota_kind() {
   return kQuotas;
 }
 
-Object object_in(const schema::KindInfo& kind, ByteView bytes) {
+Object object_over(const schema::KindInfo& kind, ByteView bytes) {
   return bytes.empty() ? Object() : Object::trusted(kind, Payload(bytes, nullptr));
 }
 
@@ -160,7 +160,8 @@ Status QuotaLedger::charge(const Transaction& tx, const Entry& entry) {
 Status QuotaLedger::count(const Transaction& tx, const Entry& entry, Space* space) {
   auto limits_it = [&](const Quota& quota) { return quota.limits_kind(entry.kind); };
   if (std::none_of(space->quotas.begin(), space->quotas.end(), limits_it)) return {};
-  Object before = object_in(entry.kind, entry.before), after = object_in(entry.kind, entry.after);
+  Object before = object_over(entry.kind, entry.before),
+         after = object_over(entry.kind, entry.after);
   if (entry.of_status && before && after && same_usage(before, after)) return {};
   int64_t now = tx.time_ns() / kNanosecondsPerSecond;
   Amounts was = before ? usage_of(before, now) : Amounts();

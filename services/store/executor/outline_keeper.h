@@ -1,0 +1,50 @@
+// Keeps the outline of the history (services/common/outline) in memory, and answers questions about
+// it. It reads committed records in short slices, so writes never wait for it. Loop thread only.
+#pragma once
+
+#include <chrono>
+#include <memory>
+
+#include "bus/ports/ports.h"
+#include "services/store/state/state.h"
+
+namespace kubus::outline {
+class Outline;
+}
+
+namespace kubus::store {
+
+struct Scope;
+
+class OutlineKeeper {
+ public:
+  // `reads_ahead`: it also reads between questions, while there are few writes.
+  OutlineKeeper(bus::Ports ports, State& state, bool reads_ahead);
+  ~OutlineKeeper();
+  OutlineKeeper(const OutlineKeeper&) = delete;
+
+  // Answers the outline::Question in the operation's `patch`, in the outcome's text. If the outline
+  // is far behind, the outcome has only a continue token: the caller asks again.
+  Status answer(Scope& s);
+
+ private:
+  // Reads about `max_events` records. Returns whether the outline has reached `to`.
+  bool read_up_to(Revision to, size_t max_events);
+  size_t read_page(const View& view, Revision to);
+  void start_again_after_purge();
+  void read_ahead();
+
+  bus::Ports ports_;
+  State& state_;
+  std::unique_ptr<outline::Outline> outline_;
+  Revision position_;  // the outline has everything up to here
+  Revision horizon_;   // of the last look
+  // Compaction has overtaken the position, and may have erased deletions.
+  bool overtaken_ = false;
+  uint64_t purge_ = 0;                  // the last one that has ended
+  Revision head_;                       // at the last turn of the timer
+  std::chrono::milliseconds pause_{0};  // since then
+  std::unique_ptr<bus::Timer> timer_;
+};
+
+}  // namespace kubus::store
