@@ -17,7 +17,8 @@ import { TimelinePane } from './timeline_pane';
 import { type Highlight, useSelected } from './timeline_selection';
 
 const FIRST_ROWS = 100;
-const MAX_ROWS = 1000;
+/** The limit of the route. */
+const MAX_ROWS = 500;
 /** Of workloads and Problems. */
 const GROUPS = ['apps', 'batch', 'kubus.io'];
 
