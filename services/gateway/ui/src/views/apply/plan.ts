@@ -196,7 +196,11 @@ export async function check(manifests: Manifest[], cluster: Cluster): Promise<St
 
 /** Returns whether `fresh` does nothing beyond what the user saw in `seen` and agreed to. */
 export function isSamePlan(seen: Step[], fresh: Step[]): boolean {
-  const changes = (step: Step) => step.difference.filter(({ change }) => change === 'added' || change === 'removed');
+  // New values are the manifest's, or the server's choices, such as a node port, which differ between dry runs.
+  const changes = (step: Step) =>
+    step.difference.flatMap((row): unknown =>
+      row.change === 'removed' ? row.line : row.change === 'added' ? row.line.pointer : [],
+    );
   const essence = (steps: Step[]) => JSON.stringify(steps.map((s) => [s.action, s.errors, s.conflicts, changes(s)]));
   return essence(seen) === essence(fresh);
 }

@@ -1,10 +1,10 @@
 // A kind's objects with the columns of `kubus get`. Only the rows near the screen are read and drawn.
-import { type UIEvent, useEffect, useState } from 'react';
+import { memo, type UIEvent, useEffect, useRef, useState } from 'react';
 import { getHistory, type Params, queryString } from '../../core/api';
 import { count, formatNumber, safe, toMs } from '../../core/format';
 import { type Kind, refOf } from '../../core/kinds';
 import { useClock, useMoment } from '../../core/moment';
-import { useRead } from '../../core/query';
+import { type Query, useRead } from '../../core/query';
 import { hrefOf, navigate, pathOf, setParams, useNamespace, useParam } from '../../core/router';
 import type { HistoryEvent } from '../../core/types';
 import { Link } from '../../parts/link';
@@ -28,15 +28,14 @@ interface Rows {
 
 const ROW_HEIGHT = 30;
 /** The window of rows moves in steps of this many. */
-const STEP = 20;
+const STEP = 10;
 const REST_MS = 300;
 
 /**
  * Returns the number of all rows. In the past the server must read all objects to count them, so that waits until
  * the slider rests.
  */
-function useTotal(params: Params, rows: Rows | undefined, concerns: (event: HistoryEvent) => boolean) {
-  const { at } = useMoment();
+function useTotal(params: Params, { data: rows, at }: Query<Rows>, concerns: (event: HistoryEvent) => boolean) {
   const key = queryString({ ...params, at });
   const [rested, setRested] = useState('');
   useEffect(() => {
@@ -45,7 +44,8 @@ function useTotal(params: Params, rows: Rows | undefined, concerns: (event: Hist
   }, [key]);
   const needed = rested === key && rows !== undefined && rows.total === undefined;
   const read = (_: unknown, signal: AbortSignal) => getHistory<Rows>('/table', { ...params, at, limit: 1 }, signal);
-  const counted = useRead(needed ? key : null, read, { concerns }).data?.total;
+  const options = { timeless: true, concerns: (event: HistoryEvent) => at === undefined && concerns(event) };
+  const counted = useRead(needed ? key : null, read, options).data?.total;
   const total = rows?.total ?? counted;
   const [last, setLast] = useState(0);
   if (total !== undefined && total !== last) setLast(total);
@@ -62,6 +62,12 @@ function cellText(cell: unknown): string {
   return safe((typeof cell === 'object' ? JSON.stringify(cell) : String(cell)).slice(0, 500));
 }
 
+/** Emphasizes the words of failures, so they can be found in a long table. */
+function toneOf(column: string, text: string): string | undefined {
+  if (column === 'Status' && /Err|BackOff|Fail|NotReady|Evicted|OOM|Lost/.test(text)) return 'objects-failing';
+  return text === '<none>' ? 'faint' : undefined;
+}
+
 interface BodyProps {
   kind: Kind;
   table: Rows;
@@ -71,7 +77,7 @@ interface BodyProps {
   withNamespace: boolean;
 }
 
-function Table({ kind, table, total, live, wide, withNamespace }: BodyProps) {
+const Table = memo(({ kind, table, total, live, wide, withNamespace }: BodyProps) => {
   const all = table.columns.map((column, index) => ({ ...column, index }));
   const columns = all.filter(({ priority }) => wide || priority === 0);
   const link = columns.find(({ name }) => name === 'Name') ?? columns[0];
@@ -90,9 +96,11 @@ function Table({ kind, table, total, live, wide, withNamespace }: BodyProps) {
         <tbody>
           {table.rows.map((row, i) => {
             const to = pathOf('object', { resource: kind.resource, namespace: row.namespace, name: row.name });
+            // As the key, it lets another moment reuse the elements.
+            const position = table.offset + i + 2;
             const open = () => getSelection()?.isCollapsed !== false && navigate(hrefOf(to));
             return (
-              <tr key={`${row.namespace}/${row.name}`} aria-rowindex={table.offset + i + 2} onClick={open}>
+              <tr key={position} aria-rowindex={position} onClick={open}>
                 {withNamespace && <td className="muted">{safe(row.namespace)}</td>}
                 {columns.map((column) => {
                   const text = cellText(row.cells[column.index]);
@@ -100,7 +108,7 @@ function Table({ kind, table, total, live, wide, withNamespace }: BodyProps) {
                   return (
                     <td
                       key={column.index}
-                      className={text === '<none>' ? 'faint' : ''}
+                      className={toneOf(column.name, text)}
                       title={text.length > 40 ? text : undefined}
                     >
                       {column === link ? <Link to={to}>{text}</Link> : ticks ? <LiveAge created={ticks} /> : text}
@@ -114,7 +122,7 @@ function Table({ kind, table, total, live, wide, withNamespace }: BodyProps) {
       </table>
     </div>
   );
-}
+});
 
 function useRows(kind: Kind, namespace: string, filter: string, first: number) {
   // Words with an equals sign select labels.
@@ -136,7 +144,7 @@ function useRows(kind: Kind, namespace: string, filter: string, first: number) {
     return { ...table, offset: Math.min(offset, table.total ?? offset) };
   };
   const query = useRead(queryString({ ...params, offset }), read, { concerns, keep: true, leases: true });
-  return { query, ...useTotal(params, query.data, concerns) };
+  return { query, ...useTotal(params, query, concerns) };
 }
 
 export function KindTable({ kind }: { kind: Kind }) {
@@ -147,6 +155,11 @@ export function KindTable({ kind }: { kind: Kind }) {
   const [first, setFirst] = useState(0);
   const { present } = useMoment();
   const { query, total, exact, seen } = useRows(kind, namespace, filter, first);
+  const pane = useRef<HTMLDivElement>(null);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: another selection starts at its first row
+  useEffect(() => {
+    pane.current?.scrollTo({ top: 0 });
+  }, [filter, namespace]);
   const plural = safe(pluralOf(kind));
   const scrolled = ({ currentTarget }: UIEvent) =>
     setFirst(Math.floor(currentTarget.scrollTop / ROW_HEIGHT / STEP) * STEP);
@@ -184,7 +197,7 @@ export function KindTable({ kind }: { kind: Kind }) {
           onChange={(event) => setParams({ q: event.target.value })}
         />
       </div>
-      <div className="card objects-table" onScroll={scrolled}>
+      <div ref={pane} className="card objects-table" onScroll={scrolled}>
         <Loaded query={query} what={plural}>
           {(table) =>
             total === 0 ? (
