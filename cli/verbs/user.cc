@@ -72,18 +72,23 @@ Status send_user(Session& session, const std::string& name, const std::vector<st
   return answer ? Status() : Status(answer.error());
 }
 
-// Waits until the bus server accepts the user.
+// Waits until the store answers the user. A login is not enough: the server for other machines
+// accepts clients up to a second before it has its link to the main one.
 bool await_login(const bus::Credentials& c) {
   bus::Host host(
       {.component = "kubus", .credentials = c, .log_level = bus::Level::kError, .workers = 1});
-  bool connected = false;
-  auto state = host.ports().bus.watch_state([&](bus::BusState s) {
-    connected = s == bus::BusState::kConnected;
-    if (connected) host.stop();
+  kit::Client client(host.ports(), {ClusterName(c.cluster), Actor(c.actor), kLoginTimeout});
+  // No such kind exists, so the store answers without recording a refusal, whatever the rights.
+  wire::RequestT request;
+  request.operations.push_back(std::make_unique<wire::OperationT>());
+  request.operations.back()->resource = "ping";
+  bool answered = false;
+  client.call(std::move(request), [&](const Result<kit::Answer>& answer) {
+    answered = answer || answer.error().code != Code::kTimeout;
+    host.stop();
   });
-  auto limit = host.ports().clock.after(kLoginTimeout, [&] { host.stop(); });
   host.run();
-  return connected;
+  return answered;
 }
 
 // Waits for this machine's servers: the plain one, and the one with TLS if the file names any.
@@ -169,7 +174,7 @@ Status create_program(const Invocation& call, const std::string& name) {
                 out.c_str());
   }
   if (!await_logins((*session)->layout(), *config, credentials))
-    std::fprintf(stderr, "the bus server doesn't accept the user yet; see %s/users.log\n",
+    std::fprintf(stderr, "the cluster doesn't answer the user yet; see %s/users.log\n",
                  (*session)->layout().logs().c_str());
   return {};
 }
