@@ -3,6 +3,7 @@
 #include "cli/history/redaction.h"
 #include "cli/history/text_replay.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/inquiry/spans.h"
 
 namespace kubus::cli::verb_export {
 namespace {
@@ -53,11 +54,16 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto range = range_of(**session, call.options.text("from"), call.options.text("to"));
   if (!range) return range.error();
+  // Seen from now, what was under way at the end of the range would look stuck.
+  inquiry::Notes ignored;
+  auto end = inquiry::resolve_point(**session, {"--to", call.options.text("to")}, {}, &ignored);
+  if (!end) return end.error();
   auto paths = paths_of(call);
   if (!paths) return paths.error();
   ExportOptions options{.path = call.words[0],
                         .from = range->from ? range->from.next() : Revision(),
                         .to = range->to,
+                        .time_ns = std::min(end->time_ns, (*session)->now_ns()),
                         .with_secrets = secrets,
                         .masked = *paths};
   return export_archive(**session, options);

@@ -25,8 +25,9 @@ config 8080
 second=$(revision)
 kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {password: c3RhcGxl}}'
 config 80B0
+last=$(revision)
 kubus export "$work/all.kubus" >/dev/null
-kubus export "$work/part.kubus" --redact --from $((second + 1)) >/dev/null
+kubus export "$work/part.kubus" --redact --from $((second + 1)) --to "$last" >/dev/null
 rests
 kubus down --force >/dev/null
 exported_by=$(date -u +%FT%T.%6NZ)
@@ -49,6 +50,7 @@ close_file
 say "a redacted part"
 open_file "$work/part.kubus"
 expect '"code":410' ask "$state&at=$first"
+equal true jq '.now == .time' <(ask "/history/v1?at=$last")
 equal config jq -r '.items[0].metadata.name' <(ask "$state")
 refuse "" grep -e 8080 -e 80B0 <(ask '/history/v1/events?kind=cm&objects=true')
 close_file

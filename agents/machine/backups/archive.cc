@@ -18,6 +18,7 @@ Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& op
   auto config = read_config(session.layout());
   if (!config && config.error().code != Code::kNotFound) return config.error();
   fetch.create = [&](archive::FileHeader header) {
+    if (options.time_ns != 0) header.time_ns = options.time_ns;
     if (options.with_secrets && config && !config->joined() && config->name == header.cluster)
       header.settings = boost::json::serialize(settings_as_json(*config, true));
     return archive::FileWriter::create(options.path, header);

@@ -12,7 +12,8 @@ namespace kubus::machine {
 
 struct ExportOptions {
   std::string path;
-  Revision from, to;  // 0: the entire history
+  Revision from, to;    // 0: the entire history
+  int64_t time_ns = 0;  // the file's present, to which its readers count ages; 0: now
   bool with_secrets = false;
   std::vector<std::string> masked = {};  // RESOURCE[.GROUP][/NAME]:PATH
   std::function<void(Revision at, Revision last)> progress = {};
