@@ -102,8 +102,7 @@ class SentenceWriter {
 
   Sentence& value(const std::optional<json::value>& v) {
     if (!v) return out_.words("(none)");
-    bool text = v->is_string() && !v->get_string().empty() &&
-                v->get_string().find(' ') == json::string::npos;
+    bool text = v->is_string() && !v->get_string().empty();
     return out_.value(text ? std::string(v->get_string()) : json::serialize(*v),
                       kSentenceValueBytes);
   }
