@@ -108,6 +108,13 @@ function ChangeOf({ object, version }: { object: Ref; version: HistoryEvent }) {
         )}
         {!version.routine && <UndoButton revision={revision} />}
       </div>
+      {version.purged && (
+        <div className="object-bar">
+          <Note icon="lock">
+            Values of this version were purged from the history: {safe(version.purged.join(', '))}.
+          </Note>
+        </div>
+      )}
       {query.error?.code === 410 ? (
         <Empty icon="clock" title="The values of this version are no longer in the history">
           {version.changed.length > 0 && `It changed ${safe(version.changed.join(', '))}.`}

@@ -147,6 +147,21 @@ function useRows(kind: Kind, namespace: string, filter: string, first: number) {
   return { query, ...useTotal(params, query, concerns) };
 }
 
+function Filter() {
+  const [filter, setFilter] = useParam('q');
+  return (
+    <input
+      className="input objects-filter"
+      type="search"
+      aria-label="Filter"
+      placeholder="Filter by any text, or label=value"
+      maxLength={200}
+      value={filter}
+      onChange={(event) => setFilter(event.target.value)}
+    />
+  );
+}
+
 export function KindTable({ kind }: { kind: Kind }) {
   const picked = useNamespace();
   const namespace = kind.namespaced ? picked : '';
@@ -187,15 +202,7 @@ export function KindTable({ kind }: { kind: Kind }) {
             All columns
           </button>
         )}
-        <input
-          className="input objects-filter"
-          type="search"
-          aria-label="Filter"
-          placeholder="Filter by any text, or label=value"
-          maxLength={200}
-          value={filter}
-          onChange={(event) => setParams({ q: event.target.value })}
-        />
+        <Filter />
       </div>
       <div ref={pane} className="card objects-table" onScroll={scrolled}>
         <Loaded query={query} what={plural}>
