@@ -111,7 +111,7 @@ function ChangeOf({ object, version }: { object: Ref; version: HistoryEvent }) {
       {version.purged && (
         <div className="object-bar">
           <Note icon="lock">
-            Values of this version were purged from the history: {safe(version.purged.join(', '))}.
+            Purged from this version: {safe(version.purged.map((path) => path || 'all values').join(', '))}.
           </Note>
         </div>
       )}

@@ -2,6 +2,7 @@ import { useState } from 'react';
 import { safe } from '../../core/format';
 import { paramsOf } from '../../core/kinds';
 import { useQuery } from '../../core/query';
+import { useSession } from '../../core/session';
 import type { Ref, State } from '../../core/types';
 import { Loaded, Note } from '../../parts/states';
 import { textAt } from '../../yaml/scalars';
@@ -13,6 +14,7 @@ const MAX_CHARACTERS = 10_000;
 
 /** Only this component's state has the values, so they are gone when it is removed. */
 function Values({ object, at }: { object: Ref; at: number }) {
+  const file = useSession().mode === 'file';
   const params = { ...paramsOf(object), at, withSecrets: true };
   const query = useQuery<State<Stored>>('/state', params, { timeless: true, concerns: () => false });
   return (
@@ -34,7 +36,11 @@ function Values({ object, at }: { object: Ref; at: number }) {
               </dd>
             </div>
           ))}
-          {decodedValues(secret).length === 0 && <div className="faint">This Secret has no values.</div>}
+          {decodedValues(secret).length === 0 && (
+            <p className="object-bar faint">
+              {file ? 'This file has no values of the Secret.' : 'This Secret has no values.'}
+            </p>
+          )}
         </dl>
       )}
     </Loaded>
