@@ -131,6 +131,11 @@ function Problems({ overview }: { overview: Overview }) {
   );
 }
 
+/** Drops the registry from a change of an image: `…/web:1 → …/web:2`. */
+function withoutSharedPaths(sentence: string | undefined): string | undefined {
+  return sentence?.replace(/ (\S+\/)(\S+) → \1/g, ' …/$2 → …/');
+}
+
 function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: boolean }) {
   const { revision, author, object, time } = change;
   const event = knownEvent(revision);
@@ -141,7 +146,11 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
       </span>
       <div className="grow">
         <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
-          {event ? <Sentence event={event} /> : safe(describe(change))}
+          {event ? (
+            <Sentence event={{ ...event, sentence: withoutSharedPaths(event.sentence) }} />
+          ) : (
+            safe(describe(change))
+          )}
         </Link>
         <p className="faint">
           <Link to={[]} params={{ at: revision }} title="Move the slider to this change">

@@ -11,6 +11,7 @@ import { rowsOf } from './overview_rows';
 
 const ROW_HEIGHT = 34;
 const MAX_PIPS = 10;
+const MAX_NAMES = 5;
 const FEW_NODES = 6;
 const CONDITIONS = ['problem', 'progressing', 'healthy', 'stopped'] as const;
 
@@ -64,13 +65,15 @@ function WorkloadRow({ workload }: { workload: Member }) {
 }
 
 function GroupRow({ group, open, toggle }: { group: Group; open: boolean; toggle(): void }) {
-  const names = group.workloads.slice(0, 8).map((workload) => workload.name);
+  const { counts, pods, workloads, folded } = group;
+  const totals = `${count(counts.total, 'workload')} · ${count(pods.ready, 'Pod')} ready`;
+  const summary = folded === 0 && workloads.length <= MAX_NAMES ? workloads.map(({ name }) => name).join(', ') : totals;
   return (
     <button type="button" className="overview-row overview-group" aria-expanded={open} onClick={toggle}>
       <Icon name={open ? 'down' : 'right'} size={12} />
       <strong className="clip">{safe(group.namespace)}</strong>
-      <span className="clip grow faint">{!open && safe(names.join(', '))}</span>
-      <Tally counts={group.counts} />
+      <span className="clip grow faint">{!open && safe(summary)}</span>
+      <Tally counts={counts} />
     </button>
   );
 }
