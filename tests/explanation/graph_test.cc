@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/inquiry/people.h"
 #include "tests/explanation/user_source.h"
 
@@ -66,10 +67,10 @@ class Graphs : public testing::Test {
     return done(w_.as(user, kit::merge_patch_request(key("deployments", "web"), patch, {})));
   }
   std::string owned_by(const char* resource, const std::string& name) {
-    return fmt::format(R"("labels":{{"app":"web"}},"ownerReferences":[{{"apiVersion":"apps/v1",
+    return fmt::format(
+        R"("labels":{{"app":"web","pod-template-hash":"1"}},"ownerReferences":[{{"apiVersion":"apps/v1",
                           "kind":"{}","name":"{}","uid":"{}","controller":true}}])",
-                       kind(resource).kind, name,
-                       w_.get(resource, "default", name).text("metadata.uid"));
+        kind(resource).kind, name, w_.get(resource, "default", name).text("metadata.uid"));
   }
   void add_set(int number) {
     create("replicasets", fmt::format(R"({{"metadata":{{"name":"web-{0}",{1},"annotations":
@@ -140,7 +141,7 @@ TEST_F(Graphs, LeadFromRoutesToNodes) {
                                           "pod b: problem", "input settings: healthy",
                                           "input extra: stopped", "gateway edge: missing"}));
   EXPECT_THAT(edges(graph), testing::UnorderedElementsAre(
-                                "edge > api", "api > web", "shop > web", "web > web",
+                                "edge x api", "api > web", "shop > web", "web > web",
                                 "web > settings", "web > login", "web > extra", "web > web-1",
                                 "web-1 > a", "web-1 > b", "a > n1", "b > n1"));
   EXPECT_THAT(json::serialize(graph), Not(HasSubstr("aHVudGVyMg")));
@@ -210,6 +211,46 @@ TEST_F(Graphs, SayWhatTheReaderMayNotSee) {
   auto refused = ask("eve", {key("deployments", "web"), {}});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kForbidden);
+}
+
+TEST_F(Graphs, AreDrawnWithoutTheKindsWhoseValuesWerePruned) {
+  struct WithoutNodes : explanation::UserSource {
+    using UserSource::UserSource;
+    Result<kit::Answer> call(wire::RequestT request) override {
+      if (request.operations[0]->resource == "nodes") return Error(Code::kExpired, "pruned");
+      return UserSource::call(std::move(request));
+    }
+  } source(w_, "ann");
+  auto graph =
+      graph_of(source, {key("deployments", "web"), {Revision(add_pod("a", "web-1", true)), 0}});
+  ASSERT_TRUE(graph) << graph.error().message;
+  EXPECT_THAT(boxes(graph->json), IsSupersetOf({"node n1: unknown", "input login: healthy"}));
+  EXPECT_THAT(json::value_to<Lines>(graph->json["pruned"]), ElementsAre("nodes"));
+  EXPECT_THAT(json::value_to<Lines>(graph->json["hidden"]), ElementsAre());
+}
+
+TEST_F(Graphs, HaveTheLastOutputAsTextFromWhenItWasRecorded) {
+  add_pod("b", "web-1", true);
+  uint64_t before = add_pod("a", "web-1", false);
+  wire::RequestT report = store::testing::StoreWorld::request(wire::Verb::Apply, "lastoutputs",
+                                                              "default", "deployment-web");
+  std::string text = fmt::format(
+      R"({{"apiVersion":"kubus.io/v1","kind":"LastOutput","metadata":{{"name":"deployment-web"}},
+      "runs":[{{"pod":"a","podUid":"{}","container":"c","exitCode":1,"finishedAt":"{}","output":"{}"}}]}})",
+      w_.get("pods", "default", "a").text("metadata.uid"),
+      codec::format_time(w_.host("store").ports().clock.wall_seconds()),
+      codec::base64(as_bytes(std::string("one\n\x1b[2J\xff"))));
+  report.operations[0]->patch.assign(text.begin(), text.end());
+  report.operations[0]->field_manager = "kubelet";
+  report.operations[0]->force = true;
+  done(w_.call(std::move(report), "kubelet:n1"));
+  EXPECT_EQ(json::value(of()).at_pointer("/outputs/0/text"), "one\n\\u001b[2J\\xff\n");
+  EXPECT_TRUE(array_in(of("ann", before), "outputs").empty());
+  for (const auto& [pod, runs] : {std::pair("a", 1U), std::pair("b", 0U)}) {
+    auto graph = ask("ann", {key("pods", pod), {}});
+    ASSERT_TRUE(graph);
+    EXPECT_EQ(array_in(graph->json, "outputs").size(), runs) << pod;
+  }
 }
 
 TEST_F(Graphs, OfAnAbsentWorkloadLeadToWhenItExisted) {

@@ -10,6 +10,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/graph/parts.h"
+#include "services/common/outline/health.h"
 #include "services/common/references/references.h"
 
 namespace kubus::graph {
@@ -95,7 +96,7 @@ class Drawing {
   bool named(const std::string& role, const ObjectKey& key, bool optional = false) {
     if (drawn_.contains(key)) return true;
     auto object = view_.find(key);
-    Standing standing = !object    ? Standing{Health::kUnknown, "Not visible to you", ""}
+    Standing standing = !object    ? Standing{Health::kUnknown, "Not visible", ""}
                         : *object  ? standing_of(view_, *object)
                         : optional ? Standing{Health::kStopped, "Absent, optional", ""}
                                    : Standing{Health::kMissing, "Doesn't exist", ""};
@@ -141,15 +142,14 @@ class Drawing {
 
   void add_sets() {
     std::map<std::string_view, std::vector<const Member*>> owned;
-    for (const Member& one : family_.pods)
-      owned[diagnosis::controller_uid(one.pod)].push_back(&one);
+    for (const Member& one : family_.pods) owned[one.owner].push_back(&one);
     add_pods(key_.str(), owned[family_.workload.uid()]);
     size_t drawn = 0;
     for (const Object& set : family_.sets) {
       bool is_job = set.kind().kind == "Job";
       // Earlier ReplicaSets without Pods are only part of the rollout.
       if (!is_job && drawn > 0 && owned[set.uid()].empty() &&
-          replicas_of(set.kind(), explanation::json_of(set)).desired == 0)
+          outline::condition_of(set).desired == 0)
         continue;
       if (++drawn > kMaxSets && is_job) continue;
       box("set", set.key(), standing_of(view_, set));
@@ -229,7 +229,8 @@ class Drawing {
       if (std::ranges::none_of(all, leads_here) || !named("route", route.key())) continue;
       for (const Reference& one : all) {
         const std::string &target = one.target.kind->kind, id = one.target.str();
-        if (target == "Gateway" && named("gateway", one.target)) edge(id, route.key().str());
+        if (target == "Gateway" && named("gateway", one.target))
+          edge(id, route.key().str(), is_missing(one.target));
         if (target != "Service") continue;
         bool missing = is_missing(one.target);
         if ((missing || leads_here(one)) && named("service", one.target))

@@ -6,6 +6,7 @@
 #include <boost/json/value.hpp>
 #include <set>
 
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
@@ -21,6 +22,33 @@ namespace json = boost::json;
 
 constexpr size_t kMaxJobsWithPods = 4;  // each needs a list of its own
 
+// Reports pruned values as forbidden ones, so they are unknown and the rest of the graph is drawn.
+class UnprunedSource : public inquiry::Source {
+ public:
+  UnprunedSource(inquiry::Source& source, const schema::KindInfo& needed)
+      : source_(source), needed_(needed) {}
+
+  Result<kit::Answer> call(wire::RequestT request) override {
+    const wire::OperationT& op = *request.operations.front();
+    bool reads = op.verb == wire::Verb::Get || op.verb == wire::Verb::List;
+    std::string resource = op.resource;
+    auto answer = source_.call(std::move(request));
+    if (answer || answer.error().code != Code::kExpired || !reads || resource == needed_.resource)
+      return answer;
+    pruned_.insert(resource);
+    return Error(Code::kForbidden, answer.error().message);
+  }
+  const schema::Registry& kinds() const override { return source_.kinds(); }
+  int64_t now_ns() override { return source_.now_ns(); }
+
+  bool is_pruned(const std::string& resource) const { return pruned_.contains(resource); }
+
+ private:
+  inquiry::Source& source_;
+  const schema::KindInfo& needed_;
+  std::set<std::string> pruned_;
+};
+
 // Adds the Pods with the labels of `workload` that one of `owners` controls.
 void add_members(diagnosis::View& view, const Object& workload,
                  const std::set<std::string_view>& owners, Family* family) {
@@ -29,9 +57,16 @@ void add_members(diagnosis::View& view, const Object& workload,
                         labels ? *labels : selectors::LabelSelector());
   if (!pods) family->pods_known = false;
   if (!pods) return;
+  bool numbered = workload.kind().kind == "StatefulSet";
+  family->pods.reserve(family->pods.size() + pods->size());
   for (const Object& pod : *pods) {
-    if (owners.contains(diagnosis::controller_uid(pod)))
-      family->pods.push_back({pod, pod_standing(pod, view.moment())});
+    std::string_view owner = diagnosis::controller_uid(pod);
+    if (!owners.contains(owner)) continue;
+    // The oldest are first, so the order doesn't jump as Pods are added. The list is sorted by
+    // name, which with the length gives the order of a StatefulSet's numbers.
+    int64_t order =
+        numbered ? static_cast<int64_t>(pod.name().size()) : diagnosis::creation_of(pod);
+    family->pods.push_back({pod, pod_standing(pod, view.moment()), owner, order});
   }
 }
 
@@ -39,7 +74,7 @@ Family family_of(diagnosis::SourceView& view, const Object& workload) {
   Family out{workload, explanation::json_of(workload), {}, {}};
   const std::string& kind = workload.kind().kind;
   if (kind == "Pod") {
-    out.pods.push_back({workload, pod_standing(workload, view.moment())});
+    out.pods.push_back({workload, pod_standing(workload, view.moment()), ""});
   } else if (kind == "CronJob") {
     out.sets = view.dependents(workload, schema::builtin_kind("batch", "Job"));
     std::ranges::sort(out.sets, std::greater(), [](const Object& job) {
@@ -55,13 +90,8 @@ Family family_of(diagnosis::SourceView& view, const Object& workload) {
     for (const Object& set : out.sets) owners.insert(set.uid());
     add_members(view, workload, owners, &out);
   }
-  // The order must not jump while Pods come and go, so the oldest are first; but a StatefulSet's
-  // are in the order of their numbers.
-  bool numbered = kind == "StatefulSet";
-  std::ranges::stable_sort(out.pods, {}, [&](const Member& one) {
-    return std::pair(one.standing.health, numbered ? static_cast<int64_t>(one.pod.name().size())
-                                                   : diagnosis::creation_of(one.pod));
-  });
+  std::ranges::stable_sort(
+      out.pods, {}, [](const Member& one) { return std::pair(one.standing.health, one.order); });
   return out;
 }
 
@@ -96,7 +126,8 @@ json::object pod_list_of(const Family& family, const Query& query) {
         family.pods, health, [](const Member& one) { return one.standing.health; });
   json::array items;
   for (size_t i = query.offset; i < family.pods.size() && items.size() < query.limit; ++i) {
-    const auto& [pod, standing] = family.pods[i];
+    const Object& pod = family.pods[i].pod;
+    const Standing& standing = family.pods[i].standing;
     items.push_back(json::object{{"name", pod.name()},
                                  {"uid", pod.uid()},
                                  {"health", name_of(standing.health)},
@@ -158,7 +189,8 @@ bool has_graph(const schema::KindInfo& kind) {
 
 Result<Graph> graph_of(inquiry::Source& source, const Query& query) {
   const ObjectKey& key = query.workload;
-  explanation::Reader reader(source, {.at = query.at.revision, .time_ns = query.at.time_ns});
+  UnprunedSource unpruned(source, *key.kind);
+  explanation::Reader reader(unpruned, {.at = query.at.revision, .time_ns = query.at.time_ns});
   diagnosis::SourceView view(reader, query.at.revision,
                              {reader.now_ns() / explanation::kSecond, true, std::nullopt});
   auto found =
@@ -176,12 +208,15 @@ Result<Graph> graph_of(inquiry::Source& source, const Query& query) {
   }
   if (!view.status()) return view.status().error();
   if (!reader.status()) return reader.status().error();
-  json::array hidden;
-  for (const schema::KindInfo* kind : view.denied()) hidden.emplace_back(kind->resource);
+  json::array hidden, pruned;
+  for (const schema::KindInfo* kind : view.denied())
+    (unpruned.is_pruned(kind->resource) ? pruned : hidden).emplace_back(kind->resource);
   for (const std::string& right : reader.take_missing_rights()) {
-    if (right.starts_with("get pods/log")) hidden.emplace_back("pods/log");
+    if (right.starts_with("get pods/log"))
+      (unpruned.is_pruned("lastoutputs") ? pruned : hidden).emplace_back("pods/log");
   }
   out.json["hidden"] = std::move(hidden);
+  out.json["pruned"] = std::move(pruned);
   return out;
 }
 

@@ -25,6 +25,8 @@ struct Standing {
 struct Member {
   Object pod;
   Standing standing;
+  std::string_view owner;  // its controller's uid
+  int64_t order = 0;       // among Pods of the same health
 };
 
 // The workload and its parts.
@@ -46,11 +48,6 @@ Standing standing_of(const diagnosis::Finding& finding);
 Standing pod_standing(const Object& pod, diagnosis::Moment& moment);
 // Of any other object: its finding, or else what its status reports.
 Standing standing_of(diagnosis::View& view, const Object& object);
-// Returns desired, ready and updated Pods as the workload's status counts them.
-struct Replicas {
-  int64_t desired = 0, ready = 0, updated = 0, present = 0;
-};
-Replicas replicas_of(const schema::KindInfo& kind, const boost::json::object& workload);
 
 // ---- boxes.cc ----
 boost::json::object reference_json(const ObjectKey& key);

@@ -13,6 +13,7 @@
 #include "services/common/graph/parts.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/outline/health.h"
 
 namespace kubus::graph {
 namespace {
@@ -87,10 +88,11 @@ Starts starts_of(Reader& reader, const Object& workload, const std::vector<Objec
 // Returns the Pods that a version of the workload has, and how many of them are ready.
 std::pair<size_t, size_t> pods_of(const Family& family, const Object& version) {
   std::pair<size_t, size_t> out;
+  std::string_view uid = version.uid();
   bool owns = version.kind().kind == "ReplicaSet";
   for (const Member& one : family.pods) {
     // The label has the revision's name or, for a DaemonSet, the end of it.
-    if (owns ? diagnosis::controller_uid(one.pod) != version.uid()
+    if (owns ? one.owner != uid
              : !version.name().ends_with(one.pod.label("controller-revision-hash").value_or("/")))
       continue;
     ++out.first;
@@ -136,9 +138,11 @@ json::object rollout_of(const Context& context, const Family& family, Headers* o
   Starts starts = starts_of(context.reader, family.workload, versions, own);
   json::array items;
   for (const Object& version : versions) items.push_back(version_json(family, version, starts));
-  Replicas r = replicas_of(family.workload.kind(), family.value);
+  outline::Condition r = outline::condition_of(family.workload);
+  const char* updated =
+      family.workload.kind().kind == "DaemonSet" ? "updatedNumberScheduled" : "updatedReplicas";
   return {{"desired", r.desired},
-          {"updated", r.updated},
+          {"updated", number_in(object_in(family.value, "status"), updated)},
           {"ready", r.ready},
           {"paused", flag_in(object_in(family.value, "spec"), "paused")},
           {"revisions", std::move(items)}};

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/diagnosis/checks.h"
 #include "services/common/graph/parts.h"
+#include "services/common/outline/health.h"
 
 namespace kubus::graph {
 namespace {
@@ -42,26 +43,23 @@ const json::value* condition_with(const json::value& holder, std::string_view ty
   return nullptr;
 }
 
-Standing workload_standing(const schema::KindInfo& kind, const json::object& value) {
-  const json::value &spec = value_in(value, "spec"), &status = value_in(value, "status");
-  if (flag_in(spec, "suspend")) return {kStopped, "Suspended", ""};
-  if (kind.kind == "CronJob") {
-    bool runs = !array_in(status, "active").empty();
-    return {kHealthy, runs ? "Running" : "Scheduled", string_in(spec, "schedule")};
+// Of a workload or node without a finding, in the words of the overview.
+Standing reported_standing(const Object& object) {
+  static constexpr Health kOfOutline[] = {kProblem, kProgressing, kHealthy, kStopped};
+  outline::Condition condition = outline::condition_of(object);
+  Standing out{kOfOutline[static_cast<size_t>(condition.health())], std::string(condition.state()),
+               ""};
+  if (object.kind().kind == "CronJob") {
+    out.detail = string_in(object_in(explanation::json_of(object), "spec"), "schedule");
+  } else if (object.kind().kind == "Job") {
+    out.detail = fmt::format("{} of {} succeeded", condition.ready, condition.desired);
+  } else if (condition.desired > 0) {
+    bool plain =
+        condition.phase == outline::Phase::kReady || condition.phase == outline::Phase::kStarting;
+    (plain ? out.state : out.detail) =
+        fmt::format("{} of {} ready", condition.ready, condition.desired);
   }
-  if (kind.kind == "Job") {
-    if (condition_with(status, "Complete", "True")) return {kStopped, "Finished", ""};
-    return number_in(status, "ready") > 0 ? Standing{kHealthy, "Running", ""}
-                                          : Standing{kProgressing, "Starting", ""};
-  }
-  Replicas r = replicas_of(kind, value);
-  if (r.desired == 0 && r.present == 0)
-    return {kStopped, kind.kind == "DaemonSet" ? "On no node" : "Scaled to zero", ""};
-  std::string ready = fmt::format("{} of {} ready", r.ready, r.desired);
-  if (r.updated < r.present)
-    return {kProgressing, flag_in(spec, "paused") ? "Rollout paused" : "Rolling out", ready};
-  if (r.present > r.desired) return {kProgressing, "Scaling down", ready};
-  return {r.ready < r.desired ? kProgressing : kHealthy, ready, ""};
+  return out;
 }
 
 Standing service_standing(diagnosis::View& view, const Object& service, const json::object& value) {
@@ -114,19 +112,6 @@ std::string_view name_of(Health health) {
   return kNames[static_cast<size_t>(health)];
 }
 
-Replicas replicas_of(const schema::KindInfo& kind, const json::object& workload) {
-  const json::object &spec = object_in(workload, "spec"), &status = object_in(workload, "status");
-  if (kind.kind == "DaemonSet") {
-    return {number_in(status, "desiredNumberScheduled"), number_in(status, "numberReady"),
-            number_in(status, "updatedNumberScheduled"),
-            number_in(status, "currentNumberScheduled")};
-  }
-  int64_t present = number_in(status, "replicas");
-  bool rolls = kind.kind == "Deployment" || kind.kind == "StatefulSet";
-  return {number_in(spec, "replicas", 1), number_in(status, "readyReplicas"),
-          rolls ? number_in(status, "updatedReplicas") : present, present};
-}
-
 Standing standing_of(const diagnosis::Finding& finding) {
   return {kProblem, std::string(words_of(finding.reason)), finding.text()};
 }
@@ -146,12 +131,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   if (object.terminating()) return {kProgressing, "Terminating", ""};
   const std::string& kind = object.kind().kind;
   if (kind == "Pod") return pod_standing(object, view.moment());
-  if (kind == "Node") {
-    bool cordoned = object.field("spec.unschedulable") == "true";
-    return {cordoned ? kStopped : kHealthy, cordoned ? "Cordoned" : "Ready", ""};
-  }
+  if (kind == "Node" || diagnosis::is_workload(object.kind())) return reported_standing(object);
   json::object value = explanation::json_of(object);
-  if (diagnosis::is_workload(object.kind())) return workload_standing(object.kind(), value);
   if (kind == "Service") return service_standing(view, object, value);
   if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway") return route_standing(value);
   if (kind == "PersistentVolumeClaim") {
@@ -160,7 +141,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
     return {kHealthy, "Bound", string_in(object_in(status, "capacity"), "storage")};
   }
   size_t keys = object_in(value, "data").size() + object_in(value, "binaryData").size();
-  return {kHealthy, counted(keys, "key"), ""};
+  // An export has Secrets without their content.
+  return {kHealthy, keys == 0 ? "Exists" : counted(keys, "key"), ""};
 }
 
 }  // namespace kubus::graph
