@@ -22,18 +22,18 @@ export class LogBuffer {
   private restCut = 0;
   private characters = 0;
   private nextId = 0;
-  /** The newest time, in a form that compares as text, and the number of lines that have it. */
+  /** The newest time, in a form that compares as text, and the number of lines from the first that has it. */
   private newest = '';
-  private atNewest = 0;
-  /** After a restart of the stream: how many lines with the newest time are repeats. */
-  private repeats: number | undefined;
+  private sinceNewest = 0;
+  /** After a restart of the stream: how many of those lines are still to be skipped. */
+  private repeats = 0;
 
   /** Prepares for a new stream. Returns the time from which it must start; lines that it repeats are skipped. */
   resume(): string | undefined {
     this.decoder = new TextDecoder();
     this.rest = '';
     this.restCut = 0;
-    this.repeats = this.newest ? this.atNewest : undefined;
+    this.repeats = this.sinceNewest;
     return this.newest ? `${this.newest.slice(0, 19)}Z` : undefined;
   }
 
@@ -59,13 +59,15 @@ export class LogBuffer {
     if (this.rest) this.endLine();
   }
 
+  // Lines of stdout and stderr can be slightly out of order, so repeats are counted from the newest one.
   private isRepeat(time: string): boolean {
-    if (this.repeats !== undefined && (time < this.newest || (time === this.newest && this.repeats-- > 0))) return true;
-    this.repeats = undefined;
-    if (time >= this.newest) {
-      this.atNewest = time === this.newest ? this.atNewest + 1 : 1;
-      this.newest = time;
+    if (this.repeats && time <= this.newest) {
+      if (time === this.newest || this.repeats < this.sinceNewest) this.repeats--;
+      return true;
     }
+    this.repeats = 0;
+    this.sinceNewest = time > this.newest ? 1 : this.sinceNewest + 1;
+    if (time > this.newest) this.newest = time;
     return false;
   }
 
