@@ -1,5 +1,5 @@
 import './timeline.css';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { extent } from '../core/live';
@@ -12,7 +12,7 @@ import { Icon, type IconName } from '../parts/icon';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Chart, type Move } from './timeline_chart';
 import { isInvolved } from './timeline_lines';
-import { linesOf, type Timeline } from './timeline_model';
+import { keyOf, linesOf, type Row, type Timeline } from './timeline_model';
 import { TimelinePane } from './timeline_pane';
 import { type Highlight, useSelected } from './timeline_selection';
 
@@ -106,9 +106,23 @@ function Legend() {
   );
 }
 
+/** While something is selected, rows keep their places: an undo must not move its row away. */
+function useOrder(rows: Row[], frozen: boolean): Row[] {
+  const places = useRef(new Map<string, number>());
+  if (!frozen || places.current.size === 0) {
+    places.current = new Map(rows.map((row, index) => [keyOf(row), index]));
+    return rows;
+  }
+  const place = (row: Row) => places.current.get(keyOf(row)) ?? places.current.size;
+  return [...rows].sort((a, b) => place(a) - place(b));
+}
+
 function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?: Highlight; onMore?: () => void }) {
   const { params } = useRoute();
-  const { rows, total, hidden, notes = [] } = timeline;
+  const { total, hidden } = timeline;
+  const rows = useOrder(timeline.rows, Boolean(highlight));
+  // A range that begins with the history gets a remark about `since`, which the axis makes needless.
+  const notes = timeline.notes?.filter((note) => !note.startsWith('since ')) ?? [];
   const period = useSpan();
   const open = params.open?.split(',') ?? [];
   const fold = (group: string) =>

@@ -35,6 +35,8 @@ export interface Drawing {
 
 const MARKER_GAP = 22;
 const MIN_SPAN = 10;
+/** A problem that begins under a marker reaches out from it, to be seen and clicked. */
+const MIN_COVERED_SPAN = 28;
 
 /** Returns the place of a stretch of time on the track; undefined if it lies outside. */
 export function placeOf({ x, width }: Scale, { from, to }: { from?: Point; to?: Point }, least = 2) {
@@ -96,7 +98,7 @@ function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing
     <button
       type="button"
       className="timeline-problem"
-      style={place}
+      style={covered ? { ...place, minWidth: MIN_COVERED_SPAN } : place}
       aria-label={label}
       title={label}
       aria-pressed={Boolean(chosen)}
