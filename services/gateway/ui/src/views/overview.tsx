@@ -9,7 +9,7 @@ import { type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import type { Diagnosis, HistoryEvent } from '../core/types';
 import { ExplanationOf } from '../parts/explanation';
-import { HealthMark } from '../parts/health';
+import { type Health, HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { Link, ObjectLink } from '../parts/link';
 import { Sentence } from '../parts/sentence';
@@ -50,10 +50,7 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
   const is = useMoment().live ? 'is' : 'was';
   const where = namespace && ` in ${safe(namespace)}`;
   const failing = workloads.problem + nodes.problem;
-  let [health, title]: [Parameters<typeof HealthMark>[0]['health'], string] = [
-    'healthy',
-    `Everything${where} ${is} healthy`,
-  ];
+  let [health, title]: [Health, string] = ['healthy', `Everything${where} ${is} healthy`];
   if (problems + failing > 0) [health, title] = ['problem', `${count(problems || failing, 'open problem')}${where}`];
   else if (workloads.total === 0) [health, title] = ['stopped', `Nothing ${is} running${where}`];
   else if (workloads.progressing > 0) {
@@ -66,7 +63,9 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
   ];
   return (
     <div className={`overview-headline is-${health}`}>
-      <HealthMark health={health} />
+      <span className="overview-emblem">
+        {health === 'healthy' ? <Icon name="check" /> : <HealthMark health={health} />}
+      </span>
       <div>
         <h1>{title}</h1>
         <p className="muted number">{facts.filter(Boolean).join(' · ')}</p>
@@ -131,11 +130,6 @@ function Problems({ overview }: { overview: Overview }) {
   );
 }
 
-/** Drops the registry from a change of an image: `…/web:1 → …/web:2`. */
-function withoutSharedPaths(sentence: string | undefined): string | undefined {
-  return sentence?.replace(/ (\S+\/)(\S+) → \1/g, ' …/$2 → …/');
-}
-
 function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: boolean }) {
   const { revision, author, object, time } = change;
   const event = knownEvent(revision);
@@ -146,11 +140,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
       </span>
       <div className="grow">
         <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
-          {event ? (
-            <Sentence event={{ ...event, sentence: withoutSharedPaths(event.sentence) }} />
-          ) : (
-            safe(describe(change))
-          )}
+          {event ? <Sentence event={event} /> : safe(describe(change))}
         </Link>
         <p className="faint">
           <Link to={[]} params={{ at: revision }} title="Move the slider to this change">
