@@ -8,6 +8,10 @@
 //     updates of random ConfigMaps created by fill
 //   store-load CREDENTIALS events RATE SECONDS
 //     latency from a write's reply to its event at a subscriber
+//   store-load CREDENTIALS touch RATE SECONDS
+//     changes of an annotation of the existing Pods, at that rate
+#include <fmt/format.h>
+
 #include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 #include <cstdlib>
@@ -19,6 +23,7 @@
 #include "bus/host/host.h"
 #include "bus/kit/client.h"
 #include "bus/kit/feed.h"
+#include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/codec.h"
@@ -161,6 +166,43 @@ int fill(Connection& c, uint64_t count, uint64_t from, bool churn) {
   return 0;
 }
 
+// Lets few writes wait, so that a slow store shows as a lower rate.
+int touch(Connection& c, int64_t rate, int64_t seconds) {
+  constexpr int64_t kSecond = 1'000'000'000;
+  std::vector<ObjectKey> pods;
+  std::vector<int64_t> latencies;
+  std::unique_ptr<bus::Timer> timer;
+  int64_t began = 0, sent = 0, flying = 0;
+  std::function<void()> tick = [&] {
+    int64_t now = now_ns();
+    if (pods.empty() || now - began >= seconds * kSecond) return c.host.stop();
+    for (; sent < (now - began) * rate / kSecond && flying < kFlyingWhenFilling; ++sent, ++flying) {
+      const ObjectKey& pod = pods[static_cast<size_t>(sent) * 7919 % pods.size()];
+      wire::RequestT request = kit::request_for(wire::Verb::Patch, pod);
+      wire::OperationT& op = *request.operations[0];
+      std::string patch =
+          fmt::format(R"({{"metadata":{{"annotations":{{"at":"{}"}}}}}})", now + sent);
+      op.patch.assign(patch.begin(), patch.end());
+      op.patch_type = wire::PatchType::Merge;
+      op.field_manager = "bench";
+      op.return_object = false;
+      c.client.call(std::move(request), [&, now](Result<kit::Answer> answer) {
+        --flying;
+        if (answer && kit::status_of(answer->outcome())) latencies.push_back(now_ns() - now);
+      });
+    }
+    timer = c.host.ports().clock.after(std::chrono::milliseconds(5), tick);
+  };
+  c.client.list_all(schema::builtin_kind("", "pods"), "", "", "", [&](Result<kit::Page> page) {
+    for (size_t i = 0; page && i < page->items.size(); ++i) pods.push_back(page->items[i].key());
+    began = now_ns();
+    tick();
+  });
+  c.host.run();
+  print_figures(now_ns() - began, latencies);
+  return latencies.empty() ? 1 : 0;
+}
+
 // The subscriber has a separate connection and loop, like an outside program.
 class EventLatency {
  public:
@@ -238,6 +280,10 @@ int main(int argc, char** argv) {
     Connection c(argv[1]);
     uint64_t from = argc > 4 ? std::strtoull(argv[4], nullptr, 10) : 0;
     return fill(c, std::strtoull(argv[3], nullptr, 10), from, what == "churn");
+  }
+  if (what == "touch" && argc == 5) {
+    Connection c(argv[1]);
+    return touch(c, std::atoi(argv[3]), std::atoi(argv[4]));
   }
   if (what == "events" && argc == 5)
     return EventLatency(argv[1]).run(std::atoi(argv[3]), std::atoi(argv[4]));

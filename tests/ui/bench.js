@@ -1,0 +1,151 @@
+// Measures the dashboard for tests/bench/ui.py, and prints one JSON object. All times are taken in the page.
+// usage: node bench.js KUBECONFIG_WITH_TOKEN KUBECONFIG_WITH_SERVER LOAD…    LOAD writes until its end, and prints its rate.
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { account, launch, newPage } from './browser.js';
+
+const VIEWS = 5;
+const SCRUBS = 200;
+const WRITES = 100;
+
+const [withToken, withServer, ...load] = process.argv.slice(2);
+const { token } = account(withToken);
+const { server } = account(withServer);
+
+function percentile(values, share) {
+  const sorted = [...values].sort((a, b) => a - b);
+  return Math.round(sorted[Math.ceil(share * sorted.length) - 1]);
+}
+
+/** Runs in the page, before its own script. */
+function prepare(secret) {
+  localStorage.setItem('kubus.token', secret);
+  // Returns the time after the first frame in which the condition holds for <main>.
+  window.drawn = (condition) =>
+    new Promise((resolve, reject) => {
+      const began = performance.now();
+      const look = () => {
+        const main = document.querySelector('main');
+        if (main && condition(main)) setTimeout(() => resolve(performance.now()));
+        else if (performance.now() - began > 60_000) reject(new Error(`never drawn: ${condition}`));
+        else requestAnimationFrame(look);
+      };
+      requestAnimationFrame(look);
+    });
+  window.firstView = window.drawn((main) => main.dataset.revision > 0 && main.ariaBusy !== 'true');
+}
+
+/** Opens the overview with an empty cache and a new connection. */
+async function openOverview(browser) {
+  const page = await newPage(browser);
+  await page.addInitScript(prepare, token);
+  await page.goto(`${server}/ui/`);
+  const ms = await page.evaluate(() => window.firstView);
+  await page.getByRole('region', { name: 'Workloads' }).waitFor();
+  return { page, ms };
+}
+
+/** Returns how long the store needs until it has the outline of the history, which is 0 unless it was just started. */
+async function outlineSeconds(request) {
+  const began = Date.now();
+  const headers = { Authorization: `Bearer ${token}` };
+  for (;;) {
+    const answer = await request.get(`${server}/history/v1/overview`, { headers, timeout: 0 });
+    if (answer.ok()) return Math.round((Date.now() - began) / 100) / 10;
+    if (answer.status() !== 504) throw new Error(await answer.text());
+  }
+}
+
+async function bundleKb(request) {
+  let bytes = 0;
+  for (const path of ['', 'assets/app.js', 'assets/app.css']) {
+    bytes += gzipSync(await (await request.get(`${server}/ui/${path}`)).body()).length;
+  }
+  return Math.round(bytes / 1000);
+}
+
+/** Clicks on the slider, at places that are spread over all of it and never near the last one. */
+async function scrub(page) {
+  const slider = page.getByRole('slider', { name: 'Time', exact: true });
+  const box = await slider.boundingBox();
+  const times = [];
+  for (let i = 1; i <= SCRUBS; i++) {
+    await slider.evaluate((element) => {
+      const before = location.search;
+      const shows = (main) =>
+        location.search !== before && main.dataset.revision === element.ariaValueNow && main.ariaBusy !== 'true';
+      const pressed = new Promise((resolve) => addEventListener('pointerdown', resolve, { once: true, capture: true }));
+      window.scrubbed = pressed.then(async ({ timeStamp }) => (await window.drawn(shows)) - timeStamp);
+    });
+    await page.mouse.click(box.x + box.width * (0.03 + 0.92 * ((i * 0.618034) % 1)), box.y + box.height / 2);
+    times.push(await page.evaluate(() => window.scrubbed));
+  }
+  await page.getByRole('button', { name: 'Back to live' }).click();
+  return times;
+}
+
+/** Runs in the page: creates a ConfigMap, and returns the time until the overview names it. */
+async function write([name, secret]) {
+  const began = performance.now();
+  const shown = window.drawn((main) => main.textContent.includes(name));
+  const answer = await fetch('/api/v1/namespaces/default/configmaps', {
+    method: 'POST',
+    headers: { Authorization: `Bearer ${secret}`, 'Content-Type': 'application/json' },
+    body: JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } }),
+  });
+  if (!answer.ok) throw new Error(await answer.text());
+  return (await shown) - began;
+}
+
+async function heapMb(page) {
+  const session = await page.context().newCDPSession(page);
+  return Math.round((await session.send('Runtime.getHeapUsage')).usedSize / 1e6);
+}
+
+async function measure(browser, stop) {
+  const { request } = await newPage(browser);
+  const figures = { 'ui.outline_s': await outlineSeconds(request), 'ui.bundle_kb': await bundleKb(request) };
+  const loading = promisify(execFile)(load[0], load.slice(1), { signal: stop });
+  let loads = true;
+  loading.then(
+    () => (loads = false),
+    () => (loads = false),
+  );
+  const views = [];
+  let page;
+  for (let i = 0; i < VIEWS; i++) {
+    await page?.context().close();
+    const opened = await openOverview(browser);
+    page = opened.page;
+    views.push(opened.ms);
+  }
+  const scrubs = await scrub(page);
+  const writes = [];
+  for (let i = 0; i < WRITES; i++) {
+    await page.waitForTimeout(100 + ((i * 37) % 100));
+    writes.push(await page.evaluate(write, [`note-${Date.now()}`, token]));
+  }
+  if (!loads) console.error('  the load ended before the measurements: raise --ui-minutes');
+  await page.getByRole('link', { name: 'Events', exact: true }).click();
+  const { per_s } = JSON.parse((await loading).stdout);
+  return {
+    ...figures,
+    'ui.first_view_ms': percentile(views, 0.5),
+    'ui.scrub_ms.p50': percentile(scrubs, 0.5),
+    'ui.scrub_ms.p95': percentile(scrubs, 0.95),
+    'ui.live_ms.p50': percentile(writes, 0.5),
+    'ui.live_ms.p95': percentile(writes, 0.95),
+    'ui.heap_mb': await heapMb(page),
+    'ui.events_per_s': per_s,
+  };
+}
+
+const browser = await launch();
+const ended = new AbortController();
+try {
+  console.log(JSON.stringify(await measure(browser, ended.signal)));
+} finally {
+  ended.abort();
+  await browser.close();
+}
