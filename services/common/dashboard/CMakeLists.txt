@@ -24,3 +24,6 @@ add_library(kubus_dashboard_files STATIC ${out}/embed.c)
 set_target_properties(kubus_dashboard_files PROPERTIES C_COMPILER_LAUNCHER "")
 
 component(dashboard DEPS kubus_dashboard_files kubus_http ZLIB::ZLIB Boost::json fmt::fmt)
+
+add_test(NAME tidy_dashboard COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy/dashboard)
+set_tests_properties(tidy_dashboard PROPERTIES SKIP_RETURN_CODE 77)
