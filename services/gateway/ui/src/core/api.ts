@@ -55,11 +55,19 @@ export async function request(path: string, params?: Params, init: RequestInit =
   throw new ApiError(response.status, status?.message ?? `The server answered ${response.status}.`, status);
 }
 
-async function bodyOf<T>(response: Response): Promise<T> {
+/** Like JSON.parse, but integers that a number would round become bigints. */
+export function parseExactly<T>(text: string): T {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value, { source = '' }: { source?: string } = {}) =>
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
+  );
+}
+
+export async function bodyOf<T>(response: Response, parse: (text: string) => T = JSON.parse): Promise<T> {
   const text = await response.text().catch(() => {
     throw unreachable();
   });
-  return JSON.parse(text);
+  return parse(text);
 }
 
 export async function getJson<T>(path: string, params?: Params, signal?: AbortSignal): Promise<T> {

@@ -24,7 +24,12 @@ export function Dialog({ title, onClose, footer, wide, children }: DialogProps) 
       ref={ref}
       className={wide ? 'dialog wide' : 'dialog'}
       aria-label={title}
-      onCancel={onClose}
+      onCancel={(event) => {
+        event.preventDefault();
+        onClose();
+      }}
+      // Browsers close it at a repeated Escape, even if `onClose` has kept it rendered.
+      onClose={() => ref.current?.open === false && ref.current.showModal()}
       onMouseDown={(event) => event.target === ref.current && onClose()}
     >
       <header>

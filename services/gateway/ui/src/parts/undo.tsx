@@ -134,9 +134,33 @@ function Refusal({ error }: { error: ApiError }) {
   );
 }
 
+function dryRun(revision: number, signal?: AbortSignal): Promise<Plan> {
+  return postJson('/history/v1/undo', { revision, dryRun: true }, signal);
+}
+
+interface Outcome {
+  running?: boolean;
+  done?: Plan;
+  /** Nothing was done, because the plan is now this one. */
+  replanned?: Plan;
+  error?: ApiError;
+}
+
+/** Plans again, since the cluster may have changed, and executes only the writes that the user has seen. */
+async function execute(revision: number, seen: Plan): Promise<Outcome> {
+  const essence = ({ steps }: Plan) => JSON.stringify(steps.map((step) => ({ ...step, note: undefined })));
+  try {
+    const fresh = await dryRun(revision);
+    if (essence(fresh) !== essence(seen)) return { replanned: fresh };
+    return { done: await postJson<Plan>('/history/v1/undo', { revision }) };
+  } catch (error) {
+    return { error: toApiError(error) };
+  }
+}
+
 async function readPreview(revision: number, signal: AbortSignal): Promise<{ plan: Plan; event?: HistoryEvent }> {
   const [plan, events] = await Promise.all([
-    postJson<Plan>('/history/v1/undo', { revision, dryRun: true }, signal),
+    dryRun(revision, signal),
     getEvents({ since: revision - 1, until: revision }, signal).catch(() => []),
   ]);
   return { plan, event: events[0] };
@@ -146,21 +170,19 @@ async function readPreview(revision: number, signal: AbortSignal): Promise<{ pla
 export function UndoDialog({ revision, onClose }: { revision: number; onClose(): void }) {
   const file = useSession().mode === 'file';
   const { live } = useMoment();
-  const [outcome, setOutcome] = useState<{ running?: boolean; done?: Plan; error?: ApiError }>({});
+  const [outcome, setOutcome] = useState<Outcome>({});
   const preview = useRead(file ? null : `undo ${revision}`, (_, signal) => readPreview(revision, signal), {
     timeless: true,
     concerns: () => false,
   });
-  const { event, plan } = preview.data ?? {};
-  const { running, done } = outcome;
-  const run = async () => {
-    setOutcome({ running: true });
-    try {
-      setOutcome({ done: await postJson<Plan>('/history/v1/undo', { revision }) });
-    } catch (error) {
-      setOutcome({ error: toApiError(error) });
-      preview.reload();
-    }
+  const { running, done, replanned } = outcome;
+  const event = preview.data?.event;
+  const plan = replanned ?? preview.data?.plan;
+  const run = async (seen: Plan) => {
+    setOutcome({ running: true, replanned });
+    const result = await execute(revision, seen);
+    setOutcome(result);
+    if (result.error) preview.reload();
   };
   const possible = !done && plan && writes(plan) && !plan.conflicts;
   const error = outcome.error ?? preview.error;
@@ -172,18 +194,18 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
           Go live
         </button>
       )}
-      <button type="button" className="button" data-autofocus onClick={onClose}>
+      <button type="button" className="button" data-autofocus disabled={running} onClick={onClose}>
         {done ? 'Done' : 'Cancel'}
       </button>
       {possible && (
-        <button type="button" className="button primary" disabled={running} onClick={run}>
+        <button type="button" className="button primary" disabled={running} onClick={() => run(plan)}>
           {running ? 'Undoing…' : plan.complete ? 'Undo this change' : 'Undo what is possible'}
         </button>
       )}
     </>
   );
   return (
-    <Dialog title="Undo" onClose={onClose} footer={footer}>
+    <Dialog title="Undo" onClose={() => running || onClose()} footer={footer}>
       <div className="stack">
         {file && <Notice>This is an exported file, which can't be changed. Undo the change in its cluster.</Notice>}
         {preview.loading && <Loading what="the plan" />}
@@ -196,6 +218,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
           </p>
         )}
         {error && <Refusal error={error} />}
+        {replanned && !running && <Notice>Nothing was undone: the cluster has changed. This is the new plan.</Notice>}
         {done && (
           <Notice done>{done.undoneAt ? `Undone at revision ${done.undoneAt}.` : 'It was already undone.'}</Notice>
         )}

@@ -75,8 +75,7 @@ function FileButton({ onFiles }: { onFiles(files: FileList | null): void }) {
   );
 }
 
-function Blocked({ file }: { file: boolean }) {
-  if (file) return <Note icon="file">This is an exported file, not a cluster, so nothing can be applied.</Note>;
+function Blocked() {
   return (
     <>
       <Note icon="clock">The slider is in the past. A manifest can be checked and applied only in the present.</Note>
@@ -87,7 +86,7 @@ function Blocked({ file }: { file: boolean }) {
   );
 }
 
-export function ApplyView() {
+function ManifestForm() {
   const session = useSession();
   const { present } = useMoment();
   const namespace = useNamespace() || session.namespace || 'default';
@@ -101,7 +100,7 @@ export function ApplyView() {
     <div className="page fill apply" {...files.target}>
       <div className="toolbar apply-heading">
         <h1 className="grow">Apply</h1>
-        {!present && <Blocked file={session.mode === 'file'} />}
+        {!present && <Blocked />}
       </div>
       <div className="apply-columns">
         <section className={files.over ? 'card apply-pane over' : 'card apply-pane'}>
@@ -139,6 +138,20 @@ export function ApplyView() {
             </Empty>
           )}
         </section>
+      </div>
+    </div>
+  );
+}
+
+export function ApplyView() {
+  if (useSession().mode !== 'file') return <ManifestForm />;
+  return (
+    <div className="page">
+      <h1>Apply</h1>
+      <div className="card">
+        <Empty icon="file" title="Nothing can be applied here">
+          This is an exported file, not a cluster.
+        </Empty>
       </div>
     </div>
   );

@@ -26,10 +26,12 @@ const MAX_NAMESPACES = 8;
 const MAX_EFFECTS = 40;
 const MAX_ROWS = 6;
 const MAX_EXPLAINED = 3;
+const PAUSE_MS = 1000;
 const RESULTS = {
   created: ['Created', 'healthy'],
   changed: ['Changed', 'accent'],
   unchanged: ['Unchanged', ''],
+  written: ['Applied', 'accent'],
   failed: ['Failed', 'problem'],
   unknown: ['No answer', 'progressing'],
   skipped: ['Not applied', ''],
@@ -90,7 +92,7 @@ async function readWorkloads(namespaces: string[], at: number | undefined, signa
 
 function Effects({ written, concerns }: { written: Outcome[]; concerns(event: HistoryEvent): boolean }) {
   const key = written.map(({ revision }) => revision).join();
-  const query = useRead(key, (at, signal) => readEffects(written, at, signal), { concerns });
+  const query = useRead(key, (at, signal) => readEffects(written, at, signal), { concerns, pauseMs: PAUSE_MS });
   return (
     <section className="apply-effects" aria-label="What followed">
       <h3>What followed</h3>
@@ -131,10 +133,7 @@ function OutcomeRow({ outcome, workload, explained }: { outcome: Outcome; worklo
           {outcome.step.namespace && <span className="faint">in {safe(outcome.step.namespace)}</span>}
         </span>
         {workload && (
-          <HealthMark
-            health={workload.health}
-            label={`${safe(workload.state)} · ${workload.ready}/${workload.desired}`}
-          />
+          <HealthMark health={workload.health} label={`${workload.state} · ${workload.ready}/${workload.desired}`} />
         )}
       </div>
       {workload && explained && (
@@ -146,7 +145,8 @@ function OutcomeRow({ outcome, workload, explained }: { outcome: Outcome; worklo
   );
 }
 
-function summaryOf(outcomes: Outcome[], written: number): string {
+function summaryOf(outcomes: Outcome[]): string {
+  const written = outcomes.filter(({ revision, result }) => revision || result === 'written').length;
   const stop = outcomes.find(({ errors }) => errors.length > 0);
   if (!stop)
     return written ? `Applied: ${count(written, 'object')} created or changed.` : 'Applied: no object changed.';
@@ -161,7 +161,10 @@ export function Consequences({ outcomes, onLine }: { outcomes: Outcome[]; onLine
   const written = outcomes.filter(({ revision }) => revision);
   const namespaces = [...new Set(outcomes.map(({ step }) => step.namespace))].filter(Boolean);
   const concerns = ({ namespace }: HistoryEvent) => namespace === '' || namespaces.includes(namespace);
-  const { data = [] } = useRead(namespaces.join(), (at, signal) => readWorkloads(namespaces, at, signal), { concerns });
+  const { data = [] } = useRead(namespaces.join(), (at, signal) => readWorkloads(namespaces, at, signal), {
+    concerns,
+    pauseMs: PAUSE_MS,
+  });
   const workloads = new Map(data.map((workload) => [keyOf(refOf(workload)), workload]));
   const rows = outcomes.map((outcome) => ({ outcome, workload: workloads.get(keyOf(refOf(namedOf(outcome)))) }));
   const explained = rows.filter(({ workload }) => workload?.health === 'problem').slice(0, MAX_EXPLAINED);
@@ -193,7 +196,7 @@ export function Consequences({ outcomes, onLine }: { outcomes: Outcome[]; onLine
       <footer className="apply-footer">
         <div className="toolbar">
           <span className="grow apply-summary" role="status">
-            {summaryOf(outcomes, written.length)}
+            {summaryOf(outcomes)}
           </span>
           <button type="button" className="button quiet" onClick={checkAgain}>
             Check again

@@ -1,5 +1,5 @@
 // The manifest and what became of it. It stays in memory while the user visits other views, and is never saved.
-import { ApiError, request, toApiError, token } from '../../core/api';
+import { ApiError, getEvents, parseExactly, request, toApiError, token } from '../../core/api';
 import { readVersions } from '../../core/kinds';
 import { subscribe } from '../../core/live';
 import { Store } from '../../core/store';
@@ -56,7 +56,11 @@ export function sender(signal?: AbortSignal): Send {
   return async (method, path, headers, body) => {
     try {
       const response = await request(path, {}, { method, headers, body, signal });
-      return { code: response.status, body: await response.json(), warning: response.headers.get('Warning') ?? '' };
+      return {
+        code: response.status,
+        body: parseExactly(await response.text()),
+        warning: response.headers.get('Warning') ?? '',
+      };
     } catch (error) {
       if (!(error instanceof ApiError) || error.code === 0) throw error;
       return {
@@ -83,6 +87,13 @@ export async function checkText(text: string, namespace: string, online: boolean
   return out;
 }
 
+async function requestIdAt(revision: number): Promise<string | undefined> {
+  const [event] = await getEvents({ since: revision - 1, until: revision, routine: true, changes: false }).catch(
+    () => [],
+  );
+  return event && (event.requestId ?? '');
+}
+
 /** Checks again, since the cluster may have changed, and applies only if the result is what the user has seen. */
 export async function applyChecked(seen: Checked): Promise<void> {
   const { text, namespace } = seen;
@@ -92,7 +103,7 @@ export async function applyChecked(seen: Checked): Promise<void> {
   const fresh = await checkText(text, namespace, true);
   if (fresh.failure || !isSamePlan(seen.steps, fresh.steps))
     finish({ checked: { ...fresh, outdated: !fresh.failure } });
-  else finish({ outcomes: await apply(fresh.steps, sender(), crypto.randomUUID()) });
+  else finish({ outcomes: await apply(fresh.steps, sender(), crypto.randomUUID(), requestIdAt) });
 }
 
 const MAX_FILE_BYTES = 16 << 20;

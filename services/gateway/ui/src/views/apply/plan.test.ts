@@ -12,6 +12,8 @@ const kinds = ['Namespace', 'ConfigMap', 'Secret', 'Pod', 'ServiceAccount'].map(
   return { ...names, namespaced: kind !== 'Namespace', verbs: ['patch'] };
 });
 
+const unreadable = async () => undefined;
+
 const object = (kind: string, name: string, rest = '') =>
   `apiVersion: v1\nkind: ${kind}\nmetadata: {name: ${name}}\n${rest}`;
 
@@ -81,6 +83,7 @@ test('objects that need others of the manifest pass, and are applied after them'
     steps.filter(({ errors }) => errors.length === 0),
     send,
     'id',
+    unreadable,
   );
   assert.deepEqual(
     outcomes.map(({ step }) => step.manifest.name),
@@ -106,7 +109,7 @@ test('only objects with conflicts are forced, and a failure stops the rest', asy
   assert.deepEqual(steps[0]?.conflicts, [{ line: 4, path: 'data.k', manager: 'helm' }]);
   assert.ok(isSamePlan(steps, (await checked(documents, cluster('old'))).steps));
   assert.ok(!isSamePlan(steps, (await checked(documents, cluster('newer'))).steps));
-  const outcomes = await apply(steps, send, 'id');
+  const outcomes = await apply(steps, send, 'id', unreadable);
   assert.deepEqual(
     outcomes.map(({ result }) => result),
     ['changed', 'failed', 'skipped'],
@@ -130,9 +133,36 @@ test('a Secret that would lose keys gets a warning, and its comparison has no va
 
 test('no request asks for the values of a Secret', async () => {
   const { steps, send, requests } = await checked([object('Secret', 's')], () => [200, {}]);
-  await apply(steps, send, 'id');
+  await apply(steps, send, 'id', unreadable);
   assert.equal(requests.length, 3);
   assert.ok(
     requests.every(({ line, headers }) => line.includes('includeObject=None') && headers.Accept?.includes('as=Table')),
   );
+});
+
+test("a write that changes nothing doesn't get the revision of another writer", async () => {
+  const outcome = async (readable: boolean, id: string | undefined) => {
+    const { steps, send } = await checked([object('ConfigMap', 'a')], (request) => {
+      if (request.startsWith('GET')) return readable ? [200, { metadata: { resourceVersion: '5' } }] : [403, {}];
+      return [200, { metadata: { resourceVersion: request.includes('dryRun') ? '5' : '7' } }];
+    });
+    const [first] = await apply(steps, send, 'ours', async () => id);
+    return [first?.result, first?.revision];
+  };
+  assert.deepEqual(await outcome(true, 'theirs'), ['unchanged', undefined]);
+  assert.deepEqual(await outcome(true, undefined), ['unchanged', undefined]);
+  assert.deepEqual(await outcome(false, undefined), ['written', undefined]);
+  assert.deepEqual(await outcome(false, 'ours'), ['changed', 7]);
+});
+
+test('a Secret that was written since the check is another plan', async () => {
+  const at = async (resourceVersion: string) =>
+    (await checked([object('Secret', 's')], () => [200, { metadata: { resourceVersion } }])).steps;
+  assert.ok(isSamePlan(await at('5'), await at('5')));
+  assert.ok(!isSamePlan(await at('5'), await at('6')));
+});
+
+test('a busy server fails the check, and refuses no object', async () => {
+  const result = await checked([object('Pod', 'p')], () => [429, { message: 'too many requests' }]).catch(String);
+  assert.equal(result, 'Error: too many requests.');
 });

@@ -1,4 +1,5 @@
 // Checks the objects of a manifest with dry runs, and applies them. Both use server-side apply, as `kubus apply` does.
+import { ApiError } from '../../core/api';
 import type { Kind } from '../../core/kinds';
 import { compareLines, type DifferenceRow, foldEqualLines } from '../../yaml/difference';
 import { linesOf } from '../../yaml/lines';
@@ -183,12 +184,18 @@ async function checkStep(send: Send, step: Step, steps: Step[]): Promise<void> {
   else if (reply.code !== 201) await compare(send, step, kind, reply);
 }
 
-/** Returns a step for each manifest, in their order. Changes nothing. */
+/** Returns a step for each manifest, in their order. Changes nothing. Throws if the server is busy or away. */
 export async function check(manifests: Manifest[], cluster: Cluster): Promise<Step[]> {
   const steps = stepsOf(manifests, cluster);
   const waiting = steps.values();
+  const send: Send = async (...request) => {
+    const reply = await cluster.send(...request);
+    const error = new ApiError(reply.code, sentence(textAt(reply.body, 'message')));
+    if (error.temporary) throw error;
+    return reply;
+  };
   const work = async () => {
-    for (const step of waiting) await checkStep(cluster.send, step, steps);
+    for (const step of waiting) await checkStep(send, step, steps);
   };
   await Promise.all(Array.from({ length: PARALLEL_CHECKS }, work));
   return steps;
@@ -201,20 +208,26 @@ export function isSamePlan(seen: Step[], fresh: Step[]): boolean {
     step.difference.flatMap((row): unknown =>
       row.change === 'removed' ? row.line : row.change === 'added' ? row.line.pointer : [],
     );
-  const essence = (steps: Step[]) => JSON.stringify(steps.map((s) => [s.action, s.errors, s.conflicts, changes(s)]));
+  // Where values aren't compared, only the version shows that the object has changed.
+  const content = (step: Step) => (step.action === 'write' ? step.version : changes(step));
+  const essence = (steps: Step[]) =>
+    JSON.stringify(steps.map((s) => [s.action, s.errors, s.warnings, s.conflicts, content(s)]));
   return essence(seen) === essence(fresh);
 }
 
 export interface Outcome {
   step: Step;
-  /** unknown: the request got no answer. skipped: an earlier one failed. */
-  result: 'created' | 'changed' | 'unchanged' | 'failed' | 'unknown' | 'skipped';
+  /** written: it may have been unchanged. unknown: the request got no answer. skipped: an earlier one failed. */
+  result: 'created' | 'changed' | 'unchanged' | 'written' | 'failed' | 'unknown' | 'skipped';
   /** Of a write that changed something. */
   revision?: number;
   errors: Remark[];
 }
 
-async function applyStep(send: Send, step: Step, session: string): Promise<Outcome> {
+/** Returns the request ID of the write at a revision, or undefined if the user can't read it. */
+export type RequestIdAt = (revision: number) => Promise<string | undefined>;
+
+async function applyStep(send: Send, step: Step, session: string, requestIdAt: RequestIdAt): Promise<Outcome> {
   const { kind, manifest } = step;
   try {
     const force = step.conflicts.length > 0 ? '&force=true' : '';
@@ -227,7 +240,11 @@ async function applyStep(send: Send, step: Step, session: string): Promise<Outco
     const revision = versionOf(reply);
     if (reply.code === 201) return { step, result: 'created', revision, errors: [] };
     if (revision === step.version) return { step, result: 'unchanged', errors: [] };
-    return { step, result: 'changed', revision, errors: [] };
+    // A write that changes nothing answers with the revision of the last writer, which Undo must not offer.
+    const id = await requestIdAt(revision);
+    if (id === undefined ? step.action === 'change' : id.includes(session))
+      return { step, result: 'changed', revision, errors: [] };
+    return { step, result: id === undefined && step.action === 'write' ? 'written' : 'unchanged', errors: [] };
   } catch (error) {
     return { step, result: 'unknown', errors: [{ line: manifest.line, message: sentence((error as Error).message) }] };
   }
@@ -237,7 +254,7 @@ async function applyStep(send: Send, step: Step, session: string): Promise<Outco
  * Applies checked steps, and stops at the first failure. Takes over the fields of their conflicts.
  * `session` is a new UUID: the history records the writes as one command, which one undo reverts.
  */
-export async function apply(steps: Step[], send: Send, session: string): Promise<Outcome[]> {
+export async function apply(steps: Step[], send: Send, session: string, requestIdAt: RequestIdAt): Promise<Outcome[]> {
   // In a new namespace, the check can't tell which Pods and bindings need other objects of the manifest.
   const isDependent = ({ manifest, needs }: Step) =>
     needs && (!isNamespace(needs) || manifest.kind === 'Pod' || manifest.kind === 'RoleBinding');
@@ -245,7 +262,9 @@ export async function apply(steps: Step[], send: Send, session: string): Promise
   const outcomes: Outcome[] = [];
   let stopped = false;
   for (const step of [...steps].sort((a, b) => turn(a) - turn(b))) {
-    const outcome: Outcome = stopped ? { step, result: 'skipped', errors: [] } : await applyStep(send, step, session);
+    const outcome: Outcome = stopped
+      ? { step, result: 'skipped', errors: [] }
+      : await applyStep(send, step, session, requestIdAt);
     stopped ||= outcome.errors.length > 0;
     outcomes.push(outcome);
   }

@@ -1,5 +1,5 @@
 // Reads of one object's state and history. None of them returns the values of a Secret.
-import { ApiError, getEvents, getHistory, toApiError } from '../../core/api';
+import { ApiError, bodyOf, getEvents, getHistory, parseExactly, request, toApiError } from '../../core/api';
 import { paramsOf, refOf } from '../../core/kinds';
 import type { HistoryEvent, KubeObject, Ref, State } from '../../core/types';
 import type { Mapping } from '../../yaml/scalars';
@@ -44,7 +44,9 @@ function unlessMissing(error: unknown): undefined {
 
 /** Returns undefined if the object doesn't exist at that revision. */
 export function readState(ref: Ref, at: number | undefined, signal: AbortSignal): Promise<State<Stored> | undefined> {
-  return getHistory<State<Stored>>('/state', { ...paramsOf(ref), at }, signal).catch(unlessMissing);
+  return request('/history/v1/state', { ...paramsOf(ref), at }, { signal })
+    .then((response) => bodyOf<State<Stored>>(response, parseExactly))
+    .catch(unlessMissing);
 }
 
 export interface Versions {
