@@ -127,6 +127,14 @@ export function findKind(object: Omit<Named, 'name'>): Kind | undefined {
   return kinds.get().find((kind) => kind.kind === object.kind && (group === undefined || kind.group === group));
 }
 
+/** Returns `deployments.apps` for `deploy`, `Deployment` or `deployments`. An unknown name is returned unchanged. */
+export function resolveResource(name: string): string {
+  const lower = name.toLowerCase();
+  const isNamed = ({ plural, kind, shortNames, group }: Kind) =>
+    [plural, kind.toLowerCase(), ...shortNames].some((one) => lower === one || lower === resourceOf(group, one));
+  return (findKind({ resource: lower }) ?? kinds.get().find(isNamed))?.resource ?? name;
+}
+
 function groupOf(apiVersion: string | undefined): string | undefined {
   return apiVersion?.slice(0, Math.max(apiVersion.indexOf('/'), 0));
 }

@@ -1,6 +1,6 @@
 // People's changes, from the markers of /timeline. Unlike /events, that route doesn't scan the history for them.
 
-import { getEvents, getHistory } from './api';
+import { getEvents, getHistory, token } from './api';
 import type { Subject } from './overview';
 import type { HistoryEvent } from './types';
 
@@ -21,6 +21,12 @@ export interface Marker extends TimedRevision {
 const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 const MAX_KNOWN_EVENTS = 500;
 const knownEvents = new Map<number, HistoryEvent>();
+
+/** Sentences have values, which may have been purged since, or be hidden from the next user. */
+export function forgetEvents(): void {
+  knownEvents.clear();
+}
+token.subscribe(forgetEvents);
 
 export function describe({ author, type, object }: Marker): string {
   return `${author} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;

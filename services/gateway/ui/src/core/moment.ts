@@ -26,10 +26,16 @@ export interface Moment {
 }
 
 const MAX_KNOWN_TIMES = 2000;
+const MAX_RETRIES = 5;
 const knownTimes = new Map<number, number>();
 
 export function revisionOf(text: string | undefined): number | undefined {
   return text && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+}
+
+/** Orders the two handles. */
+export function rangeOf(from: number, at: number | undefined): [number, number | undefined] {
+  return at !== undefined && at < from ? [at, from] : [from, at];
 }
 
 /** Returns the revision at a point (a revision, a time or an age), with the time of that revision. */
@@ -50,6 +56,7 @@ export class Handle {
   readonly point = new Store<Point | undefined>(undefined);
   readonly error = new Store<ApiError | undefined>(undefined);
   private text: string | undefined;
+  private failures = 0;
   private readonly serial = new Serial(
     () => this.resolve(),
     (pending) => markBusy(this, pending),
@@ -63,6 +70,7 @@ export class Handle {
       const text = route.get().params[this.parameter];
       if (text === this.text) return;
       this.text = text;
+      this.failures = 0;
       this.serial.now();
     };
     const retry = () => this.error.get() && this.serial.now();
@@ -83,8 +91,12 @@ export class Handle {
       this.point.set(point);
       this.error.set(undefined);
       if (point && text === this.text) setParams({ [this.parameter]: point.revision });
-    } catch (error) {
-      if (text === this.text) this.error.set(toApiError(error));
+    } catch (thrown) {
+      if (text !== this.text) return;
+      const error = toApiError(thrown);
+      this.point.set(undefined);
+      this.error.set(error);
+      if (error.temporary && ++this.failures <= MAX_RETRIES) setTimeout(() => this.serial.now(), this.failures * 1000);
     }
   }
 }

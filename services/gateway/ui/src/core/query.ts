@@ -39,6 +39,8 @@ type Answer<T> = { key?: string; data?: T; at?: number; error?: ApiError };
 type Request<T> = { key: string; read: Read<T>; options: QueryOptions };
 
 const MAX_RETRIES = 3;
+/** After a 400 or 403, events start no read for this long, unless they change permissions. */
+const REFUSAL_PAUSE_MS = 10_000;
 
 export function isLease(event: HistoryEvent): boolean {
   return event.resource === 'leases' && event.group === 'coordination.k8s.io';
@@ -51,6 +53,7 @@ class Reading<T> {
   private readonly leave: (() => void)[];
   private at: number | undefined;
   private failures = 0;
+  private refusedUntil = 0;
   /** How many reads were requested for a new moment or key, and for live events. */
   private moves = 0;
   private changes = 0;
@@ -99,6 +102,8 @@ class Reading<T> {
   private onEvents(events: HistoryEvent[]): void {
     const { concerns = () => true, leases } = this.latest().options;
     if (this.at !== undefined || !events.some((event) => (leases || !isLease(event)) && concerns(event))) return;
+    if (performance.now() < this.refusedUntil && !events.some(({ group }) => group === 'rbac.authorization.k8s.io'))
+      return;
     this.changes++;
     if (!this.lagging) this.lag(extent.get().newest);
     // Waits until the stream has counted these events, so that the read is known to include them.
@@ -110,12 +115,16 @@ class Reading<T> {
     const { at, moves, changes } = this;
     const { newest } = extent.get();
     let change: (last: Answer<T>) => Answer<T>;
+    let stale = false;
+    this.refusedUntil = 0;
     try {
       const data = await read(at, this.stop.signal);
       this.failures = 0;
       change = () => ({ key, data, at });
     } catch (thrown) {
       const error = toApiError(thrown);
+      stale = error.temporary;
+      if (error.code === 400 || error.code === 403) this.refusedUntil = performance.now() + REFUSAL_PAUSE_MS;
       if (error.temporary && ++this.failures <= MAX_RETRIES) setTimeout(() => this.serial.soon(), this.failures * 1000);
       // An answer for another moment must not stay as if it were this one's.
       change = (last) => (error.temporary && last.key === key && last.at === at ? { ...last, error } : { key, error });
@@ -124,7 +133,7 @@ class Reading<T> {
     // Draws first: reads that this answer starts keep the view busy without a break.
     flushSync(() => this.show(change));
     if (this.stop.signal.aborted) return;
-    this.lag(changes === this.changes ? undefined : newest);
+    if (!stale || at !== undefined) this.lag(changes === this.changes ? undefined : newest);
     if (moves === this.moves) markBusy(this, false);
   }
 }

@@ -80,6 +80,12 @@ export function setParams(params: Params, { push = false } = {}): void {
   if (pause === undefined) writeAddress();
 }
 
+/** Replaces the path of the current URL. */
+export function setPath(path: string[]): void {
+  route.set({ ...route.get(), path });
+  writeAddress();
+}
+
 export function useRoute(): Route {
   return useStore(route);
 }

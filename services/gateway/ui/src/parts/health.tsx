@@ -1,3 +1,5 @@
+import { safe } from '../core/format';
+
 export type Health = 'healthy' | 'progressing' | 'problem' | 'stopped' | 'deleted' | 'unknown';
 
 const WORDS: Record<Health, string> = {
@@ -20,7 +22,7 @@ const SHAPES: Record<Health, JSX.Element> = {
 
 /** Shows health by shape, colour and word. `label` shows the word, or replaces it. */
 export function HealthMark({ health, label }: { health: Health; label?: boolean | string }) {
-  const word = typeof label === 'string' ? label : WORDS[health];
+  const word = typeof label === 'string' ? safe(label) : WORDS[health];
   return (
     <span className={`health ${health}`}>
       <svg width="12" height="12" viewBox="0 0 12 12" role="img" aria-label={word} aria-hidden={Boolean(label)}>

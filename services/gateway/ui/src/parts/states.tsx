@@ -62,8 +62,20 @@ export function Failure({ error, retry }: { error: ApiError; retry?: () => void 
 /** Draws a query's answer, or its loading or failed state. */
 export function Loaded<T>(props: { query: Query<T>; what?: string; children: (data: T) => ReactNode }) {
   const { data, error, reload } = props.query;
-  if (data !== undefined) return <>{props.children(data)}</>;
-  return error ? <Failure error={error} retry={reload} /> : <Loading what={props.what} />;
+  if (data === undefined) return error ? <Failure error={error} retry={reload} /> : <Loading what={props.what} />;
+  return (
+    <>
+      {error && (
+        <Note icon="warning">
+          This may be out of date: {safe(error.message)}{' '}
+          <button type="button" className="link" onClick={reload}>
+            Try again
+          </button>
+        </Note>
+      )}
+      {props.children(data)}
+    </>
+  );
 }
 
 /** A quiet remark, for example about what is left out. */

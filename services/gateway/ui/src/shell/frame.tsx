@@ -2,10 +2,10 @@ import './frame.css';
 import { type ReactNode, useEffect, useLayoutEffect, useMemo, useRef } from 'react';
 import { busy, laggingAt } from '../core/busy';
 import { safe } from '../core/format';
-import { discover } from '../core/kinds';
+import { discover, resolveResource } from '../core/kinds';
 import { connection, extent, startLive, subscribe } from '../core/live';
 import { atHandle, fromHandle, revisionOf, startClock, useMoment } from '../core/moment';
-import { route, useParam } from '../core/router';
+import { route, setParams, setPath, useNamespace, useParam } from '../core/router';
 import { Serial } from '../core/serial';
 import { session } from '../core/session';
 import { useSelection, useStore } from '../core/store';
@@ -36,8 +36,17 @@ function followDefinitions(): () => void {
   });
 }
 
+/** Replaces names such as `deploy` in the URL. The server accepts them, but live events have the full name. */
+function spellOutKinds(): void {
+  const { path, params } = route.get();
+  const [view = '', name, ...rest] = path;
+  if (name && resolveResource(name) !== name) setPath([view, resolveResource(name), ...rest]);
+  else if (params.kind) setParams({ kind: resolveResource(params.kind) });
+}
+
 function startServices(): () => void {
-  const stops = [startClock(), atHandle.start(), fromHandle.start(), startTravel()];
+  spellOutKinds();
+  const stops = [route.subscribe(spellOutKinds), startClock(), atHandle.start(), fromHandle.start(), startTravel()];
   if (session.get().mode !== 'file') stops.push(startLive(), followDefinitions());
   return () => {
     for (const stop of stops) stop();
@@ -93,6 +102,7 @@ function Overlays() {
 export function Frame() {
   const key = useSelection(route, (now) => JSON.stringify(now.path));
   const path: string[] = useMemo(() => JSON.parse(key), [key]);
+  const namespace = useNamespace();
   useLayoutEffect(startServices, []);
   useKeys();
   useEffect(() => {
@@ -102,17 +112,23 @@ export function Frame() {
   }, [path]);
   return (
     <div className="frame">
-      <Header />
-      <TimeBar />
+      <Boundary>
+        <Header />
+      </Boundary>
+      <Boundary>
+        <TimeBar />
+      </Boundary>
       <CutNotice />
       <Main>
         <AtMoment>
-          <Boundary key={path[0] === 'objects' ? 'objects' : key}>
+          <Boundary key={`${namespace} ${path[0] === 'objects' ? 'objects' : key}`}>
             <View path={path} />
           </Boundary>
         </AtMoment>
       </Main>
-      <Overlays />
+      <Boundary>
+        <Overlays />
+      </Boundary>
     </div>
   );
 }

@@ -22,7 +22,9 @@ interface Match {
 function matchesOf(text: string, found: Overview | undefined, kinds: Kind[]): Match[] {
   if (!text) return [];
   const members = found ? [...found.groups.flatMap((group) => group.workloads), ...found.nodes.items] : [];
-  const objects = members.map((member): Match => {
+  // The answer may still be that of the previous text.
+  const current = members.filter((member) => member.name.toLowerCase().includes(text));
+  const objects = current.map((member): Match => {
     const ref = refOf(member);
     const detail = member.namespace ? `${member.kind} in ${member.namespace}` : member.kind;
     const path = pathOf(isWorkload(ref.resource) ? 'workload' : 'object', ref);

@@ -30,6 +30,8 @@ export const remark = new Store('');
 let remarkTimer: number | undefined;
 let playTimer: number | undefined;
 let ownMove = false;
+/** Counts the actions that overrule steps which are waiting or being read. */
+let interruptions = 0;
 
 function say(text: string): void {
   clearTimeout(remarkTimer);
@@ -62,6 +64,11 @@ function pause(): void {
   playing.set(false);
 }
 
+function interrupt(): void {
+  interruptions++;
+  steps.length = 0;
+}
+
 function release(): void {
   pause();
   remark.set('');
@@ -76,7 +83,9 @@ export function startTravel(): () => void {
     if (!ownMove && (now.at !== last.at || now.from !== last.from)) release();
     last = now;
   });
+  addEventListener('popstate', interrupt);
   return () => {
+    removeEventListener('popstate', interrupt);
     leave();
     release();
   };
@@ -84,6 +93,7 @@ export function startTravel(): () => void {
 
 /** Starts a drag or a click: one entry of the browser's history for all of its moves. */
 export function grab(handle: HandleName): void {
+  interrupt();
   pause();
   if (handle === 'from' && route.get().path[0] !== 'diff') navigate(hrefOf(['diff']));
   else pushEntry();
@@ -103,6 +113,11 @@ export function place(handle: HandleName, revision?: number): void {
 }
 
 export function goLive(): void {
+  interrupt();
+  moveToEnd();
+}
+
+function moveToEnd(): void {
   release();
   const { start, end, following } = currentSpan();
   goTo(undefined);
@@ -145,7 +160,9 @@ const MAX_WAITING_STEPS = 4;
 const steps: { handle: HandleName; by: 1 | -1; people: boolean }[] = [];
 
 async function takeStep({ handle, by, people }: (typeof steps)[number]): Promise<void> {
+  const before = interruptions;
   const event = await neighbour(revisionOf(route.get().params[handle]), by, people);
+  if (before !== interruptions) return;
   if (event) {
     place(handle, event.revision);
     reveal(Date.parse(event.time));
@@ -153,7 +170,7 @@ async function takeStep({ handle, by, people }: (typeof steps)[number]): Promise
       (read) => route.get().params[handle] === String(event.revision) && say(read?.sentence ?? ''),
     );
   } else if (by < 0) say(people ? 'No earlier change by a person' : 'The history starts here');
-  else if (handle === 'at') goLive();
+  else if (handle === 'at') moveToEnd();
 }
 
 const stepper: Serial = new Serial(
@@ -184,6 +201,7 @@ export function togglePlay(): void {
     pause();
     return;
   }
+  interrupt();
   const span = currentSpan();
   let time = currentAt() === undefined ? span.start : timeOfSlider();
   let last = performance.now();
@@ -210,7 +228,9 @@ export async function toggleCompare(): Promise<void> {
     return;
   }
   const at = currentAt();
+  const before = interruptions;
   const change = await changeBeside(at && at + 1, -1, params.ns).catch(() => undefined);
+  if (before !== interruptions) return;
   const from = Math.max(change ? change.revision - 1 : 0, extent.get().oldest, 1);
   navigate(hrefOf(['diff'], { from }));
 }

@@ -1,5 +1,6 @@
 import { Component, type ReactNode } from 'react';
 import { safe } from '../core/format';
+import { route } from '../core/router';
 import { Empty } from '../parts/states';
 import { ApplyView } from '../views/apply';
 import { DiffView } from '../views/diff';
@@ -27,12 +28,21 @@ export function View({ path }: { path: string[] }) {
   return <Empty icon="search" title="There is no page at this address" />;
 }
 
-/** Keeps the navigation and the slider working when a view throws. */
+/** Keeps the navigation and the slider working when a view throws. Draws again when the URL changes. */
 export class Boundary extends Component<{ children: ReactNode }, { error?: unknown }> {
   state: { error?: unknown } = {};
+  private leave?: () => void;
 
   static getDerivedStateFromError(error: unknown) {
     return { error };
+  }
+
+  componentDidMount() {
+    this.leave = route.subscribe(() => this.state.error && this.setState({ error: undefined }));
+  }
+
+  componentWillUnmount() {
+    this.leave?.();
   }
 
   render() {

@@ -2,12 +2,13 @@ import './diff.css';
 import { useState } from 'react';
 import { getHistory } from '../core/api';
 import { count, formatDuration, formatNumber, safe } from '../core/format';
+import { resourceOf } from '../core/kinds';
 import { extent } from '../core/live';
-import { fromHandle, useMoment, useNow } from '../core/moment';
+import { fromHandle, rangeOf, useMoment, useNow } from '../core/moment';
 import { useRead } from '../core/query';
 import { hrefOf, navigate, setParams, useNamespace, useParam } from '../core/router';
 import { useStore } from '../core/store';
-import type { FieldChange } from '../core/types';
+import type { FieldChange, HistoryEvent } from '../core/types';
 import { FieldChanges } from '../parts/changes';
 import { Icon } from '../parts/icon';
 import { KindSelect } from '../parts/kind_select';
@@ -178,11 +179,6 @@ function Groups({ difference }: { difference: Difference }) {
   );
 }
 
-/** Orders the two handles. */
-function rangeOf(from: number, at: number | undefined): [number, number | undefined] {
-  return at !== undefined && at < from ? [at, from] : [from, at];
-}
-
 function People({ from }: { from: number }) {
   const namespace = useNamespace();
   const read = (at: number | undefined, signal: AbortSignal) => {
@@ -232,7 +228,10 @@ function Comparison({ from }: { from: number }) {
     const [first, to] = rangeOf(from, at);
     return getHistory<Difference>('/diff', { from: first, to, namespace, kind, limit: 3000 }, signal);
   };
-  const query = useRead(JSON.stringify([from, namespace, kind]), read, { keep: true });
+  const concerns = (event: HistoryEvent) =>
+    (!namespace || !event.namespace || event.namespace === namespace) &&
+    (!kind || kind === resourceOf(event.group, event.resource));
+  const query = useRead(JSON.stringify([from, namespace, kind]), read, { keep: true, concerns, pauseMs: 1000 });
   return (
     <div className="page">
       <div className="toolbar">
@@ -265,10 +264,12 @@ function Comparison({ from }: { from: number }) {
 function Choice() {
   const now = useNow();
   const { oldest, oldestTime } = extent.get();
+  const error = useStore(fromHandle.error);
   const minutes = [1, 10, 60].filter((length) => now - length * 60_000 > oldestTime);
   return (
     <div className="page">
       <h1>Difference</h1>
+      {error && <Note icon="warning">The first moment couldn't be read: {safe(error.message)}</Note>}
       <div className="card">
         <Empty icon="compare" title="Compare two moments">
           <p>Choose the first moment. It becomes a second handle on the slider, and you can drag both.</p>

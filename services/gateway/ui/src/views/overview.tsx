@@ -1,8 +1,9 @@
 import './overview.css';
+import { useLayoutEffect } from 'react';
 import { getHistory } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { paramsOf, refOf } from '../core/kinds';
-import { describe, knownEvent, type Marker, readEvent } from '../core/markers';
+import { describe, forgetEvents, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem } from '../core/overview';
 import { type Query, useQuery, useRead } from '../core/query';
@@ -156,6 +157,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
 
 function RecentChanges({ changes, namespace }: { changes: Marker[]; namespace: string }) {
   const revisions = changes.map((change) => change.revision);
+  useLayoutEffect(() => forgetEvents, []);
   useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
     timeless: true,
     keep: true,

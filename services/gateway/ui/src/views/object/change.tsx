@@ -2,7 +2,7 @@
 import { getHistory } from '../../core/api';
 import { safe } from '../../core/format';
 import { paramsOf } from '../../core/kinds';
-import { goTo, useMoment } from '../../core/moment';
+import { goTo, rangeOf, useMoment } from '../../core/moment';
 import { useRead } from '../../core/query';
 import type { FieldChange, HistoryEvent, Ref } from '../../core/types';
 import { FieldChanges } from '../../parts/changes';
@@ -64,7 +64,7 @@ function DifferenceOf({ rows, hidden }: Difference) {
 }
 
 export function Between({ object, from }: { object: Ref; from: number }) {
-  const read = (at: number | undefined, signal: AbortSignal) => readDifference(object, from, at, signal);
+  const read = (at: number | undefined, signal: AbortSignal) => readDifference(object, ...rangeOf(from, at), signal);
   const query = useRead(`${keyOf(object)} ${from}`, read, { concerns: isAbout(object), leases: true, keep: true });
   return (
     <Loaded query={query} what="the difference">

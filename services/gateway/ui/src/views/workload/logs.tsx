@@ -3,7 +3,7 @@ import { count, formatTime, safe } from '../../core/format';
 import { useMoment } from '../../core/moment';
 import { setParams, useParam } from '../../core/router';
 import { Icon } from '../../parts/icon';
-import { Empty, Failure } from '../../parts/states';
+import { Empty, Failure, Note } from '../../parts/states';
 import type { LogLine } from './log_buffer';
 import { type Log, useLog } from './log_stream';
 import { OnlyLive } from './panel';
@@ -164,6 +164,7 @@ function LogOf({ graph, pod, container }: { graph: Graph; pod: Pod; container: C
   const [search, setSearch] = useParam('find');
   const previous = Boolean(useParam('previous')[0]);
   const wrap = Boolean(useParam('wrap')[0]);
+  const [asked] = useParam('pod');
   const log = useLog(graph.subject.namespace, pod, container, previous);
   const pods = graph.pods?.items ?? [];
   return (
@@ -211,6 +212,13 @@ function LogOf({ graph, pod, container }: { graph: Graph; pod: Pod; container: C
         </Toggle>
         <Toggle name="wrap">Wrap</Toggle>
       </header>
+      {asked && asked !== pod.name && (
+        <div className="card-body">
+          <Note icon="warning">
+            Pod {safe(asked)} is gone or isn't among those listed. This is the log of {safe(pod.name)}.
+          </Note>
+        </div>
+      )}
       <Lines key={`${pod.uid} ${container.name} ${previous}`} log={log} search={search} wrap={wrap} />
     </>
   );

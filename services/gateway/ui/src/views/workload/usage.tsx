@@ -69,8 +69,10 @@ function Meter({ pod, metrics, resource }: { pod: Pod; metrics?: Metrics; resour
 function UsageTable({ graph, pods }: { graph: Graph; pods: Pod[] }) {
   const read = (_: unknown, signal: AbortSignal) => readMetrics(graph, pods, signal);
   const key = pods.map((pod) => pod.uid).join();
-  const { data, error, reload } = useRead(key, read, { concerns: () => false, keep: true });
+  const { data, error, reload } = useRead(key, read, { concerns: () => false, keep: true, background: true });
+  const forbidden = error?.code === 403;
   useEffect(() => {
+    if (forbidden) return;
     let last = Date.now();
     const bookmark = () => {
       if (Date.now() - last < MIN_PAUSE_MS) return;
@@ -78,9 +80,9 @@ function UsageTable({ graph, pods }: { graph: Graph; pods: Pod[] }) {
       reload();
     };
     return subscribe({ events() {}, gap() {}, bookmark });
-  }, [reload]);
+  }, [reload, forbidden]);
   if (error && !data) {
-    const text = error.code === 403 ? "You don't have permission to see usage." : safe(error.message);
+    const text = forbidden ? "You don't have permission to see usage." : safe(error.message);
     return <p className="card-body muted">{text}</p>;
   }
   if (data?.length === 0) return <p className="card-body muted">The nodes report no usage of these Pods.</p>;
