@@ -16,6 +16,7 @@ import {
   type Row,
   type Span,
   spanKey,
+  uncovered,
 } from './timeline_model';
 import { type Highlight, selectIncident, selectMarker } from './timeline_selection';
 
@@ -34,6 +35,7 @@ export interface Drawing {
 }
 
 const MARKER_GAP = 22;
+const MARKER_RADIUS = 12;
 const MIN_SPAN = 10;
 /** A problem that begins under a marker reaches out from it, to be seen and clicked. */
 const MIN_COVERED_SPAN = 28;
@@ -51,9 +53,13 @@ function isChosen(marker: Marker, highlight: Highlight | undefined): boolean {
   return revision !== undefined && (marker.first ?? marker).revision <= revision && revision <= marker.revision;
 }
 
+function drawnMarkers(markers: Marker[], scale: Scale): Marker[] {
+  const visible = markers.filter((marker) => placeOf(scale, { from: marker, to: marker }));
+  return mergeMarkers(visible, scale.x, MARKER_GAP);
+}
+
 export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Row; drawing: Drawing }) {
   const { scale, highlight } = drawing;
-  const visible = markers.filter((marker) => placeOf(scale, { from: marker, to: marker }));
   const draw = (marker: Marker) => {
     const label = `${safe(describeMarker(marker))} at ${formatTime(marker.time)}`;
     const small = row && marker.type === 'added' && !isChosen(marker, highlight);
@@ -76,7 +82,7 @@ export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Ro
       </button>
     );
   };
-  return <>{mergeMarkers(visible, scale.x, MARKER_GAP).map(draw)}</>;
+  return <>{drawnMarkers(markers, scale).map(draw)}</>;
 }
 
 function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing }) {
@@ -92,19 +98,23 @@ function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing
     (incident) => spanKey(incident.row, incident.span) === spanKey(row, span),
   );
   // The change that caused a problem often covers its start.
-  const covered = row.markers.some((marker) => Math.abs(drawing.scale.x(msOf(marker)) - place.left) < 12);
+  const centres = drawnMarkers(row.markers, drawing.scale).map((one) => drawing.scale.x(msOf(one.first ?? one)));
+  const covered = centres.some((centre) => Math.abs(centre - place.left) < MARKER_RADIUS);
+  const width = Math.max(place.width, covered ? MIN_COVERED_SPAN : 0);
+  // The change that ended it may cover the rest: then it is drawn in front, below the markers.
+  const low = uncovered(place.left, place.left + width, centres, MARKER_RADIUS) < MIN_SPAN - 1;
   const label = `${safe(row.name)}: ${reason} ${time}`;
   return (
     <button
       type="button"
-      className="timeline-problem"
-      style={covered ? { ...place, minWidth: MIN_COVERED_SPAN } : place}
+      className={low ? 'timeline-problem low' : 'timeline-problem'}
+      style={{ ...place, width }}
       aria-label={label}
       title={label}
       aria-pressed={Boolean(chosen)}
       onClick={() => selectIncident({ row, span })}
     >
-      {place.width > 60 && (
+      {place.width > 60 && !low && (
         <span className="clip" style={{ marginLeft: covered ? 22 : 7 }}>
           {reason}
           {span.impact && place.width > 7 * (reason.length + span.impact.length) + 40 && (

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HistoryEvent } from '../core/types';
-import { effectsByRow, healthAt, linesOf, type Marker, mergeMarkers, type Row } from './timeline_model';
+import { effectsByRow, healthAt, linesOf, type Marker, mergeMarkers, type Row, uncovered } from './timeline_model';
 
 const point = (revision: number) => ({ revision, time: new Date(revision * 1000).toISOString() });
 
@@ -53,4 +53,11 @@ test('a Pod belongs to the workload with the longest matching name', () => {
   const pod = { group: '', resource: 'pods', namespace: 'shop', name: 'web-api-5d9-x', time: point(1).time };
   const effects = effectsByRow([pod as HistoryEvent], [row('web'), row('web-api')]);
   assert.deepEqual([...effects], [['deployments.apps/shop/web-api', [1000]]]);
+});
+
+test('markers cover a short problem between them', () => {
+  assert.equal(uncovered(100, 128, [], 12), 28);
+  assert.equal(uncovered(100, 128, [98], 12), 18);
+  assert.equal(uncovered(100, 128, [20, 98, 122, 300], 12), 0);
+  assert.equal(uncovered(100, 200, [98, 150], 12), 66);
 });

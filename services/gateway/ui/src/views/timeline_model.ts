@@ -133,6 +133,17 @@ export function mergeMarkers(markers: Marker[], x: (ms: number) => number, gap: 
   return merged;
 }
 
+/** Returns how many pixels between `left` and `right` are further than `radius` from all `centres`, which are in order. */
+export function uncovered(left: number, right: number, centres: number[], radius: number): number {
+  let free = 0;
+  let from = left;
+  for (const centre of centres) {
+    free += Math.max(Math.min(centre - radius, right) - from, 0);
+    from = Math.max(from, centre + radius);
+  }
+  return free + Math.max(right - from, 0);
+}
+
 /** Returns the key of the row that an event is about. Controllers name what they create after its owner. */
 function rowKeyOf(event: HistoryEvent, rows: Map<string, Row[]>): string | undefined {
   const named = (name: string) => rows.get(`${event.namespace}/${name}`);

@@ -24,6 +24,9 @@ import './workload.css';
 /** Objects of these kinds can enter a graph whatever their name is. */
 const AROUND = ['services', 'ingresses', 'httproutes', 'problems', 'lastoutputs'];
 
+/** The roles `edit` and `view` never grant these, so a note about them would be under every graph. */
+const USUALLY_HIDDEN = ['httproutes', 'nodes', 'persistentvolumes'];
+
 function wordsOf(hidden: string): string {
   const kind = kinds.get().find((one) => one.plural === hidden)?.kind;
   return hidden === 'pods/log' ? 'the output of containers' : kind ? plural(kind) : hidden;
@@ -153,6 +156,8 @@ function Body({ graph }: { graph: Graph }) {
     graph.boxes.filter((box) => box.role === role && box.health === 'problem' && box.kind !== 'HTTPRoute'),
   )[0];
   const { hidden, pruned = [] } = graph;
+  const denied = `You don't have permission to see ${listOf(hidden)}.`;
+  const usual = hidden.every((resource) => USUALLY_HIDDEN.includes(resource));
   return (
     <>
       {troubled && (
@@ -165,12 +170,17 @@ function Body({ graph }: { graph: Graph }) {
         aside={
           <span className="workload-counts">
             <PodCounts graph={graph} />
+            {usual && hidden.length > 0 && (
+              <span className="faint" role="img" aria-label={denied} title={denied}>
+                <Icon name="lock" size={12} />
+              </span>
+            )}
           </span>
         }
       >
         <div className="card-body stack">
           <WorkloadGraph graph={graph} />
-          {hidden.length > 0 && <Note icon="lock">You don't have permission to see {listOf(hidden)}.</Note>}
+          {!usual && <Note icon="lock">{denied}</Note>}
           {pruned.length > 0 && <Note icon="clock">The history no longer has {listOf(pruned)} for this moment.</Note>}
         </div>
       </Panel>
