@@ -1,8 +1,9 @@
 import type { ReactNode } from 'react';
 import type { ApiError } from '../core/api';
 import { safe } from '../core/format';
-import { goTo, goToOldest, useMoment } from '../core/moment';
+import { goTo, goToOldest } from '../core/moment';
 import type { Query } from '../core/query';
+import { useParam } from '../core/router';
 import { Icon, type IconName } from './icon';
 
 export function Empty({ title, icon = 'cube', children }: { title: string; icon?: IconName; children?: ReactNode }) {
@@ -24,16 +25,21 @@ export function Loading({ what }: { what?: string }) {
   );
 }
 
+/** The history has the moment, but not the values of this kind (`--keep-kind`). */
+const isPruned = (error: ApiError) => error.code === 410 && error.message.includes('no longer kept');
+
 function describe(error: ApiError, live: boolean): [IconName, string] {
   if (error.code === 403) return ['lock', "You don't have permission to see this"];
   if (error.code === 404) return ['search', live ? 'Not found' : 'Not found at this moment'];
+  if (isPruned(error)) return ['clock', 'The history no longer has these values'];
   if (error.code === 410) return ['clock', 'This moment is no longer in the history'];
   return ['warning', error.code === 0 ? 'No connection' : "This couldn't be read"];
 }
 
 /** Explains a failed read: forbidden, not found, compacted, unreachable or another error. */
 export function Failure({ error, retry }: { error: ApiError; retry?: () => void }) {
-  const { live } = useMoment();
+  // Not `useMoment`: a time that was compacted has no revision.
+  const live = !useParam('at')[0];
   const [icon, title] = describe(error, live);
   return (
     <div role="alert">
@@ -41,9 +47,11 @@ export function Failure({ error, retry }: { error: ApiError; retry?: () => void 
         <p>{safe(error.message)}</p>
         {error.code === 410 && !live && (
           <>
-            <button type="button" className="button" onClick={() => goToOldest()}>
-              Go to the oldest moment
-            </button>{' '}
+            {!isPruned(error) && (
+              <button type="button" className="button" onClick={() => goToOldest()}>
+                Go to the oldest moment
+              </button>
+            )}{' '}
             <button type="button" className="button" onClick={() => goTo(undefined)}>
               Go to the newest
             </button>

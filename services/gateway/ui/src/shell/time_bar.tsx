@@ -73,14 +73,16 @@ function Readout() {
   const time = useHandleTime('at');
   const { at } = useMoment();
   const revision = useSelection(extent, (now) => at ?? now.newest);
+  // After a restore, revisions have 16 digits.
+  const digits = String(revision);
   const file = useSession().mode === 'file';
   const distance = time === undefined ? '' : `${formatDuration(clock - time)} ${file ? 'earlier' : 'ago'} · `;
   return (
     <div className="time-readout">
       <time>{at !== undefined && time === undefined ? '–' : formatTime(time ?? clock, Date.now())}</time>
-      <span className="number">
+      <span className="number" title={`Revision ${revision}`}>
         {distance}
-        {distance ? 'rev.' : 'revision'} {revision}
+        {distance ? 'rev.' : 'revision'} {digits.length > 9 ? `…${digits.slice(-6)}` : digits}
       </span>
     </div>
   );
