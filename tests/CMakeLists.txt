@@ -51,6 +51,8 @@ e2e_test(e2e_undo ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo.sh SKIP)
 e2e_test(e2e_history_api ${CMAKE_CURRENT_SOURCE_DIR}/e2e/history_api.sh)
 e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
+e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/ui/run SKIP)
+set_tests_properties(e2e_dashboard PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
 e2e_test(e2e_why ${CMAKE_CURRENT_SOURCE_DIR}/e2e/why.sh SKIP)
 e2e_test(e2e_replay ${CMAKE_CURRENT_SOURCE_DIR}/e2e/replay.sh)
@@ -121,7 +123,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_client_faults e2e_collectors e2e_compose e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
+  e2e_client_faults e2e_collectors e2e_compose e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 
