@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <charconv>
 
@@ -123,6 +122,7 @@ Status PrivateReplay::run(const PrivateReplayOptions& options) {
                                 "--work",
                                 layout_.store()};
   argv.insert(argv.end(), options.range.begin(), options.range.end());
+  if (options.standing) argv.emplace_back("--standing");
   auto replay = add(argv, "replay");
   if (!replay) return replay.error();
   auto ready = (*replay)->line();
@@ -132,8 +132,7 @@ Status PrivateReplay::run(const PrivateReplayOptions& options) {
 
 Status PrivateReplay::run_gateway(const PrivateReplayOptions& options) {
   std::vector<std::string> argv = gateway_of(config_, layout_).argv;
-  if (std::ranges::count(options.range, "--standing") > 0)
-    argv.insert(argv.end(), {"--exported-at", std::to_string(time_ns_)});
+  if (options.standing) argv.insert(argv.end(), {"--exported-at", std::to_string(time_ns_)});
   auto gateway = add(argv, "gateway");
   if (!gateway) return gateway.error();
   for (int poll = 0; poll < kMaxPolls; ++poll) {

@@ -25,6 +25,7 @@ struct PrivateReplayOptions {
   std::string name = "file";       // the cluster is called "replay.<name>"
   std::vector<std::string> range;  // options of kubus-replay for range and speed
   std::string api;                 // ADDRESS:PORT of the API, port 0: any; "" : none
+  bool standing = false;           // stays at the end of the file, for questions about its history
 };
 
 class PrivateReplay {

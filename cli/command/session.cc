@@ -21,7 +21,7 @@ Status check_on_machine(const Invocation& call) {
 Result<std::unique_ptr<Session>> open_machine_session(const Invocation& call) {
   if (Status s = check_on_machine(call); !s) return s.error();
   if (call.options.has("file")) {
-    auto file = PrivateReplay::start({.file = call.options.text("file"), .range = {"--standing"}});
+    auto file = PrivateReplay::start({.file = call.options.text("file"), .standing = true});
     if (!file) return file.error();
     auto session = Session::open((*file)->layout());
     std::shared_ptr<PrivateReplay> replay = *std::move(file);

@@ -55,6 +55,18 @@ void add_people_options(Options* options) {
   options->flag("routine", "Show Lease renewals, changes of status and Events, which are folded");
 }
 
+std::string short_source(std::string_view source) {
+  // Browsers also name those that they descend from, so the order matters.
+  constexpr std::pair<std::string_view, std::string_view> kBrowsers[] = {
+      {"Edg/", "Edge"}, {"Firefox/", "Firefox"}, {"Chrome/", "Chrome"}, {"Safari/", "Safari"}};
+  size_t agent = source.find(" Mozilla/");
+  if (agent == source.npos) return printable(source);
+  const auto* known = std::ranges::find_if(
+      kBrowsers, [&](const auto& b) { return source.find(b.first) != source.npos; });
+  return fmt::format("{} {}", printable(source.substr(0, agent)),
+                     known == std::end(kBrowsers) ? "browser" : known->second);
+}
+
 std::string sentence_of(const kit::EventView& event, std::string_view ns) {
   return fmt::format("{} {} {}", author_name(event), action_of(event).first, typed_name(event, ns));
 }

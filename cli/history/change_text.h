@@ -19,6 +19,9 @@ void add_people_options(Options* options);
 // Returns "ann changed configmap/api", with " -n shop" outside the namespace `ns`.
 std::string sentence_of(const kit::EventView& event, std::string_view ns);
 
+// Returns an event's source with a browser's User-Agent reduced to its name: "10.0.0.9 Firefox".
+std::string short_source(std::string_view source);
+
 class ChangeText {
  public:
   // `ns`: the namespace that names needn't mention.

@@ -38,6 +38,13 @@ struct ChangeTextTest : ::testing::Test {
   wire::EventT e;
 };
 
+TEST(ShortSource, NamesOnlyTheBrowser) {
+  EXPECT_EQ(short_source("::1 Mozilla/5.0 (X11) Chrome/140.0 Safari/537.36"), "::1 Chrome");
+  EXPECT_EQ(short_source("::1 Mozilla/5.0 (X11) Gecko/20100101 Firefox/140.0"), "::1 Firefox");
+  EXPECT_EQ(short_source("::1 Mozilla/5.0 (X11"), "::1 browser");
+  EXPECT_EQ(short_source("::1 kubectl/v1.34.0 (linux)"), "::1 kubectl/v1.34.0 (linux)");
+}
+
 TEST_F(ChangeTextTest, SaysWhoChangedWhat) {
   ChangeText text({}, "default");
   EXPECT_THAT(text.headline(event(), 0, ""), EndsWith("  ann changed configmap/api -n shop\n"));

@@ -53,9 +53,11 @@ std::string ssh_tunnel_command(int port) {
   std::vector<std::string> ends = split(environment_value("SSH_CONNECTION"), ' ');
   if (ends.size() != 4) return "";
   std::string user = environment_value("USER");
-  return printable(fmt::format("ssh -N -L {0}:127.0.0.1:{0} {1}{2}{3}", port,
-                               ends[3] == "22" ? "" : fmt::format("-p {} ", ends[3]),
-                               user.empty() ? "" : fmt::format("{}@", user), ends[2]));
+  // If another user holds the port there, ssh must fail: the link would give that user its code.
+  return printable(
+      fmt::format("ssh -N -o ExitOnForwardFailure=yes -L 127.0.0.1:{0}:127.0.0.1:{0} {1}{2}{3}",
+                  port, ends[3] == "22" ? "" : fmt::format("-p {} ", ends[3]),
+                  user.empty() ? "" : fmt::format("{}@", user), ends[2]));
 }
 
 }  // namespace kubus::cli

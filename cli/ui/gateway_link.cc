@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdio>
 
 #include "cli/command/remote.h"
 #include "cli/ui/guard.h"
+#include "schemas/lib/base/error_codes.h"
 #include "services/common/remote/first_dial.h"
 #include "services/common/remote/frames.h"
 
@@ -108,17 +110,21 @@ Status GatewayLink::use(const http::WebSocketTarget& target,
   client_ = *std::move(client);
   target_ = target;
   socket_ = std::move(socket);
+  reports_refusal_ = true;
   socket_->listen(
       {.message = [](std::string_view, bool) {}, .room = nullptr, .gone = [this] { on_lost(); }});
   return {};
 }
 
 void GatewayLink::report(const Status& status) {
+  if (!status && status.error().code == Code::kUnauthorized &&
+      std::exchange(reports_refusal_, false))
+    std::fprintf(stderr, "Warning: %s\n", status.error().message.c_str());
   for (const auto& then : std::exchange(waiting_, {})) then(status);
 }
 
 void GatewayLink::on_lost() {
-  socket_.reset();
+  if (auto socket = std::exchange(socket_, nullptr)) socket->close();
   client_.reset();
   while (!passages_.empty())
     end(passages_.begin()->first, Error(Code::kUnavailable, "the cluster's connection was lost"));
@@ -151,11 +157,17 @@ void GatewayLink::send(uint64_t id, Passage* passage) {
       request.headers.emplace_back(name, std::move(value));
   }
   http::Downloader::Handlers handlers;
-  handlers.begin = [passage](int status, const http::Headers& headers) {
+  handlers.begin = [this, passage](int status, const http::Headers& headers) {
+    if (status == http_status(Code::kUnauthorized)) {
+      passage->refused = true;
+      hang_up_ = host_.ports().clock.after({}, [this] { on_lost(); });
+      return;
+    }
     passage->started = true;
     start_passed_answer(*passage->exchange, status, headers);
   };
   handlers.data = [passage](std::string_view part) {
+    if (passage->refused) return;
     passage->exchange->write(http::text_chunk(std::string(part)));
     if (passage->exchange->queued_bytes() >= http::kRoomBytes) passage->download->pause(true);
   };
@@ -173,6 +185,11 @@ void GatewayLink::end(uint64_t id, const Status& status) {
   auto ended = passages_.extract(id);
   if (ended.empty()) return;
   http::Exchange& exchange = *ended.mapped().exchange;
+  if (ended.mapped().refused) {
+    return answer_ui_error(
+        exchange,
+        Error(Code::kUnavailable, "the credentials of `kubus ui` are invalid, expired or revoked"));
+  }
   if (status) return exchange.finish();
   if (!ended.mapped().started)
     answer_ui_error(exchange, Error(Code::kUnavailable, status.error().message));

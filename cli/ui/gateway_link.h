@@ -22,7 +22,8 @@ class GatewayLink {
   ~GatewayLink();
   GatewayLink(const GatewayLink&) = delete;
 
-  // Streams the answer as fast as the browser takes it. Answers 503 without a gateway.
+  // Streams the answer as fast as the browser takes it. Answers 503 without a gateway, and if
+  // it refuses the credentials: to the page, 401 means that it needs a new link.
   void pass(std::shared_ptr<http::Exchange> exchange);
   // For short answers.
   void get(const std::string& path, const std::function<void(Result<http::ClientAnswer>)>& done);
@@ -31,7 +32,7 @@ class GatewayLink {
   struct Passage {
     std::shared_ptr<http::Exchange> exchange;
     std::unique_ptr<http::Download> download;
-    bool started = false;
+    bool started = false, refused = false;
   };
 
   void when_connected(std::function<void(const Status&)> then);
@@ -52,6 +53,8 @@ class GatewayLink {
   std::unique_ptr<http::Downloader> client_;  // null while there is no gateway
   std::map<uint64_t, Passage> passages_;
   uint64_t last_id_ = 0;
+  std::unique_ptr<bus::Timer> hang_up_;  // after a 401, so that the credentials are read again
+  bool reports_refusal_ = false;         // once after each connection
 };
 
 }  // namespace kubus::cli

@@ -19,19 +19,25 @@ bool is_same_secret(std::string_view a, std::string_view b) {
 }
 
 Error needs_link(std::string_view why) {
-  return {Code::kUnauthorized,
-          fmt::format("{}; press Enter in the terminal of `kubus ui` for a new link", why)};
+  return {
+      Code::kUnauthorized,
+      fmt::format("{}; for a new link, press Enter in the terminal of `kubus ui` or start it again",
+                  why)};
 }
 
 }  // namespace
 
-UiGuard::UiGuard(dashboard::PageSession session, http::HttpServer::Handler api)
-    : session_(std::move(session)), api_(std::move(api)), secret_(machine::random_password()) {}
+UiGuard::UiGuard(const bus::Clock& clock, dashboard::PageSession session,
+                 http::HttpServer::Handler api)
+    : clock_(clock),
+      session_(std::move(session)),
+      api_(std::move(api)),
+      secret_(machine::random_password()) {}
 
 std::string UiGuard::new_code() {
   constexpr size_t kMaxCodes = 100;
   if (codes_.size() == kMaxCodes) codes_.pop_front();
-  return codes_.emplace_back(machine::random_password());
+  return codes_.emplace_back(LinkCode{machine::random_password(), clock_.wall_seconds()}).text;
 }
 
 void UiGuard::handle(std::shared_ptr<http::Exchange> exchange) {
@@ -54,10 +60,15 @@ void UiGuard::handle(std::shared_ptr<http::Exchange> exchange) {
 
 void UiGuard::redeem_code(http::Exchange& exchange) {
   constexpr int kOk = 200;
+  constexpr int64_t kCodeSeconds = 600;
+  std::erase_if(codes_, [&](const LinkCode& c) {
+    return clock_.wall_seconds() - c.made_seconds >= kCodeSeconds;
+  });
   boost::system::error_code ignored;
   std::string code = string_in(boost::json::parse(exchange.request().body, ignored), "code");
-  if (std::erase_if(codes_, [&](const std::string& c) { return is_same_secret(c, code); }) == 0)
-    return answer_ui_error(exchange, needs_link("this link was already used or is invalid"));
+  if (std::erase_if(codes_, [&](const LinkCode& c) { return is_same_secret(c.text, code); }) == 0)
+    return answer_ui_error(exchange,
+                           needs_link("this link was already used, has expired or is invalid"));
   exchange.respond(kOk, "application/json",
                    boost::json::serialize(boost::json::object{{"token", secret_}}),
                    ui_data_headers());

@@ -1,11 +1,12 @@
 // Decides who may use the port of `kubus ui`, which all users and all sites in a browser can reach.
-// A code from the terminal gets a page this process's secret, once. The API needs the secret.
+// A page exchanges a code from the terminal for this process's secret. The API needs the secret.
 #pragma once
 
 #include <deque>
 #include <memory>
 #include <string>
 
+#include "bus/ports/clock.h"
 #include "services/common/dashboard/page.h"
 
 namespace kubus::cli {
@@ -13,19 +14,25 @@ namespace kubus::cli {
 class UiGuard {
  public:
   // `api` gets the requests outside /ui that carry the secret.
-  UiGuard(dashboard::PageSession session, http::HttpServer::Handler api);
+  UiGuard(const bus::Clock& clock, dashboard::PageSession session, http::HttpServer::Handler api);
 
-  // Returns a code that works once. Only the newest 100 are kept.
+  // Returns a code that works once, within 10 minutes. Only the newest 100 are kept.
   std::string new_code();
   void handle(std::shared_ptr<http::Exchange> exchange);
 
  private:
+  struct LinkCode {
+    std::string text;
+    int64_t made_seconds;  // by the wall clock, which also counts a laptop's sleep
+  };
+
   void redeem_code(http::Exchange& exchange);
 
+  const bus::Clock& clock_;
   dashboard::PageSession session_;
   http::HttpServer::Handler api_;
   std::string secret_;
-  std::deque<std::string> codes_;
+  std::deque<LinkCode> codes_;
 };
 
 // Answers with a Kubernetes Status.

@@ -24,7 +24,7 @@ Result<std::string> name_of_gateway(Session& session, GatewayLink& gateway) {
   auto answer = session.await<http::ClientAnswer>(
       [&](const auto& done) { gateway.get(dashboard::kSessionPath, done); });
   if (!answer && answer.error().code != Code::kNotFound) return answer.error();
-  // Still older releases lack the WebSocket too.
+  // Even older releases lack the WebSocket too.
   if (!answer || answer->status == kNotFound) {
     return Error(Code::kUnavailable,
                  "the cluster runs a release of Kubus without the dashboard; upgrade it with "
@@ -57,7 +57,7 @@ Status serve_ui(const Invocation& call, Session& session, UiSource source) {
   auto cluster = name_of_gateway(session, gateway);
   if (!cluster) return cluster.error();
   std::string name = source.name.empty() ? *cluster : source.name;
-  UiGuard guard({source.mode, name, call.options.text("namespace")},
+  UiGuard guard(host.ports().clock, {source.mode, name, call.options.text("namespace")},
                 [&](std::shared_ptr<http::Exchange> e) { gateway.pass(std::move(e)); });
   http::HttpOptions options;
   options.port = static_cast<uint16_t>(call.options.number("port"));
@@ -75,9 +75,11 @@ Status serve_ui(const Invocation& call, Session& session, UiSource source) {
   if (std::string tunnel = ssh_tunnel_command(server.port()); !tunnel.empty())
     print_ui_lines(
         fmt::format("First run this on the machine with the browser:\n\n  {}\n", tunnel));
-  Browser browser;
+  // Removes the browser's file early, because a closed terminal ends this process without cleanup.
+  std::optional<Browser> browser(std::in_place);
+  auto removal = host.ports().clock.after(std::chrono::minutes(1), [&] { browser.reset(); });
   if (std::string program = Browser::program(); !program.empty() && !call.options.flag("no-open")) {
-    if (Status s = browser.open(program, new_link()); !s)
+    if (Status s = browser->open(program, new_link()); !s)
       std::fprintf(stderr, "Warning: can't open a browser: %s\n", s.error().message.c_str());
   }
   std::optional<StandardStream> input;
@@ -86,9 +88,14 @@ Status serve_ui(const Invocation& call, Session& session, UiSource source) {
       if (typed.find('\n') != typed.npos) print_ui_lines(fmt::format("  {}", new_link()));
     });
   }
-  print_ui_lines(input ? "A link works once. Press Enter for another, or Ctrl-C to stop."
-                       : "The link works once.");
-  session.run_until([] { return false; });
+  print_ui_lines(
+      input && ::isatty(STDIN_FILENO) != 0
+          ? "A link works once, within 10 minutes. Press Enter for another, or Ctrl-C to stop."
+          : "The link works once, within 10 minutes.");
+  if (!source.check) session.run_until([] { return false; });
+  while (source.check && session.run_for(std::chrono::seconds(1))) {
+    if (Status s = source.check(); !s) return s;
+  }
   return {};
 }
 

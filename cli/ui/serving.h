@@ -1,6 +1,7 @@
 // Runs `kubus ui`: the local port, its links and the browser.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "cli/command/session.h"
@@ -10,9 +11,10 @@ namespace kubus::cli {
 
 // The source of the page's data.
 struct UiSource {
-  std::string mode;         // "local" or "file"
-  std::string name;         // "": the cluster's
-  remote::Context context;  // the gateway, and the user's credentials
+  std::string mode;               // "local" or "file"
+  std::string name;               // "": the cluster's
+  remote::Context context;        // the gateway, and the user's credentials
+  std::function<Status()> check;  // optional; is called every second, and an error ends the command
 };
 
 // Listens on --port, prints a link, opens a browser and runs until the session is interrupted.

@@ -78,7 +78,7 @@ Result<std::map<uint64_t, std::string>> cause_sentences(Session& session, const 
 
 std::string remark_of(const kit::EventView& event) {
   if (std::string trigger = trigger_of(event); !trigger.empty()) return "because of " + trigger;
-  return text_of(event->source()).empty() ? "" : "from " + printable(text_of(event->source()));
+  return text_of(event->source()).empty() ? "" : "from " + short_source(text_of(event->source()));
 }
 
 Status print_text(Session& session, const Invocation& call, const ObjectHistory& history) {

@@ -1,8 +1,11 @@
+#include <fmt/format.h>
+
 #include <filesystem>
 
 #include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
 #include "cli/ui/serving.h"
+#include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_ui {
 namespace {
@@ -17,14 +20,21 @@ void declare(Options* options) {
 // A gateway of its own serves the file, so every route is the cluster's.
 Status serve_file(const Invocation& call) {
   const std::string& file = call.options.text("file");
-  auto replay = PrivateReplay::start({.file = file, .range = {"--standing"}, .api = "127.0.0.1:0"});
+  auto replay = PrivateReplay::start({.file = file, .api = "127.0.0.1:0", .standing = true});
   if (!replay) return replay.error();
   auto session = Session::open((*replay)->layout());
   if (!session) return session.error();
   auto context = remote::read_context({(*replay)->layout().kubeconfig()}, "");
   if (!context) return context.error();
+  auto check = [&]() -> Status {
+    const ChildProcess* ended = (*replay)->ended();
+    if (ended == nullptr) return {};
+    return Error(Code::kUnavailable,
+                 printable(fmt::format("{} ended with status {}; its last message: {}",
+                                       ended->name(), ended->exit_code(), ended->last_error())));
+  };
   return serve_ui(call, **session,
-                  {"file", std::filesystem::path(file).filename(), *std::move(context)});
+                  {"file", std::filesystem::path(file).filename(), *std::move(context), check});
 }
 
 Status run(const Invocation& call) {
@@ -36,7 +46,7 @@ Status run(const Invocation& call) {
                      ? Result<remote::Context>(call.remote->context)
                      : remote::read_context({(*session)->layout().kubeconfig()}, "");
   if (!context) return context.error();
-  return serve_ui(call, **session, {"local", "", *std::move(context)});
+  return serve_ui(call, **session, {"local", "", *std::move(context), nullptr});
 }
 
 }  // namespace
@@ -56,7 +66,7 @@ extern const Verb kVerb{
     .examples = {{"kubus ui"},
                  {"kubus ui --kubeconfig ann.yaml -n shop"},
                  {"kubus ui --file incident.kubus"},
-                 {"kubus ui --port 8001 --no-open"}},
+                 {"kubus ui --port 7480 --no-open"}},
     .declare = declare,
     .run = run,
     .reads_history = true,

@@ -9,7 +9,7 @@ links() { grep -c '#code=' "$work/ui.out"; }
 # start_ui OPTION…: sets `ui`, `address` and `secret`. Descriptor 3 is its keyboard.
 start_ui() {
   : >"$work/ui.out"
-  "$bin/kubus" ui "$@" <&3 >"$work/ui.out" &
+  "$bin/kubus" ui "$@" <&3 >"$work/ui.out" 2>"$work/ui.err" &
   ui=$!
   eventually 20 "works once" cat "$work/ui.out"
   address=$(grep -o 'http://[0-9.:]*' "$work/ui.out")
@@ -30,6 +30,8 @@ say "the gateway"
 equal 200 status "$server/ui/timeline" -D "$work/headers"
 expect "default-src 'none'" cat "$work/headers"
 equal 302 status "$server/ui"
+equal 302 status "$server/" -H 'Accept: text/html'
+equal 200 with_certificate "$server/" -H 'Accept: text/html' -H 'X-Forwarded-For: 127.0.0.1'
 equal 401 status "$server/history/v1/"
 equal 200 with_certificate "$server/history/v1/" -H 'Sec-Fetch-Site: same-origin'
 equal 403 with_certificate "$server/history/v1/" -H 'Sec-Fetch-Site: cross-site'
@@ -65,10 +67,29 @@ stop_ui
 say "with a user's kubeconfig"
 kubus user create ann --role view -n shop --kubeconfig "$work/ann.yaml" >/dev/null
 SSH_CONNECTION="192.0.2.1 50000 192.0.2.2 22" start_ui --kubeconfig "$work/ann.yaml" -n shop --no-open
-expect "ssh -N -L ${address##*:}:127.0.0.1:${address##*:} " cat "$work/ui.out"
+expect "ssh -N -o ExitOnForwardFailure=yes -L 127.0.0.1:${address##*:}:127.0.0.1:${address##*:} " cat "$work/ui.out"
 equal 200 status "$address/api/v1/namespaces/shop/pods" -H "$secret"
 equal 403 status "$address/api/v1/pods" -H "$secret"
-stop_ui
+expect "The link works once" cat "$work/ui.out" # no offer of Enter without a terminal
 kubus user delete ann >/dev/null
+refused() { status "$address/api/v1/namespaces/shop/pods" -H "$secret" && cat "$work/ui.err"; }
+eventually 20 "invalid, expired or revoked" refused
+equal 503 status "$address/api/v1/namespaces/shop/pods" -H "$secret"
+equal 1 grep -c revoked "$work/ui.err"
+stop_ui
 refuse "invalid, expired or revoked" kubus ui --kubeconfig "$work/ann.yaml" --no-open
+
+say "a remote write names its own field manager"
+kubus patch namespace shop -p '{"metadata": {"labels": {"a": "b"}}}' --kubeconfig "$KUBUS_STATE/kubeconfig" >/dev/null
+equal 200 with_certificate "$server/api/v1/namespaces/shop"
+expect '"manager":"kubus-remote"' cat "$work/answer"
+
+say "an export whose server dies"
+kubus export "$work/export.kubus" >/dev/null
+start_ui --file "$work/export.kubus" --no-open
+kill -KILL "$(pgrep -P "$ui" -x kubus-gateway)"
+eventually 20 "kubus-gateway ended" cat "$work/ui.err"
+ended=0
+wait "$ui" || ended=$?
+equal 1 echo "$ended"
 say "ok"

@@ -67,6 +67,11 @@ std::string Session::source() const {
 
 Result<kit::Answer> Session::call(wire::RequestT request) {
   if (request.source.empty()) request.source = source();
+  // Without a field manager the store names the actor, which for a remote session is the gateway.
+  for (const auto& op : request.operations) {
+    if (is_remote() && op->field_manager.empty() && op->verb != wire::Verb::Apply)
+      op->field_manager = "kubus-remote";
+  }
   auto answer =
       await<kit::Answer>([&](auto done) { client_->call(std::move(request), std::move(done)); });
   if (!answer) return answer;

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/dashboard/sites.h"
 
 // Files in the format of gzip; see CMakeLists.txt.
 extern "C" const uint8_t kubus_index_html_begin[], kubus_index_html_end[], kubus_app_js_begin[],
@@ -78,7 +79,8 @@ void answer_file(http::Exchange& exchange, std::string_view type, ByteView compr
 
 bool is_for_page(const http::HttpRequest& request) {
   if (!request.segments.empty()) return request.segments.front() == "ui";
-  return request.method == "GET" && request.header("accept").starts_with("text/html");
+  return request.method == "GET" && request.header("accept").starts_with("text/html") &&
+         !is_forwarded(request);
 }
 
 void answer_page(http::Exchange& exchange, const PageSession& session) {
@@ -96,6 +98,8 @@ void answer_page(http::Exchange& exchange, const PageSession& session) {
   if (r.path == kSessionPath) {
     boost::json::object body{
         {"mode", session.mode}, {"name", session.name}, {"namespace", session.ns}};
+    // Pods' pages run in the origin of `kubectl proxy`, and could read a stored token.
+    if (session.mode == "gateway" && is_forwarded(r)) body["sharedOrigin"] = true;
     return exchange.respond(kOk, "application/json", boost::json::serialize(body),
                             std::move(headers));
   }

@@ -16,7 +16,7 @@ struct PageSession {
   std::string ns;    // to show first; "": all
 };
 
-// Returns true for /ui and below, and for a browser that opens /.
+// Returns true for /ui and below, and for a browser that opens / without a proxy.
 bool is_for_page(const http::HttpRequest& request);
 
 // Answers a request for which is_for_page() holds. Needs no credentials.

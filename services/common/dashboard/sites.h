@@ -17,7 +17,7 @@ bool is_forwarded(const http::HttpRequest& request);
 bool borrows_certificate(const http::HttpRequest& request);
 
 // Returns true if Host is a name of the loopback address. Any other name may be one that a site
-// has pointed there. The port is free, for tunnels.
+// has pointed there. Any port is accepted, for tunnels.
 bool names_loopback(const http::HttpRequest& request);
 
 }  // namespace kubus::dashboard

@@ -45,6 +45,12 @@ TEST(Page, RedirectsOnlyBrowsersFromTheRoot) {
   EXPECT_FALSE(is_for_page(request_with({}, "/uid").r));
 }
 
+TEST(Page, BehindAProxyKeepsTheRootAndStoresNoToken) {
+  http::Headers forwarded{{"accept", "text/html"}, {"x-forwarded-for", "127.0.0.1"}};
+  EXPECT_FALSE(is_for_page(request_with(forwarded, "/").r));
+  EXPECT_THAT(page_at("/ui/session", forwarded).body, HasSubstr(R"("sharedOrigin":true)"));
+}
+
 TEST(Page, CompressesIfAcceptedAndRevalidates) {
   const char* script = "/ui/assets/app.js";
   FakeExchange plain = page_at(script), small = page_at(script, {{"accept-encoding", "br, gzip"}});

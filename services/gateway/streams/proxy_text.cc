@@ -175,7 +175,8 @@ std::string proxied_head(const HttpRequest& request, const ProxyUrl& url) {
 Headers proxied_headers(const Headers& headers, const ProxyUrl& url) {
   Headers out;
   for (const auto& [name, value] : headers) {
-    if (!is_listed(name, kConnectionHeaders))
+    // A Pod's service worker must not control paths outside its own, such as /ui/.
+    if (!is_listed(name, kConnectionHeaders) && name != "service-worker-allowed")
       out.emplace_back(name, name == "location" ? rewrite_link(value, url) : value);
   }
   return out;

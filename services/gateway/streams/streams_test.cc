@@ -441,6 +441,7 @@ TEST_F(ProxyTest, PassesARequestWithoutItsCredentials) {
             "X-Forwarded-Proto: https\r\nX-Forwarded-Uri: " +
                 prefix + "/a%2Fb//c/\r\nConnection: close\r\nContent-Length: 4\r\n\r\nbody");
   for (char c : std::string_view("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 302 Found\r\n"
+                                 "Service-Worker-Allowed: /\r\n"
                                  "Location: /login\r\nContent-Length: 2\r\n\r\nok"))
     answer({&c, 1});
   EXPECT_EQ(e->status, 302);

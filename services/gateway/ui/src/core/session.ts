@@ -6,6 +6,8 @@ export interface Session {
   name: string;
   /** The default namespace, or empty. */
   namespace: string;
+  /** Set behind a proxy, where Pods' pages can read this origin's storage. */
+  sharedOrigin?: boolean;
 }
 
 export const session = new Store<Session>({ mode: 'gateway', name: '', namespace: '' });

@@ -85,7 +85,8 @@ export function App() {
     return (
       <Gate title="This page needs a new link">
         <p className="muted">
-          Each link works once. Press Enter in the terminal of <code>kubus ui</code> for a new one.
+          Each link works once, within 10 minutes. For a new one, press Enter in the terminal of <code>kubus ui</code>{' '}
+          or start it again.
         </p>
       </Gate>
     );

@@ -51,7 +51,7 @@ export async function enter(secret: string): Promise<ApiError | undefined> {
   if (!everywhere && !route.get().params.ns) {
     setParams({ ns: namespaces.includes(namespace) ? namespace : (namespaces[0] ?? namespace) });
   }
-  save('token', secret);
+  if (!session.get().sharedOrigin) save('token', secret);
   stage.set({ name: 'ready' });
   if (mode !== 'file') void readUser();
   return undefined;
@@ -64,19 +64,27 @@ function takeCode(): string | null {
   return code;
 }
 
+/** Kept until the server has answered it, for "Try again". */
+let pendingCode: string | null = null;
+
+async function redeemCode(): Promise<void> {
+  if (!pendingCode || session.get().mode === 'gateway') return;
+  try {
+    save('token', (await postJson<{ token: string }>('/ui/session', { code: pendingCode })).token);
+  } catch (error) {
+    // After a used code, the secret from its first use may still work.
+    if (toApiError(error).code !== 401) throw error;
+  }
+  pendingCode = null;
+}
+
 export async function begin(): Promise<void> {
-  const code = takeCode();
+  pendingCode = takeCode() ?? pendingCode;
   try {
     session.set(await getJson<Session>('/ui/session'));
+    await redeemCode();
   } catch (error) {
     return stage.set({ name: 'failed', error: toApiError(error) });
-  }
-  if (code && session.get().mode !== 'gateway') {
-    // After a used code, the secret from its first use may still work.
-    await postJson<{ token: string }>('/ui/session', { code }).then(
-      (answer) => save('token', answer.token),
-      () => {},
-    );
   }
   const secret = readSaved('token');
   if (!secret) return stage.set({ name: 'login' });
