@@ -18,6 +18,12 @@ start_ui() {
 }
 redeem() { status "$address/ui/session" -d "{\"code\": \"$(sed -n 's/.*#code=//p' "$work/ui.out" | tail -n 1)\"}"; }
 stop_ui() { kill "$ui" && wait "$ui"; }
+ui_fails() {
+  local rc=0
+  eventually 20 "$1" grep error: "$work/ui.err"
+  wait "$ui" || rc=$?
+  equal 1 echo "$rc"
+}
 
 mkfifo "$work/keys"
 exec 3<>"$work/keys"
@@ -72,11 +78,9 @@ equal 200 status "$address/api/v1/namespaces/shop/pods" -H "$secret"
 equal 403 status "$address/api/v1/pods" -H "$secret"
 expect "The link works once" cat "$work/ui.out" # no offer of Enter without a terminal
 kubus user delete ann >/dev/null
-refused() { status "$address/api/v1/namespaces/shop/pods" -H "$secret" && cat "$work/ui.err"; }
-eventually 20 "invalid, expired or revoked" refused
-equal 503 status "$address/api/v1/namespaces/shop/pods" -H "$secret"
-equal 1 grep -c revoked "$work/ui.err"
-stop_ui
+# To the page, 401 would mean that it needs a new link. The command may have ended already.
+[[ $(status "$address/api/v1/pods" -H "$secret" 2>/dev/null) != 401 ]] || { say "FAILED: 401 was passed on"; exit 1; }
+ui_fails "invalid, expired or revoked"
 refuse "invalid, expired or revoked" kubus ui --kubeconfig "$work/ann.yaml" --no-open
 
 say "a remote write names its own field manager"
@@ -88,8 +92,5 @@ say "an export whose server dies"
 kubus export "$work/export.kubus" >/dev/null
 start_ui --file "$work/export.kubus" --no-open
 kill -KILL "$(pgrep -P "$ui" -x kubus-gateway)"
-eventually 20 "kubus-gateway ended" cat "$work/ui.err"
-ended=0
-wait "$ui" || ended=$?
-equal 1 echo "$ended"
+ui_fails "kubus-gateway ended"
 say "ok"
