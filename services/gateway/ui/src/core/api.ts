@@ -105,16 +105,30 @@ export function isEvent(frame: Frame): frame is HistoryEvent {
   return frame.type === 'added' || frame.type === 'modified' || frame.type === 'deleted';
 }
 
-/** Reads a finite range of /events, oldest first. */
-export async function getEvents(params: Params, signal?: AbortSignal): Promise<HistoryEvent[]> {
-  const events: HistoryEvent[] = [];
+/** An answer of /events with `last`: all matches after `after` and up to `upTo`, oldest first. */
+export interface Page {
+  events: HistoryEvent[];
+  after: number;
+  upTo: number;
+  older: boolean;
+}
+
+/** Reads a finite range of /events. */
+export async function readPage(params: Params, signal?: AbortSignal): Promise<Page> {
+  const page: Page = { events: [], after: 0, upTo: 0, older: false };
   for await (const lines of linesOf(await request('/history/v1/events', params, { signal }))) {
     for (const line of lines.filter(Boolean)) {
-      const frame: Frame = JSON.parse(line);
-      if (isEvent(frame)) events.push(frame);
-      else if (frame.type === 'end') return events;
+      const frame: Frame & { older?: boolean } = JSON.parse(line);
+      if (isEvent(frame)) page.events.push(frame);
+      else if (frame.type === 'start') Object.assign(page, { after: frame.revision, older: Boolean(frame.older) });
+      else if (frame.type === 'end') return { ...page, upTo: frame.revision };
       else if (frame.status) throw new ApiError(frame.status.code, frame.status.message, frame.status);
     }
   }
   throw unreachable();
+}
+
+/** Returns the events of readPage. */
+export async function getEvents(params: Params, signal?: AbortSignal): Promise<HistoryEvent[]> {
+  return (await readPage(params, signal)).events;
 }

@@ -61,3 +61,8 @@ export function formatValue(value: unknown): string {
 export function shortPath(path: string): string {
   return path.replace(/^(spec\.jobTemplate\.)?(spec\.template\.)?(spec|metadata)\./, '');
 }
+
+/** Ends a text with a period, unless it ends a sentence already. */
+export function sentence(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}

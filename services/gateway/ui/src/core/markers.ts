@@ -18,7 +18,7 @@ export interface Marker extends TimedRevision {
   first?: TimedRevision;
 }
 
-const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
+export const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 const MAX_KNOWN_EVENTS = 500;
 const knownEvents = new Map<number, HistoryEvent>();
 

@@ -147,8 +147,3 @@ export function useNow(): number {
   const point = useStore(atHandle.point);
   return useMoment().live || !point ? clock : point.time;
 }
-
-/** Returns the newest revision. It changes with every batch of events: use it in small components. */
-export function useNewest(): number {
-  return useSelection(extent, (now) => now.newest);
-}

@@ -1,5 +1,6 @@
 // The answer of /history/v1/overview.
 
+import { resourceOf } from './kinds';
 import type { Marker } from './markers';
 
 export interface Subject {
@@ -49,6 +50,6 @@ export interface Overview {
   notes?: string[];
 }
 
-export function keyOf({ group, resource, namespace, name }: Subject): string {
-  return `${resource}.${group}/${namespace}/${name}`;
+export function keyOf({ group, resource, namespace, name }: Omit<Subject, 'kind'>): string {
+  return `${resourceOf(group, resource)}/${namespace}/${name}`;
 }

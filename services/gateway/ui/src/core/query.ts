@@ -46,6 +46,10 @@ export function isLease(event: HistoryEvent): boolean {
   return event.resource === 'leases' && event.group === 'coordination.k8s.io';
 }
 
+export function isProblem(event: HistoryEvent): boolean {
+  return event.group === 'kubus.io' && (event.resource === 'problems' || event.resource === 'clusterproblems');
+}
+
 /** Reads when the slider moves, and when an event concerns the request. */
 class Reading<T> {
   private readonly stop = new AbortController();

@@ -1,6 +1,6 @@
 import './explanation.css';
 import type { ReactNode } from 'react';
-import { count, formatValue, safe, withoutColours } from '../core/format';
+import { count, formatValue, safe, sentence, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
 import { useQuery } from '../core/query';
 import { useSession } from '../core/session';
@@ -16,7 +16,7 @@ const MAX_FIELDS = 4;
 const MAX_OTHERS = 3;
 
 function asSentence(text: string): string {
-  return `${safe(text.charAt(0).toUpperCase() + text.slice(1))}${/[.!?]$/.test(text) ? '' : '.'}`;
+  return safe(sentence(text.charAt(0).toUpperCase() + text.slice(1)));
 }
 
 /** Shows the server's `commands` as code. */

@@ -1,7 +1,6 @@
 import { safe } from '../core/format';
+import { VERBS } from '../core/markers';
 import type { HistoryEvent } from '../core/types';
-
-const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 
 export function sentenceOf(event: HistoryEvent): string {
   const kind = event.kind?.toLowerCase() ?? event.resource;

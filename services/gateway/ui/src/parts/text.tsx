@@ -1,11 +1,6 @@
-import { formatDay, formatDuration, formatTime, safe, toMs } from '../core/format';
+import { formatDay, formatDuration, formatTime, toMs } from '../core/format';
 import { serverNow } from '../core/live';
 import { useNow } from '../core/moment';
-
-/** Users' text, with control and bidi characters escaped. */
-export function Text({ children }: { children: string | undefined }) {
-  return <>{safe(children ?? '')}</>;
-}
 
 /** The age of a time at the current moment: `12 min`, or with `ago`, `12 min ago`. */
 export function Age({ time, ago }: { time: string | number; ago?: boolean }) {

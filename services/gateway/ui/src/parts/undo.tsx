@@ -111,7 +111,7 @@ function Preview({ plan, done }: { plan: Plan; done: boolean }) {
         </ul>
       )}
       {!done && writes(plan) && Boolean(plan.unchecked?.length) && (
-        <Note>{count(plan.unchecked?.length ?? 0, 'kind')} that you may not list weren't checked for dependents.</Note>
+        <Note>Not checked for dependents: {count(plan.unchecked?.length ?? 0, 'kind')} that you may not list.</Note>
       )}
       {!done && !obstacle && (
         <Note>
@@ -224,7 +224,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
         )}
         {possible && (event?.manager === 'helm' || event?.source?.includes('Helm/')) && (
           <Notice>
-            Helm made this change, and won't learn of the undo. <code>helm rollback</code> reverts the entire release.
+            Helm made this change, and doesn't record the undo. <code>helm rollback</code> reverts the entire release.
           </Notice>
         )}
         {shown && <Preview plan={shown} done={Boolean(done)} />}

@@ -13,20 +13,20 @@ export type Stage =
   { name: 'starting' | 'ready' } | { name: 'login'; expired?: boolean } | { name: 'failed'; error: ApiError };
 
 /** The namespaces for the picker. `everywhere`: the user may read across namespaces. */
-export interface Reach {
+export interface NamespaceAccess {
   namespaces: string[];
   everywhere: boolean;
 }
 
 export const stage = new Store<Stage>({ name: 'starting' });
-export const reach = new Store<Reach>({ namespaces: [], everywhere: true });
+export const reach = new Store<NamespaceAccess>({ namespaces: [], everywhere: true });
 export const user = new Store<{ username: string; groups?: string[] } | undefined>(undefined);
 
 export async function readReach(): Promise<void> {
   const listed = await getHistory<State>('/state', { kind: 'namespaces', limit: 5000 }).catch(() => undefined);
   const namespaces = listed?.items.map((item) => item.metadata.name) ?? [];
   if (namespaces.length > 0) reach.set({ namespaces, everywhere: true });
-  else await getHistory<Reach>('/overview', { limit: 1 }).then(reach.set.bind(reach), () => {});
+  else await getHistory<NamespaceAccess>('/overview', { limit: 1 }).then(reach.set.bind(reach), () => {});
 }
 
 async function readUser(): Promise<void> {

@@ -1,7 +1,7 @@
 import { getHistory } from '../core/api';
 import { count, safe } from '../core/format';
 import { describe, type Marker, type TimedRevision } from '../core/markers';
-import { useRead } from '../core/query';
+import { isProblem, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import { fractionOf, type Span } from '../core/scale';
 import { spanParams } from '../core/span';
@@ -23,7 +23,7 @@ const MARKER_PIXELS = 8;
 const SNAP_PIXELS = 5;
 
 function concerns(event: HistoryEvent): boolean {
-  return event.byPerson || (event.group === 'kubus.io' && event.resource.endsWith('problems'));
+  return event.byPerson || isProblem(event);
 }
 
 export function useMarks(): Marks {

@@ -33,7 +33,7 @@ let ownMove = false;
 /** Counts the actions that overrule steps which are waiting or being read. */
 let interruptions = 0;
 
-function say(text: string): void {
+function showRemark(text: string): void {
   clearTimeout(remarkTimer);
   remark.set(text);
   remarkTimer = setTimeout(() => remark.set(''), REMARK_MS);
@@ -51,7 +51,7 @@ const seeker: Serial = new Serial(
       ownMove = false;
     } catch (error) {
       release();
-      say(toApiError(error).message);
+      showRemark(toApiError(error).message);
       // Compaction has moved the start of the history.
       if (toApiError(error).code === 410) await readExtent(session.get().mode === 'file').catch(() => {});
     }
@@ -167,16 +167,16 @@ async function takeStep({ handle, by, people }: (typeof steps)[number]): Promise
     place(handle, event.revision);
     reveal(Date.parse(event.time));
     void readEvent(event.revision).then(
-      (read) => route.get().params[handle] === String(event.revision) && say(read?.sentence ?? ''),
+      (read) => route.get().params[handle] === String(event.revision) && showRemark(read?.sentence ?? ''),
     );
-  } else if (by < 0) say(people ? 'No earlier change by a person' : 'The history starts here');
+  } else if (by < 0) showRemark(people ? 'No earlier change by a person' : 'The history starts here');
   else if (handle === 'at') moveToEnd();
 }
 
 const stepper: Serial = new Serial(
   async () => {
     for (let next = steps.shift(); next; next = steps.shift()) {
-      await takeStep(next).catch((error) => say(toApiError(error).message));
+      await takeStep(next).catch((error) => showRemark(toApiError(error).message));
     }
   },
   (pending) => markBusy(stepper, pending),

@@ -122,7 +122,7 @@ function ManifestForm() {
           </header>
           {undone && (
             <div className="apply-bar" role="status">
-              <Note icon="undo">The apply was undone. This is what another one would do.</Note>
+              <Note icon="undo">The apply was undone. This is what applying it again would do.</Note>
             </div>
           )}
           {outcomes ? (

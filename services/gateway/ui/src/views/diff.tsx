@@ -1,6 +1,6 @@
 import './diff.css';
 import { useState } from 'react';
-import { getHistory } from '../core/api';
+import { getHistory, readPage } from '../core/api';
 import { count, formatDuration, formatNumber, safe } from '../core/format';
 import { resourceOf } from '../core/kinds';
 import { extent } from '../core/live';
@@ -16,7 +16,6 @@ import { ObjectLink } from '../parts/link';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Time } from '../parts/text';
 import { Chain } from './event_detail';
-import { readPage } from './event_pages';
 
 interface Item {
   change: 'added' | 'modified' | 'deleted';
@@ -53,16 +52,16 @@ const BOOKKEEPING = /^status\b|\/(last-applied-configuration|revision|template\.
 const SHOWN_OBJECTS = 30;
 const SHOWN_FIELDS = 8;
 
-const isTelling = (field: FieldChange) => !BOOKKEEPING.test(field.path);
+const isSignificant = (field: FieldChange) => !BOOKKEEPING.test(field.path);
 
 function isConsequence(item: Item): boolean {
-  return DERIVED.includes(item.resource) || (item.change === 'modified' && !item.fields?.some(isTelling));
+  return DERIVED.includes(item.resource) || (item.change === 'modified' && !item.fields?.some(isSignificant));
 }
 
 function ObjectChange({ item, from }: { item: Item; from: number }) {
   const [all, setAll] = useState(false);
   const fields = item.fields ?? [];
-  const telling = fields.filter(isTelling);
+  const telling = fields.filter(isSignificant);
   const shown = all ? fields : (telling.length > 0 ? telling : fields).slice(0, SHOWN_FIELDS);
   return (
     <li className="diff-object">

@@ -2,7 +2,7 @@ import './event_detail.css';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { count, formatDuration, safe, toMs } from '../core/format';
 import { goTo, useMoment } from '../core/moment';
-import { type Query, useQuery } from '../core/query';
+import { isProblem, type Query, useQuery } from '../core/query';
 import { useParam } from '../core/router';
 import type { HistoryEvent } from '../core/types';
 import { FieldChanges } from '../parts/changes';
@@ -20,7 +20,7 @@ export interface Trace {
 
 const SHOWN_RELATIVES = 8;
 const MAX_FIELDS = 200;
-/** Their changes are means to an end, which the Pods show. */
+/** Intermediate resources, hidden by default. */
 const PLUMBING = ['events', 'endpoints', 'endpointslices', 'controllerrevisions', 'lastoutputs', 'leases'];
 
 /** Reads the recorded causes and effects of a revision, and follows new effects. */
@@ -41,10 +41,6 @@ export function useTrace(revision: number | undefined): Query<Trace> {
   return query;
 }
 
-export function isProblem(event: HistoryEvent): boolean {
-  return event.group === 'kubus.io' && (event.resource === 'problems' || event.resource === 'clusterproblems');
-}
-
 /** The initial of a person. */
 export function Avatar({ name }: { name: string }) {
   return (
@@ -54,7 +50,7 @@ export function Avatar({ name }: { name: string }) {
   );
 }
 
-/** Tells people's changes and problems from the rest. */
+/** Marks people's changes and problems. */
 export function EventMark({ event }: { event: HistoryEvent }) {
   if (event.byPerson) return <Avatar name={event.author} />;
   if (!isProblem(event)) return <span className="event-dot" />;
@@ -119,12 +115,12 @@ export function Chain({ events, origin, onSelect }: ChainProps) {
 
 function Relatives({ title, events, ...rest }: ChainProps & { title: string }) {
   const [all, setAll] = useState(false);
-  const telling = events.filter(
+  const significant = events.filter(
     (event) =>
       !PLUMBING.includes(event.resource) &&
       (!event.routine || / (crashed|is ready|fits on|ran out)/.test(event.sentence ?? '')),
   );
-  const shown = all ? events : (telling.length > 0 ? telling : events).slice(0, SHOWN_RELATIVES);
+  const shown = all ? events : (significant.length > 0 ? significant : events).slice(0, SHOWN_RELATIVES);
   if (events.length === 0) return null;
   return (
     <section aria-label={title}>

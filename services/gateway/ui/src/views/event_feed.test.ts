@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Params } from '../core/api';
+import type { Page, Params } from '../core/api';
 import type { HistoryEvent } from '../core/types';
-import { Feed, type Filter, MAX_EVENTS, matches, type Page } from './event_feed';
+import { Feed, type Filter, MAX_EVENTS, matches } from './event_feed';
 
 const ALL: Filter = { namespace: '', kind: '', actor: '', search: '', people: false, routine: false };
 

@@ -1,4 +1,4 @@
-import { type ApiError, type Params, toApiError } from '../core/api';
+import { type ApiError, type Page, type Params, toApiError } from '../core/api';
 import { Store } from '../core/store';
 import type { HistoryEvent } from '../core/types';
 
@@ -11,14 +11,6 @@ export interface Filter {
   search: string;
   people: boolean;
   routine: boolean;
-}
-
-/** An answer of /events with `last`: all matches after `after` and up to `upTo`, oldest first. */
-export interface Page {
-  events: HistoryEvent[];
-  after: number;
-  upTo: number;
-  older: boolean;
 }
 
 export interface FeedState {

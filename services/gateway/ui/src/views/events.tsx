@@ -1,5 +1,6 @@
 import './events.css';
 import { type KeyboardEvent, useEffect, useMemo, useRef, useState } from 'react';
+import { readPage } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { useLiveEvents } from '../core/live';
 import { goTo, useMoment } from '../core/moment';
@@ -12,10 +13,10 @@ import { KindSelect } from '../parts/kind_select';
 import { Sentence, sentenceOf } from '../parts/sentence';
 import { Empty, Failure, Loading } from '../parts/states';
 import { Time } from '../parts/text';
+import { Toggle } from '../parts/toggle';
 import { VirtualList } from '../parts/virtual_list';
 import { EventDetail, EventMark, Pane, useTrace } from './event_detail';
 import { Feed, type FeedState, type Filter, MAX_EVENTS } from './event_feed';
-import { readPage } from './event_pages';
 
 const ROW_HEIGHT = 30;
 /** Between two drawings of a busy stream. */
@@ -53,21 +54,6 @@ function useFeed(filter: Filter, held: boolean) {
   });
   useEffect(() => feed.hold(held), [feed, held]);
   return { feed, query };
-}
-
-function Toggle({ name, label, title }: { name: string; label: string; title: string }) {
-  const [value, set] = useParam(name);
-  return (
-    <button
-      type="button"
-      className="button"
-      aria-pressed={Boolean(value)}
-      title={title}
-      onClick={() => set(value ? undefined : 1)}
-    >
-      {label}
-    </button>
-  );
 }
 
 /** Offers the authors that the list has shown. */
@@ -115,8 +101,12 @@ function Filters({ feed }: { feed: Feed }) {
       />
       <KindSelect />
       <AuthorSelect feed={feed} />
-      <Toggle name="people" label="Only people" title="Hide what components and service accounts wrote" />
-      <Toggle name="routine" label="Routine" title="Also show Lease renewals, changes of status and Event objects" />
+      <Toggle name="people" title="Hide what components and service accounts wrote">
+        Only people
+      </Toggle>
+      <Toggle name="routine" title="Also show Lease renewals, changes of status and Event objects">
+        Routine
+      </Toggle>
       {present && (
         <button type="button" className="button events-pause" onClick={() => setPaused(paused ? undefined : 1)}>
           <Icon name={paused ? 'play' : 'pause'} size={14} />

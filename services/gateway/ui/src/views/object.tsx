@@ -1,7 +1,7 @@
 import { useMemo } from 'react';
 import { safe } from '../core/format';
 import { findKind, isWorkload, paramsOf } from '../core/kinds';
-import { goTo, useMoment } from '../core/moment';
+import { goTo, revisionOf, useMoment } from '../core/moment';
 import { useQuery, useRead } from '../core/query';
 import { pathOf, useParam } from '../core/router';
 import type { Diagnosis, Ref } from '../core/types';
@@ -134,7 +134,7 @@ function Yaml({ object, found, lines }: { object: Ref; found: Existing; lines: L
 function ObjectPage({ object }: { object: Ref }) {
   const { from } = useMoment();
   const [asked, setTab] = useParam('tab');
-  const change = Number(/^[1-9]\d{0,14}$/.exec(useParam('change')[0])?.[0]) || undefined;
+  const change = revisionOf(useParam('change')[0]);
   const options = { concerns: isAbout(object), leases: true };
   const query = useRead(keyOf(object), (at, signal) => readObject(object, at, signal), options);
   const stored = query.data?.object;

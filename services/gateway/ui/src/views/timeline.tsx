@@ -137,7 +137,7 @@ function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?
       <Chart lines={lines} markers={timeline.markers} period={period} highlight={highlight} onMove={move} onFold={fold}>
         <div className="timeline-remarks">
           {rows.length === 0 && (
-            <Empty icon="clock" title={params.search ? 'No workload matches' : 'No workloads in this time'}>
+            <Empty icon="clock" title={params.search ? 'No workload matches' : 'No workloads in this range'}>
               {params.search
                 ? 'The search looks for a part of a name.'
                 : 'Each workload gets a band that shows its health over time.'}

@@ -1,7 +1,7 @@
 import { type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
 import { formatDay, formatTime, safe } from '../core/format';
 import { fromHandle, goTo, useMoment, useNow } from '../core/moment';
-import { type Span as Period, ticksOf } from '../core/scale';
+import { clamp, type Span as Period, ticksOf } from '../core/scale';
 import { useStore } from '../core/store';
 import { Icon } from '../parts/icon';
 import { useWidth, VirtualList } from '../parts/virtual_list';
@@ -142,12 +142,8 @@ function useGestures(ref: RefObject<HTMLElement>, left: number, width: number, o
           : 0;
       if (!element || (!zooms && !sideways)) return;
       event.preventDefault();
-      const anchor = Math.min(Math.max((event.clientX - element.getBoundingClientRect().left - left) / width, 0), 1);
-      onMove(
-        zooms
-          ? { scale: Math.exp(Math.max(Math.min(event.deltaY, 40), -40) / 120), anchor }
-          : { shift: sideways / width },
-      );
+      const anchor = clamp((event.clientX - element.getBoundingClientRect().left - left) / width, 0, 1);
+      onMove(zooms ? { scale: Math.exp(clamp(event.deltaY, -40, 40) / 120), anchor } : { shift: sideways / width });
     };
     element?.addEventListener('wheel', onWheel, { passive: false });
     return () => element?.removeEventListener('wheel', onWheel);

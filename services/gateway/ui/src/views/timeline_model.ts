@@ -1,27 +1,10 @@
 // The answer of /timeline, and the grouping of its bands.
+import { describe, type Marker, type TimedRevision as Point } from '../core/markers';
+import { keyOf, type Subject } from '../core/overview';
 import type { HistoryEvent } from '../core/types';
 
-export interface Point {
-  revision: number;
-  time: string;
-}
-
-export interface Subject {
-  kind: string;
-  group: string;
-  resource: string;
-  namespace: string;
-  name: string;
-}
-
-export interface Marker extends Point {
-  author: string;
-  type: 'added' | 'modified' | 'deleted';
-  object: Subject;
-  /** More than 1: the last of several changes, which start at `first`. */
-  count: number;
-  first?: Point;
-}
+export type { Marker, Point, Subject };
+export { keyOf };
 
 export interface Span {
   health: 'problem' | 'progressing';
@@ -56,11 +39,6 @@ export type Line =
 
 /** With up to this many rows, nothing is folded. */
 const UNFOLDED_ROWS = 16;
-const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
-
-export function keyOf({ group, resource, namespace, name }: Omit<Subject, 'kind'>): string {
-  return `${resource}${group && `.${group}`}/${namespace}/${name}`;
-}
 
 export function spanKey(row: Row, span: Span): string {
   return `${keyOf(row)}@${span.from.revision}`;
@@ -70,9 +48,8 @@ export function msOf(point: Point): number {
   return Date.parse(point.time);
 }
 
-export function describeMarker({ author, type, object, count }: Marker): string {
-  const last = `${author} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;
-  return count > 1 ? `${count} changes, the last: ${last}` : last;
+export function describeMarker(marker: Marker): string {
+  return marker.count > 1 ? `${marker.count} changes, the last: ${describe(marker)}` : describe(marker);
 }
 
 /** Returns a row's health at a revision; without one, at the end of the range. */

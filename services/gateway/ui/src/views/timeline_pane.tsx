@@ -1,3 +1,4 @@
+import { readPage } from '../core/api';
 import { count, formatDuration, safe } from '../core/format';
 import { goTo } from '../core/moment';
 import { useRead } from '../core/query';
@@ -10,7 +11,6 @@ import { ObjectLink } from '../parts/link';
 import { Loaded, Note } from '../parts/states';
 import { Time } from '../parts/text';
 import { Chain, EventDetail, Pane } from './event_detail';
-import { readPage } from './event_pages';
 import { keyOf, msOf, type Row, spanKey } from './timeline_model';
 import { clearSelection, type Incident, type Selection, selectChange, selectIncident } from './timeline_selection';
 

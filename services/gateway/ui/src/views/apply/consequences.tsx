@@ -61,7 +61,7 @@ async function traceEffects(written: Outcome[], at: number | undefined, signal: 
 
 /** Returns the latest effects, newest first, and the number of the others. */
 async function readEffects(written: Outcome[], at: number | undefined, signal: AbortSignal) {
-  // Each step of a rollout changes a status. Only the last one of each object is news.
+  // Each step of a rollout changes a status. Keeps only the last change of each object.
   const traced = await traceEffects(written, at, signal);
   const latest = new Map(traced.map((event) => [event.type === 'modified' ? event.uid : event.revision, event]));
   const effects = [...latest.values()].sort((a, b) => b.revision - a.revision);

@@ -1,12 +1,14 @@
 // Checks the objects of a manifest with dry runs, and applies them. Both use server-side apply, as `kubus apply` does.
+
 import { ApiError } from '../../core/api';
+import { sentence } from '../../core/format';
 import type { Kind } from '../../core/kinds';
 import { compareLines, type DifferenceRow, foldEqualLines } from '../../yaml/difference';
 import { linesOf } from '../../yaml/lines';
 import type { Manifest, Remark } from '../../yaml/manifests';
 import { type Mapping, memberAt, textAt, toJson } from '../../yaml/scalars';
 import { comparable, isSecret, masked, withoutMetadata, withoutStatus } from '../object/shown';
-import { type Conflict, objectionsOf, remarkOf, sentence, warningsIn } from './refusals';
+import { type Conflict, objectionsOf, remarkOf, warningsIn } from './refusals';
 
 export interface Reply {
   code: number;

@@ -1,4 +1,5 @@
 // Turns the API's refusals and warnings into remarks about the lines of a manifest.
+import { sentence } from '../../core/format';
 import type { Manifest, Remark } from '../../yaml/manifests';
 import { FieldFinder } from '../../yaml/paths';
 import { memberAt, textAt } from '../../yaml/scalars';
@@ -18,10 +19,6 @@ export interface Objections {
 const STRICT = /(unknown|duplicate) field "((?:[^"\\]|\\.)*)"/g;
 const LEADING_PATH = /^(\.?[a-z]\w*(?:\.[^\s.[:]+|\[[^\]]*\])*): (.*)$/s;
 const NOT_A_STRING = /expected a string, got (true|false|-?[\d.]+)$/;
-
-export function sentence(text: string): string {
-  return /[.!?]$/.test(text) ? text : `${text}.`;
-}
 
 /** The line shows where the field is, so its last name is enough: `containerPort`, `limits[cpu]`. */
 export function lastName(path: string): string {

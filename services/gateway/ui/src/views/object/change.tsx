@@ -15,7 +15,7 @@ import { linesOf } from '../../yaml/lines';
 import { CodeDifference } from './code';
 import { isAbout, keyOf, readState, readVersions, type Stored } from './reads';
 import { comparable, isSecret } from './shown';
-import { Deed } from './versions';
+import { VersionSummary } from './versions';
 
 interface Difference {
   rows: DifferenceRow[];
@@ -93,7 +93,7 @@ function ChangeOf({ object, version }: { object: Ref; version: HistoryEvent }) {
     <>
       <div className="object-bar toolbar">
         <div className="grow">
-          <Deed version={version} />
+          <VersionSummary version={version} />
           <div className="faint">
             <Time time={version.time} /> · revision {revision}
             {version.manager && version.manager !== version.actor && ` · with ${safe(version.manager)}`}

@@ -13,7 +13,7 @@ import { isAbout, keyOf, readVersions } from './reads';
 
 const PAGE = 100;
 
-export function Deed({ version }: { version: HistoryEvent }) {
+export function VersionSummary({ version }: { version: HistoryEvent }) {
   const text = withoutName(sentenceOf(version), safe(version.name));
   const person = version.byPerson && text.startsWith(safe(version.author)) ? safe(version.author) : '';
   return (
@@ -33,7 +33,7 @@ function Version({ version, selected }: { version: HistoryEvent; selected?: numb
       onClick={() => setParams({ change: version.revision, tab: 'change' }, { push: true })}
     >
       <Time time={version.time} />
-      <Deed version={version} />
+      <VersionSummary version={version} />
     </button>
   );
 }

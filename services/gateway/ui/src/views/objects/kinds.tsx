@@ -4,7 +4,7 @@ import { type Kind, useKinds } from '../../core/kinds';
 import { Link } from '../../parts/link';
 import { pluralOf } from './words';
 
-/** Returns the kinds by API group: first the groups without a domain, which have the kinds of every day. */
+/** Returns the kinds by API group: first the groups without a domain, which have the common kinds. */
 function byGroup(kinds: Kind[]): [string, Kind[]][] {
   const groups = [...new Set(kinds.map(({ group }) => group))];
   groups.sort((a, b) => Number(a.includes('.')) - Number(b.includes('.')) || a.localeCompare(b));

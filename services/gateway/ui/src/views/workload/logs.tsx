@@ -4,6 +4,7 @@ import { useMoment } from '../../core/moment';
 import { setParams, useParam } from '../../core/router';
 import { Icon } from '../../parts/icon';
 import { Empty, Failure, Note } from '../../parts/states';
+import { Toggle } from '../../parts/toggle';
 import type { LogLine } from './log_buffer';
 import { type Log, useLog } from './log_stream';
 import { OnlyLive } from './panel';
@@ -145,21 +146,6 @@ function defaultContainer(pod: Pod): Container | undefined {
   return init ?? main.find((one) => one.state !== 'running' && one.restarts > 0) ?? main[0];
 }
 
-function Toggle({ name, disabled, children }: { name: string; disabled?: boolean; children: string }) {
-  const [value, set] = useParam(name);
-  return (
-    <button
-      type="button"
-      className="button quiet"
-      aria-pressed={Boolean(value)}
-      disabled={disabled && !value}
-      onClick={() => set(value ? undefined : 1)}
-    >
-      {children}
-    </button>
-  );
-}
-
 function LogOf({ graph, pod, container }: { graph: Graph; pod: Pod; container: Container }) {
   const [search, setSearch] = useParam('find');
   const previous = Boolean(useParam('previous')[0]);
@@ -207,10 +193,12 @@ function LogOf({ graph, pod, container }: { graph: Graph; pod: Pod; container: C
           value={search}
           onChange={(event) => setSearch(event.target.value)}
         />
-        <Toggle name="previous" disabled={container.restarts === 0}>
+        <Toggle quiet name="previous" disabled={container.restarts === 0}>
           Previous run
         </Toggle>
-        <Toggle name="wrap">Wrap</Toggle>
+        <Toggle quiet name="wrap">
+          Wrap
+        </Toggle>
       </header>
       {asked && asked !== pod.name && (
         <div className="card-body">

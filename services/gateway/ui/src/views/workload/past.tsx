@@ -33,13 +33,13 @@ function useFew<T>(items: T[], noun: string): [T[], JSX.Element | false] {
 function Progress({ rollout }: { rollout: Rollout }) {
   const { desired, revisions } = rollout;
   const current = revisions.find((one) => one.current);
-  // Without the right to list Pods or revisions, the status has to do.
+  // Without the right to list Pods or revisions, uses the status.
   const ready = current?.ready ?? (revisions.length > 0 && !current ? 0 : Math.min(rollout.ready, rollout.updated));
   const waiting = (current?.pods ?? ready) - ready;
   const old = revisions.reduce((total, one) => total + (one === current ? 0 : (one.pods ?? 0)), 0);
   const text =
     desired + ready + waiting + old === 0
-      ? 'No Pods are wanted'
+      ? 'Scaled to zero'
       : `${formatNumber(ready)} of ${count(desired, old > 0 ? 'new Pod' : 'Pod')} ready${old > 0 ? `, ${formatNumber(old)} old` : ''}`;
   const parts = { ready, waiting, old, lacking: desired - ready - waiting - old };
   return (

@@ -2,7 +2,7 @@
 
 const POWERS: Record<string, number> = { n: -3, u: -2, m: -1, '': 0, k: 1, K: 1, M: 2, G: 3, T: 4, P: 5, E: 6 };
 
-/** Returns undefined for text that is no quantity. */
+/** Returns undefined for an invalid quantity. */
 export function parseQuantity(text: string | undefined): number | undefined {
   const [, number, unit = '', binary] = /^([+-]?[\d.]+(?:[eE][+-]?\d+)?)([numkKMGTPE]?)(i?)$/.exec(text ?? '') ?? [];
   const value = Number(number) * (binary ? 1024 : 1000) ** (POWERS[unit] ?? 0);

@@ -1,16 +1,11 @@
 // The answer of /history/v1/graph.
+import type { Subject } from '../../core/overview';
 import type { HistoryEvent } from '../../core/types';
 
 export type BoxHealth = 'missing' | 'problem' | 'progressing' | 'healthy' | 'stopped' | 'unknown';
 export type Role = 'gateway' | 'route' | 'service' | 'workload' | 'input' | 'set' | 'pod' | 'volume' | 'node';
 
-export interface GraphObject {
-  kind: string;
-  group: string;
-  resource: string;
-  namespace: string;
-  name: string;
-}
+export type GraphObject = Subject;
 
 export interface Box extends GraphObject {
   id: string;

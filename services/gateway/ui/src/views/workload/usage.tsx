@@ -55,7 +55,7 @@ function Meter({ pod, metrics, resource }: { pod: Pod; metrics?: Metrics; resour
       {format(used)}
       {(limit || request) > 0 && (
         <>
-          <span className="faint"> {limit ? `of ${format(limit)}` : `· ${format(request)} asked`}</span>
+          <span className="faint"> {limit ? `of ${format(limit)}` : `· ${format(request)} requested`}</span>
           <div className={`workload-meter ${tight ? 'tight' : ''}`}>
             <div style={{ width: percent(used) }} />
             {request > 0 && <i style={{ left: percent(request) }} />}
