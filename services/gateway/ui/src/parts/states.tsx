@@ -74,12 +74,14 @@ export function Loaded<T>(props: { query: Query<T>; what?: string; children: (da
   return (
     <>
       {error && (
-        <Note icon="warning">
-          This may be out of date: {safe(error.message)}{' '}
-          <button type="button" className="link" onClick={reload}>
-            Try again
-          </button>
-        </Note>
+        <div className="card-body">
+          <Note icon="warning">
+            This may be out of date: {safe(error.message)}{' '}
+            <button type="button" className="link" onClick={reload}>
+              Try again
+            </button>
+          </Note>
+        </div>
       )}
       {props.children(data)}
     </>
