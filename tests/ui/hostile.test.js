@@ -71,7 +71,7 @@ uiTest('hostile names, values and logs stay text', async (ui) => {
   }
 
   await tab.visit(`/ui/?ns=hostile&undo=${changed}`);
-  await assertText(tab, tab.find('dialog', 'Undo'));
+  await assertText(tab, tab.find('dialog', /^Undo/));
 
   await tab.visit('/ui/objects/roles.rbac.authorization.k8s.io?ns=hostile');
   await tab.main.getByRole('link', { name: MARKUP }).click();

@@ -55,7 +55,7 @@ uiTest("the tutorial's incident is explained and undone", async (ui) => {
   const card = await explain(tab, 'api');
   await tab.shows(card, "httpd: bad address '80B0'", 'ann changed ConfigMap api-config', '8080', "bob's restart");
   await tab.find('button', 'Undo', card).click();
-  await tab.shows(tab.find('dialog', 'Undo'), 'api-config');
+  await tab.shows(tab.find('dialog', /^Undo/), 'api-config');
   assert.equal((await get('configmap/api-config', '-n', 'tutorial')).data.PORT, '80B0', 'a preview changes nothing');
   await tab.confirmUndo('80B0', '8080');
   await tab.shows(tab.find('region', 'Recent changes'), 'bob changed configmap/api-config');

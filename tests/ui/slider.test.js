@@ -127,9 +127,9 @@ uiTest("keys step through people's changes, compare, search and return to live",
     await keyboard.press('Tab');
   }
   await keyboard.press('Enter');
-  await tab.find('dialog', 'Undo').waitFor();
+  await tab.find('dialog', /^Undo/).waitFor();
   await keyboard.press('Escape');
-  await tab.find('dialog', 'Undo').waitFor({ state: 'detached' });
+  await tab.find('dialog', /^Undo/).waitFor({ state: 'detached' });
   assert.ok(await focused(), 'a closed dialog returns the focus');
 });
 

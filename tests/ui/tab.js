@@ -45,7 +45,7 @@ class Tab {
     page.on('console', (message) => message.type() === 'error' && this.console.push(message.text()));
   }
 
-  /** Returns the element with this role and entire accessible name. */
+  /** Returns the element with this role, and this entire accessible name or one that matches a pattern. */
   find(role, name, within = this.page) {
     return within.getByRole(role, { name, exact: true });
   }
@@ -85,7 +85,7 @@ class Tab {
 
   /** Executes the plan of the open undo dialog, after checking that it has these texts. */
   async confirmUndo(...texts) {
-    const dialog = this.find('dialog', 'Undo');
+    const dialog = this.find('dialog', /^Undo/);
     await this.shows(dialog, ...texts);
     await this.find('button', 'Undo this change', dialog).click();
     await this.shows(dialog, 'Undone at revision');
