@@ -29,8 +29,9 @@ const MAX_KNOWN_TIMES = 2000;
 const MAX_RETRIES = 5;
 const knownTimes = new Map<number, number>();
 
+/** A restored cluster continues at the time in microseconds, which has 16 digits. */
 export function revisionOf(text: string | undefined): number | undefined {
-  return text && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+  return text && /^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 }
 
 /** Orders the two handles. */

@@ -50,10 +50,14 @@ const seeker: Serial = new Serial(
       setParams({ [asked.handle]: revision });
       ownMove = false;
     } catch (error) {
+      if (toApiError(error).code === 410) {
+        // Compaction has moved the start of the history: the handle goes to the new one.
+        await readExtent(session.get().mode === 'file').catch(() => {});
+        const held = cursor.get();
+        if (held && asked.time <= extent.get().oldestTime) return seek(held.handle, held.time);
+      }
       release();
       showRemark(toApiError(error).message);
-      // Compaction has moved the start of the history.
-      if (toApiError(error).code === 410) await readExtent(session.get().mode === 'file').catch(() => {});
     }
   },
   (pending) => markBusy(seeker, pending),
