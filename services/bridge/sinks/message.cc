@@ -107,11 +107,12 @@ Message message_of(const kit::EventView& event, const Object& before, const std:
   if (m.type == Message::Type::kChanged)
     m.changes = inquiry::ranked_changes(event, before, preferred);
   m.sentence = inquiry::event_sentence(
-      event, m.changes, {.has_old_values = event.object() && before, .with_namespace = true});
+      event, m.changes,
+      {.has_old_values = event.object() && before, .with_namespace = true, .preferred = preferred});
   auto object = event.object();
   if (object && subscriptions::is_problem(event.kind()))
     describe_problem(event, *object, &m);
-  else if (object && m.kind == "Event" && m.type != Message::Type::kDeleted)
+  else if (object && inquiry::is_event_kind(event.kind()) && m.type != Message::Type::kDeleted)
     describe_event_object(*object, &m);
   limit_changes(&m.changes);
   return m;

@@ -63,7 +63,8 @@ class SentenceWriter {
       : event_(event), style_(style), resource_(text_of(event->resource())) {
     bool only_fillers = std::ranges::all_of(changes, is_filler);
     for (const FieldChange& change : changes) {
-      if (only_fillers || !is_filler(change)) changes_.push_back(&change);
+      bool asked = std::ranges::find(style.preferred, change.path) != style.preferred.end();
+      if (only_fillers || asked || !is_filler(change)) changes_.push_back(&change);
     }
   }
 
@@ -73,7 +74,7 @@ class SentenceWriter {
       did("created");
     } else if (event_->type() == wire::EventType::Deleted) {
       did("deleted");
-    } else if (!action() && !bookkeeping() && !state()) {
+    } else if (!action() && (leads_with_preferred() || (!bookkeeping() && !state()))) {
       did("changed");
       fields(": ", 0);
     }
@@ -82,6 +83,13 @@ class SentenceWriter {
   }
 
  private:
+  // A state is a good answer to a reader who asked for all of `status`.
+  bool leads_with_preferred() const {
+    return !changes_.empty() && std::ranges::any_of(style_.preferred, [&](const std::string& path) {
+      return path != "status" && within(changes_.front()->path, path);
+    });
+  }
+
   Sentence& name(const std::string& typed) {
     out_.value(typed);
     std::string_view ns = text_of(event_->namespace_());
@@ -161,8 +169,7 @@ class SentenceWriter {
   }
 
   bool event_object() {
-    bool reported = event_.kind() != nullptr && event_.kind()->kind == "Event" &&
-                    event_->type() != wire::EventType::Deleted;
+    bool reported = is_event_kind(event_.kind()) && event_->type() != wire::EventType::Deleted;
     auto object = reported ? event_.object() : std::nullopt;
     if (!object) return false;
     json::value whole = codec::to_value(object->kind(), object->bytes());
@@ -317,6 +324,11 @@ class SentenceWriter {
 };
 
 }  // namespace
+
+bool is_event_kind(const schema::KindInfo* kind) {
+  return kind != nullptr && kind->kind == "Event" &&
+         (kind->group.empty() || kind->group == "events.k8s.io");
+}
 
 void rank_changes(std::vector<FieldChange>* changes, const std::vector<std::string>& preferred) {
   std::erase_if(*changes, [](const FieldChange& c) { return c.path == kLastAppliedPath; });

@@ -70,6 +70,30 @@ TEST_F(People, ReadSentencesForCommonChanges) {
             "pod/web crashed with exit code 3");
 }
 
+TEST_F(People, ReadTheFieldThatTheyAskedFor) {
+  e.group = "";
+  e.resource = "pods";
+  auto said = [&](const std::string& path) {
+    std::vector<std::string> preferred{path};
+    std::vector<FieldChange> changes{{"status.conditions[type=Ready].status", "False", "True"},
+                                     {"status.podIP", {}, "10.0.0.7"},
+                                     {"status.startTime", {}, "noon"}};
+    rank_changes(&changes, preferred);
+    return event_sentence(event(), changes, {.has_old_values = true, .preferred = preferred})
+        .plain();
+  };
+  EXPECT_NE(said("status.podIP").find("podIP (none) → 10.0.0.7"), std::string::npos);
+  EXPECT_NE(said("status.startTime").find("noon"), std::string::npos);
+  EXPECT_EQ(said("status"), "pod/web is ready");
+}
+
+TEST_F(People, AreNotToldOfACustomKindEventAsOfAReport) {
+  schema::KindInfo kind = schema::builtin_kind("", "events");
+  EXPECT_TRUE(is_event_kind(&kind));
+  kind.group = "calendar.example.com";
+  EXPECT_FALSE(is_event_kind(&kind));
+}
+
 TEST_F(People, AreToldFromProgramsAndComponents) {
   EXPECT_EQ(author_of("gateway", "bob"), Author::kPerson);
   EXPECT_EQ(author_of("admin", ""), Author::kPerson);
