@@ -213,6 +213,39 @@ TEST_F(Graphs, SayWhatTheReaderMayNotSee) {
   EXPECT_EQ(refused.error().code, Code::kForbidden);
 }
 
+TEST_F(Graphs, CountNoPodsIfTheirSetsAreHidden) {
+  add_pod("a", "web-1", true);
+  w_.grant("vic", "default", "vic", R"({"apiGroups":["","apps"],"verbs":["get","list"],
+                                        "resources":["deployments","pods"]})");
+  json::object graph = of("vic");
+  EXPECT_FALSE(graph.contains("pods"));
+  EXPECT_THAT(json::value_to<Lines>(graph["hidden"]), Contains("replicasets"));
+}
+
+TEST_F(Graphs, LimitTheirBoxesAndReads) {
+  Lines inputs;
+  for (int i = 0; i < 400; ++i)
+    inputs.push_back(fmt::format(R"({{"configMapRef":{{"name":"gone-{}"}}}})", i));
+  std::string patch = fmt::format(R"({{"spec":{{"template":{{"spec":{{"containers":[
+    {{"name":"c","image":"web","envFrom":[{}]}}]}}}}}}}})",
+                                  fmt::join(inputs, ","));
+  done(w_.as("ann", kit::merge_patch_request(key("deployments", "web"), patch, {})));
+  for (int i = 2; i <= 20; ++i) add_set(i);
+  explanation::UserSource source(w_, "ann");
+  auto graph = graph_of(source, {key("deployments", "web"), {}});
+  ASSERT_TRUE(graph) << graph.error().message;
+  EXPECT_THAT(boxes(graph->json),
+              IsSupersetOf({"input gone-0: missing", "input 350: unknown", "set 8: unknown"}));
+  EXPECT_LT(source.calls, 200);
+}
+
+TEST_F(Graphs, TakeNoServiceOfAnotherGroupForAMissingOne) {
+  create("httproutes", R"({"metadata":{"name":"api"},"spec":{"rules":[{"backendRefs":[
+    {"name":"web","port":80},{"group":"x.example.com","kind":"Service","name":"far"}]}]}})");
+  EXPECT_THAT(edges(of()), Contains("api > web"));
+  EXPECT_THAT(boxes(of()), Not(Contains(HasSubstr("far"))));
+}
+
 TEST_F(Graphs, AreDrawnWithoutTheKindsWhoseValuesWerePruned) {
   struct WithoutNodes : explanation::UserSource {
     using UserSource::UserSource;

@@ -10,6 +10,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/graph/parts.h"
+#include "services/common/outline/answers.h"
 #include "services/common/outline/health.h"
 #include "services/common/references/references.h"
 
@@ -21,7 +22,8 @@ using references::Reference;
 using schema::builtin_kind;
 
 constexpr size_t kMaxUnfoldedPods = 6;  // of a workload
-constexpr size_t kMaxSets = 4, kMaxOfRole = 12;
+constexpr size_t kMaxJobs = 4, kMaxOfRole = 12;
+constexpr size_t kMaxReadOfRole = 50;  // each object may cost several requests
 
 std::vector<Reference> references_in(const Object& object) {
   return references::references_of(object.kind(), explanation::json_of(object));
@@ -72,13 +74,13 @@ class Drawing {
   }
 
   void box(std::string_view role, const ObjectKey& key, const Standing& standing) {
-    if (drawn_.insert(key).second) add(role, key.str(), standing, reference_json(key));
+    if (drawn_.insert(key).second) add(role, key.str(), standing, outline::shown(key));
   }
 
   // Adds a box for `count` objects and returns its id.
   std::string fold(std::string_view role, const schema::KindInfo& kind, size_t count,
                    const Standing& standing, std::string_view group) {
-    json::object out = reference_json({&kind, kind.namespaced ? key_.ns : "", ""});
+    json::object out = outline::shown(ObjectKey{&kind, kind.namespaced ? key_.ns : "", ""});
     out["count"] = count;
     std::string id = fmt::format("more/{}/{}", group, name_of(standing.health));
     add(role, id, standing, std::move(out));
@@ -92,9 +94,15 @@ class Drawing {
   }
 
   // Draws an object that another one names. Returns false if its role has too many boxes, which
-  // never hides an object that is missing or has a problem.
+  // hides a missing or failing object only if it is too far down to be read, and not the finding's.
   bool named(const std::string& role, const ObjectKey& key, bool optional = false) {
     if (drawn_.contains(key)) return true;
+    std::set<ObjectKey>& read = read_[role];
+    if (read.size() >= kMaxReadOfRole && !(finding_ && finding_->missing == key)) {
+      beyond_[role].insert(key);
+      return false;
+    }
+    read.insert(key);
     auto object = view_.find(key);
     Standing standing = !object    ? Standing{Health::kUnknown, "Not visible", ""}
                         : *object  ? standing_of(view_, *object)
@@ -144,22 +152,23 @@ class Drawing {
     std::map<std::string_view, std::vector<const Member*>> owned;
     for (const Member& one : family_.pods) owned[one.owner].push_back(&one);
     add_pods(key_.str(), owned[family_.workload.uid()]);
-    size_t drawn = 0;
+    bool is_job = key_.kind->kind == "CronJob";
+    size_t drawn = 0, most = is_job ? kMaxJobs : kMaxOfRole;
     for (const Object& set : family_.sets) {
-      bool is_job = set.kind().kind == "Job";
       // Earlier ReplicaSets without Pods are only part of the rollout.
       if (!is_job && drawn > 0 && owned[set.uid()].empty() &&
           outline::condition_of(set).desired == 0)
         continue;
-      if (++drawn > kMaxSets && is_job) continue;
+      if (++drawn > most) continue;
       box("set", set.key(), standing_of(view_, set));
       if (!is_job) boxes_.back().as_object()["number"] = rollout_number(set);
       edge(key_.str(), set.key().str());
       add_pods(set.key().str(), owned[set.uid()]);
     }
-    if (drawn > kMaxSets && key_.kind->kind == "CronJob") {
-      edge(key_.str(), fold("set", builtin_kind("batch", "Job"), drawn - kMaxSets,
-                            {Health::kUnknown, "Earlier runs", ""}, "set"));
+    if (drawn > most) {
+      edge(key_.str(),
+           fold("set", family_.sets.front().kind(), drawn - most,
+                {Health::kUnknown, is_job ? "Earlier runs" : "Earlier rollouts", ""}, "set"));
     }
   }
 
@@ -249,19 +258,12 @@ class Drawing {
   std::set<std::pair<std::string, std::string>> joined_;
   std::map<std::string, size_t> counts_;               // by role
   std::map<std::string, std::set<ObjectKey>> beyond_;  // by role
+  std::map<std::string, std::set<ObjectKey>> read_;    // by role
   std::vector<Object> shown_;                          // Pods with a box
   std::vector<ObjectKey> around_;
 };
 
 }  // namespace
-
-json::object reference_json(const ObjectKey& key) {
-  return {{"kind", key.kind->kind},
-          {"group", key.kind->group},
-          {"resource", key.kind->resource},
-          {"namespace", key.ns},
-          {"name", key.name}};
-}
 
 std::vector<ObjectKey> add_boxes(const Context& context, const Family& family, json::object* out) {
   return Drawing(context, family).draw(out);

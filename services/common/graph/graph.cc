@@ -14,6 +14,7 @@
 #include "services/common/graph/parts.h"
 #include "services/common/inquiry/last_output.h"
 #include "services/common/inquiry/object_reads.h"
+#include "services/common/outline/answers.h"
 
 namespace kubus::graph {
 namespace {
@@ -89,6 +90,11 @@ Family family_of(diagnosis::SourceView& view, const Object& workload) {
     std::set<std::string_view> owners{workload.uid()};
     for (const Object& set : out.sets) owners.insert(set.uid());
     add_members(view, workload, owners, &out);
+  }
+  // Pods are found through their sets.
+  const char* set_kind = kind == "CronJob" ? "Job" : kind == "Deployment" ? "ReplicaSet" : "";
+  for (const schema::KindInfo* denied : view.denied()) {
+    if (denied->kind == set_kind) out.pods_known = false;
   }
   std::ranges::stable_sort(
       out.pods, {}, [](const Member& one) { return std::pair(one.standing.health, one.order); });
@@ -173,7 +179,7 @@ void add_workload(const Context& context, const Object& workload, const Query& q
   Family family = family_of(context.view, workload);
   out->json["created"] = codec::format_time(diagnosis::creation_of(workload));
   if (Object whole = diagnosis::workload_of(context.view, workload); whole.key() != workload.key())
-    out->json["partOf"] = reference_json(whole.key());
+    out->json["partOf"] = outline::shown(whole.key());
   if (family.pods_known) out->json["pods"] = pod_list_of(family, query);
   if (std::string selector = diagnosis::selector_of(workload); !selector.empty())
     out->json["selector"] = selector;
@@ -197,7 +203,7 @@ Result<Graph> graph_of(inquiry::Source& source, const Query& query) {
       inquiry::read_objects(reader, {key.kind, key.ns, {key.name}}, "", "", query.at.revision);
   if (!found && found.error().code != Code::kNotFound) return found.error();
   Graph out;
-  out.json = {{"subject", reference_json(key)},
+  out.json = {{"subject", outline::shown(key)},
               {"boxes", json::array()},
               {"edges", json::array()},
               {"outputs", json::array()}};

@@ -50,7 +50,6 @@ Standing pod_standing(const Object& pod, diagnosis::Moment& moment);
 Standing standing_of(diagnosis::View& view, const Object& object);
 
 // ---- boxes.cc ----
-boost::json::object reference_json(const ObjectKey& key);
 // Adds `boxes` and `edges`. Returns the Services, routes and inputs that the reader may read.
 std::vector<ObjectKey> add_boxes(const Context& context, const Family& family,
                                  boost::json::object* out);

@@ -13,6 +13,7 @@
 #include "services/common/graph/parts.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/outline/answers.h"
 #include "services/common/outline/health.h"
 
 namespace kubus::graph {
@@ -106,7 +107,7 @@ json::object version_json(const Family& family, const Object& version, const Sta
   json::array images;
   for (const json::value& container : array_in(object_in(pod_template, "spec"), "containers"))
     images.emplace_back(text_in(container, "image"));
-  json::object out = reference_json(version.key());
+  json::object out = outline::shown(version.key());
   out["number"] = rollout_number(version);
   out["images"] = std::move(images);
   out["created"] = codec::format_time(diagnosis::creation_of(version));

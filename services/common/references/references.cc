@@ -70,7 +70,8 @@ struct Walk {
   void add(const Row& row, std::string_view name, const json::object& holder) {
     if (name.empty()) return;
     const schema::KindInfo& kind = schema::builtin_kind(row.group, row.resource);
-    // The references of a route may name another kind or namespace.
+    // The references of a route may name another group, kind or namespace.
+    if (holder.contains("group") && text_in(holder, "group") != kind.group) return;
     if (holder.contains("kind") && text_in(holder, "kind") != kind.kind) return;
     std::string_view where = holder.contains("namespace") ? text_in(holder, "namespace") : ns;
     Reference one{{&kind, std::string(kind.namespaced ? where : ""), std::string(name)},
