@@ -1,5 +1,6 @@
 #include "services/common/inquiry/points.h"
 
+#include <algorithm>
 #include <charconv>
 #include <ctime>
 
@@ -115,6 +116,12 @@ Result<Revision> revision_of(Source& source, const Point& point, const bus::Lane
                                      std::to_string(range->oldest.value()));
   }
   return Revision(point.revision);
+}
+
+Revision last_change_at(Source& source, Revision at) {
+  auto answer = source.call(point_request({.revision = at.value()}));
+  // Earlier stores answer with an error or with their newest revision.
+  return answer ? std::min(at, Revision(answer->outcome().head())) : at;
 }
 
 Result<int64_t> time_of(Source& source, Revision revision) {

@@ -29,6 +29,10 @@ Result<HistoryRange> history_range(Source& source, const bus::LaneId& lane = {})
 // the history starts later. kBadRequest: it lies in the future; kExpired: it was compacted.
 Result<Revision> revision_of(Source& source, const Point& point, const bus::LaneId& lane = {});
 
+// Returns the last change at or before `at`, which differs for the numbers that a restore skipped.
+// Returns `at` if the store doesn't tell.
+Revision last_change_at(Source& source, Revision at);
+
 // Returns the time of a revision in Unix nanoseconds; 0 if it was compacted.
 Result<int64_t> time_of(Source& source, Revision revision);
 

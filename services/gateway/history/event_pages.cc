@@ -10,9 +10,11 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/inquiry/people.h"
+#include "services/common/inquiry/points.h"
 #include "services/common/inquiry/previous_versions.h"
 #include "services/common/replay/lane_source.h"
 #include "services/gateway/history/questions.h"
+#include "services/gateway/history/search.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -46,7 +48,7 @@ Result<EventPages> EventPages::of(const HttpRequest& request, const Arguments& a
   out.left_ = a.number("limit", UINT64_MAX);
   if (Status s = a.refuse_with("last", {"limit"}); !s) return s.error();
   out.last_ = a.number("last");
-  out.words_ = split(to_lower(a.text("search")), ' ');
+  out.words_ = search_words(a.text("search"));
   out.since_ = a.point("since");
   if (std::string id = request.header("last-event-id"); !id.empty()) {
     if (!revision_in(id)) return bad_parameter("Last-Event-ID", "must be a revision");
@@ -144,9 +146,14 @@ Result<EventPages::Newest> EventPages::read_newest(inquiry::Source& source) cons
       window = std::min(window, std::max(kMinWindow, (out.after.value() - from.value()) / 2));
       continue;
     }
+    bool empty = events.empty();
     if (Status s = add_window(source, std::move(events), &out); !s) return s.error();
     if (!out.full) out.after = from;
     if (pages <= kMaxWindowPages / 2) window *= 2;
+    if (!empty || from == position_) continue;
+    // A restore skips too many numbers to cross them in windows.
+    out.after = std::max(position_, inquiry::last_change_at(source, from));
+    if (out.after < from) window = kMinWindow;
   }
   return out;
 }
@@ -242,10 +249,9 @@ Status EventPages::read_page(inquiry::Source& source, std::string* text) {
 std::string EventPages::event_frame(const kit::EventView& event, const Object& before) const {
   boost::json::object shown = shown_event(event, before, arguments_.flag("objects"));
   if (!words_.empty()) {
-    std::string text = to_lower(fmt::format("{} {} {}", text_in(shown, "sentence"),
-                                            text_in(shown, "namespace"), text_in(shown, "author")));
-    auto missing = [&](const std::string& word) { return text.find(word) == std::string::npos; };
-    if (std::ranges::any_of(words_, missing)) return "";
+    std::string text = fmt::format("{} {} {}", text_in(shown, "sentence"),
+                                   text_in(shown, "namespace"), text_in(shown, "author"));
+    if (!has_words(text, words_)) return "";
   }
   return frame(shown, event.revision());
 }

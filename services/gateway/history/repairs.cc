@@ -60,6 +60,7 @@ Answer answer_graph(const Question& q) {
   auto revision = at->revision ? Result<Revision>(at->revision)
                                : inquiry::resolve_end(q.source, {}, {}, q.notes);
   if (!revision) return revision.error();
+  at->revision = *revision;  // all reads see one state
   auto found = graph::graph_of(q.source, {*key, *at, a.number("offset"), a.number("limit", 20)});
   if (!found) return found.error();
   found->json["revision"] = revision->value();

@@ -9,6 +9,7 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/inquiry/object_reads.h"
 #include "services/gateway/history/questions.h"
+#include "services/gateway/history/search.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -19,11 +20,10 @@ namespace json = boost::json;
 class TableWindow {
  public:
   TableWindow(const Arguments& a, int64_t now_seconds)
-      : builder_(now_seconds), offset_(a.number("offset")), limit_(a.number("limit", kRows)) {
-    for (const std::string& word : split(to_lower(a.text("search")), ' ')) {
-      if (!word.empty()) words_.push_back(word);
-    }
-  }
+      : builder_(now_seconds),
+        offset_(a.number("offset")),
+        limit_(a.number("limit", kRows)),
+        words_(search_words(a.text("search"))) {}
 
   // Returns the number of objects that the next page should have.
   uint32_t page_size() const {
@@ -62,9 +62,7 @@ class TableWindow {
     for (const json::value& cell : cells) {
       if (cell.is_string()) text.append(" ").append(std::string_view(cell.get_string()));
     }
-    text = to_lower(text);
-    return std::all_of(words_.begin(), words_.end(),
-                       [&](const std::string& word) { return text.find(word) != text.npos; });
+    return has_words(text, words_);
   }
 
   table::RowBuilder builder_;

@@ -79,14 +79,21 @@ Status read_filtered(Scope& s, const View& view, const std::string& ns) {
 }
 
 // Converts between times and revisions, which reveals no object. The head is the last revision at
-// `at_time`; `revision` is answered by a notice that has nothing but its time.
+// `at_time`, or else the last change up to `revision`, which skips the numbers of a jump.
+// `revision` is also answered by a notice that has nothing but its time.
 Status read_point(Scope& s, const View& view) {
   auto head = s.op.at_time() == 0 ? view.revision() : view.revision_at(s.op.at_time());
   if (!head) return head.error();
   s.out->head = *head;
   s.out->revision = view.revision();
   Revision asked(s.op.revision());
-  Payload event = asked && asked <= view.revision() ? view.event(asked) : Payload();
+  if (!asked || asked > view.revision()) return {};
+  bool kept = asked >= view.compacted();
+  Revision change = kept ? view.last_change_at(asked) : asked;
+  if (s.op.at_time() == 0) s.out->head = change;
+  Payload event = change ? view.event(change) : Payload();
+  // Compaction may have erased the record at the horizon, which is still a valid point.
+  if (event.empty() && kept && asked < view.revision()) event = view.event(asked.next());
   if (event.empty()) return {};
   int64_t time = flatbuffers::GetRoot<wire::Event>(event.data())->time();
   flatbuffers::FlatBufferBuilder b(64);
