@@ -6,9 +6,12 @@
 #include <boost/json.hpp>
 #include <random>
 
+#include "schemas/bus/event_generated.h"
+#include "services/common/outline/outline.h"
 #include "services/common/outline/question.h"
 #include "services/gateway/history/summaries.h"
 #include "services/gateway/testing/exchange.h"
+#include "services/store/state/jumps.h"
 #include "services/store/testing/users_of_api.h"
 
 namespace kubus::gateway::history {
@@ -51,15 +54,16 @@ class Summaries : public ::testing::Test, public inquiry::Source {
 
   Result<kit::Answer> call(wire::RequestT request) override {
     ++calls_;
-    request.on_behalf_of = store::testing::identity(user_);
+    request.on_behalf_of = store::testing::identity(user_, groups_);
     std::optional<Result<kit::Answer>> answer;
-    w_.client("gateway").call(std::move(request), [&](auto a) { answer.emplace(std::move(a)); });
-    w_.world.run_until([&] { return answer.has_value(); });
+    asked_->client("gateway").call(std::move(request),
+                                   [&](auto a) { answer.emplace(std::move(a)); });
+    asked_->world.run_until([&] { return answer.has_value(); });
     Status s = *answer ? kit::status_of((*answer)->outcome()) : Status();
     return s ? *answer : Result<kit::Answer>(s.error());
   }
   const schema::Registry& kinds() const override { return schema::builtin_registry(); }
-  int64_t now_ns() override { return w_.host("gateway").ports().clock.wall_ns(); }
+  int64_t now_ns() override { return asked_->host("gateway").ports().clock.wall_ns(); }
 
   // An error is returned as an object with the member "error".
   json::value ask(const Route& route, const std::string& query) {
@@ -123,7 +127,30 @@ class Summaries : public ::testing::Test, public inquiry::Source {
         [&] { return w_.store().state().committed().compacted() >= Revision(horizon); }));
   }
 
+  // Writes ConfigMaps "c0", "c1" and so on.
+  void write_many(int count) {
+    for (int i = 0; i < count; ++i) make("configmaps", "shop", fmt::format("c{}", i));
+  }
+  uint64_t edit_config(int n) {
+    return ok(
+        w_.patch("configmaps", "shop", "config", fmt::format(R"({{"data":{{"n":"{}"}}}})", n)));
+  }
+  json::value time_at(uint64_t at) {
+    return ask(timeline_route(), fmt::format("until={}", at)).at_pointer("/until/time");
+  }
+  // As after a restore.
+  void jump() {
+    w_.copy_of_tables();
+    w_.crash();
+    std::shared_ptr<store::MemoryTables> tables(std::shared_ptr<void>(), &w_.tables());
+    ASSERT_TRUE(store::request_jump(*store::open_memory(tables), now_ns()));
+    w_.start();
+    w_.world.run_for(std::chrono::seconds(1));
+  }
+
   store::testing::ApiWorld w_;
+  store::testing::StoreWorld* asked_ = &w_;
+  Texts groups_;
   std::string user_ = "ann";
   uint64_t start_ = 0;
   int calls_ = 0;
@@ -284,13 +311,130 @@ TEST_F(Summaries, DeletionsThatWereCompactedUnseenLeaveNoWorkload) {
 }
 
 TEST_F(Summaries, ALongHistoryIsReadInSlices) {
-  for (int i = 0; i < 1200; ++i) make("configmaps", "shop", fmt::format("c{}", i));
+  write_many(1200);
   deploy("shop", "web");
   EXPECT_THAT(workloads(), ElementsAre("web Starting 0 2"));
   EXPECT_GT(std::exchange(calls_, 0), 1);
   overview();
   EXPECT_EQ(calls_, 1);
   EXPECT_LE(timeline("buckets=10").at("markers").as_array().size(), 10);
+}
+
+TEST_F(Summaries, CatchingUpWaitsForWritersAndStillEnds) {
+  write_many(3000);
+  deploy("shop", "web");
+  bool writing = true;
+  int count = 0;
+  std::function<void(int)> write = [&](int i) {
+    auto r = w_.request(wire::Verb::Patch, "configmaps", "shop", fmt::format("c{}", i));
+    std::string text = fmt::format(R"({{"data":{{"n":"{}"}}}})", ++count);
+    r.operations[0]->patch_type = wire::PatchType::Merge;
+    r.operations[0]->patch.assign(text.begin(), text.end());
+    w_.client("admin").call(std::move(r), [&, i](const Result<kit::Answer>&) {
+      if (writing) write(i);
+    });
+  };
+  for (int i = 0; i < 10; ++i) write(i);
+  w_.world.run_for(std::chrono::milliseconds(100));
+  EXPECT_THAT(workloads(), ElementsAre("web Starting 0 2"));
+  EXPECT_GT(w_.store().stats().reads_held, 0U);
+  writing = false;
+  w_.world.run_for(std::chrono::milliseconds(200));
+}
+
+TEST_F(Summaries, ARefusedQuestionReadsNoHistory) {
+  write_many(1200);
+  user_ = "vic";
+  EXPECT_THAT(json::serialize(overview("namespace=bank")), HasSubstr("cannot list"));
+  EXPECT_EQ(calls_, 1);
+}
+
+TEST_F(Summaries, AQuestionAboutOneNamespaceLooksIntoNoOther) {
+  EXPECT_THAT(each(overview("namespace=shop").at("namespaces"), {""}), ElementsAre("shop"));
+  EXPECT_THAT(each(overview().at("namespaces"), {""}), Contains("bank"));
+}
+
+TEST_F(Summaries, AnObjectOfVeryManyWorkloadsIsInNoRow) {
+  for (size_t i = 0; i < outline::Outline::kMaxUsers; ++i) deploy("shop", fmt::format("w{}", i));
+  uint64_t shared = make("configmaps", "shop", "config");
+  deploy("shop", "more");
+  uint64_t common = edit_config(1);
+  json::value band = timeline("search=w63");
+  EXPECT_EQ(band.at_pointer("/rows/0/markers").as_array().back().at("revision"), shared);
+  EXPECT_EQ(band.at("markers").as_array().back().at("revision"), common);
+}
+
+TEST_F(Summaries, TracksHoldALimitedNumberOfChanges) {
+  constexpr size_t kChanges = 20;
+  for (int i = 0; i < 8; ++i) deploy("shop", fmt::format("w{}", i));
+  uint64_t last = make("configmaps", "shop", "config");
+  for (int i = 0; i < 100; ++i) last = edit_config(i);
+  outline::Outline small(kinds(), kChanges);
+  store::View view = w_.store().state().committed();
+  for (uint64_t r = start_ + 1; r <= last; ++r) {
+    Payload event = view.event(Revision(r));
+    auto resource = flatbuffers::GetRoot<wire::Event>(event.data())->resource()->string_view();
+    small.add(store::testing::kind(resource), event);
+    size_t held = 0;
+    for (const auto& [key, track] : small.tracks()) held += track.changes.size();
+    ASSERT_LE(held, 3 * kChanges) << r;
+  }
+  EXPECT_EQ(small.changes().size(), 2 * kChanges / 8);
+  EXPECT_EQ(small.dropped(), last - small.changes().size());
+}
+
+TEST_F(Summaries, BothSidesOfARestoreAreShown) {
+  deploy("shop", "web");
+  deploy("shop", "old");
+  EXPECT_THAT(workloads(), Contains("old Starting 0 2"));
+  uint64_t last = remove("deployments", "shop", "old");
+  jump();
+  uint64_t base = w_.store().state().committed().last_jump().value();
+  ASSERT_GT(base, last);
+  uint64_t ready = report("shop", "web", 2);
+  EXPECT_THAT(workloads(), ElementsAre("web Ready 2 2"));
+  for (uint64_t at : {last, base})
+    EXPECT_THAT(workloads(fmt::format("at={}", at)), ElementsAre("web Starting 0 2"));
+  EXPECT_EQ(time_at(base), time_at(last));
+  EXPECT_THAT(json::serialize(overview(fmt::format("at={}", last + 1))), HasSubstr("restored"));
+  EXPECT_EQ(timeline("search=web").at_pointer("/rows/0/spans/0/to/revision"), ready);
+  EXPECT_THAT(each(timeline(fmt::format("search=web&until={}", base)).at("rows"), {"/health"}),
+              ElementsAre("progressing"));
+  compact_to(last);
+  EXPECT_EQ(time_at(w_.store().state().committed().compacted().value()), time_at(base + 1));
+  EXPECT_THAT(workloads(), ElementsAre("web Ready 2 2"));
+}
+
+TEST_F(Summaries, PurgedValuesAreForgotten) {
+  deploy("shop", "web");
+  open_problem("shop", "web");
+  remove("problems", "shop", "web");
+  EXPECT_THAT(json::serialize(timeline()), HasSubstr("Crashing"));
+  wire::RequestT purge = w_.request(wire::Verb::Purge, "problems", "shop", "web");
+  purge.operations[0]->paths = {"spec.reason"};
+  ok(w_.call(std::move(purge)));
+  ASSERT_TRUE(w_.world.run_until([&] { return w_.store().state().purge_progress().done; }));
+  json::value band = timeline();
+  EXPECT_THAT(json::serialize(band), Not(HasSubstr("Crashing")));
+  EXPECT_THAT(each(band.at_pointer("/rows/0/spans"), {"/health"}), Contains("problem"));
+}
+
+TEST_F(Summaries, PrunedValuesAreNamedInANote) {
+  store::StoreOptions options;
+  options.state.keep_kinds[store::testing::kind("pods").number] = std::chrono::seconds(5);
+  store::testing::StoreWorld pruning(1, options);
+  asked_ = &pruning;
+  groups_ = {"system:masters"};
+  std::string then = fmt::format("at={}", ok(pruning.create_pod("lone")));
+  ok(pruning.remove("pods", "default", "lone"));
+  EXPECT_THAT(workloads(then), ElementsAre("lone Starting 0 1"));
+  EXPECT_THAT(overview(then).at("notes").as_array(), IsEmpty());
+  pruning.world.run_for(std::chrono::seconds(70));
+  pruning.copy_of_tables();
+  pruning.restart();
+  for (const json::value& answer : {overview(then), ask(timeline_route(), "")})
+    EXPECT_THAT(each(answer.at("notes"), {""}), ElementsAre(HasSubstr("of pods were pruned")));
+  EXPECT_THAT(overview().at("notes").as_array(), IsEmpty());
 }
 
 TEST_F(Summaries, BadQuestionsAreNamed) {

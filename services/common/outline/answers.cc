@@ -1,5 +1,7 @@
 #include "services/common/outline/answers.h"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <boost/json.hpp>
 
@@ -38,6 +40,7 @@ std::vector<std::string_view> Reading::namespaces() {
   for (const auto& [key, track] : outline.tracks()) {
     if (!key.ns.empty()) break;
     if (key.kind->kind != "Namespace") continue;
+    if (!question.ns.empty() && key.name != question.ns) continue;
     auto exists_at = [&steps = track.steps](Moment at) {
       const Track::Step* step = step_at(steps, at.revision);
       return step != nullptr && step->condition;
@@ -58,6 +61,17 @@ boost::json::array Reading::hidden() {
   for (const schema::KindInfo* kind : kinds) {
     if (std::ranges::none_of(scope, [&](std::string_view ns) { return lists.covers(*kind, ns); }))
       out.emplace_back(kind->resource);
+  }
+  return out;
+}
+
+boost::json::array Reading::pruning_notes(Moment from, const boost::json::array& hidden) const {
+  boost::json::array out;
+  for (const auto& [resource, last] : outline.pruned()) {
+    if (last < from.revision || std::ranges::count(hidden, boost::json::value(resource)) > 0)
+      continue;
+    out.emplace_back(
+        fmt::format("past values of {} were pruned, so some may be missing", resource));
   }
   return out;
 }

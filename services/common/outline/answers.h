@@ -46,10 +46,12 @@ struct Reading {
   boost::json::object marker(const Change& change);
   // Whether the reader may list workloads of some kind, or Problems.
   bool may_look_into(std::string_view ns);
-  // Returns the namespaces that the reader may look into, at `until` or now.
+  // Returns the namespaces in scope that the reader may look into, at `until` or now.
   std::vector<std::string_view> namespaces();
   // Returns the resources that the reader may list in none of the namespaces in scope.
   boost::json::array hidden();
+  // Returns a note for each resource that isn't `hidden`, and lacks values at `from` or later.
+  boost::json::array pruning_notes(Moment from, const boost::json::array& hidden) const;
 };
 
 boost::json::object overview_of(Reading& reading);

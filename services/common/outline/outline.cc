@@ -2,6 +2,7 @@
 
 #include <boost/json/value.hpp>
 
+#include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -86,6 +87,7 @@ void drop_steps_before(uint64_t horizon, std::vector<Step>* steps) {
 
 void drop_changes_to(uint64_t revision, Track* track) {
   track->changes.erase(track->changes.begin(), std::ranges::upper_bound(track->changes, revision));
+  if (track->changes.size() < track->changes.capacity() / 4) track->changes.shrink_to_fit();
 }
 
 }  // namespace
@@ -121,6 +123,7 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
   Object object;
   if (const auto* body = event.object(); body != nullptr && body->size() > 0)
     object = Object::trusted(kind, bytes.part({body->data(), body->size()}));
+  if (tracked || problem) note_pruning(key, at.revision, bus::is_pruned(event), gone);
   if (tracked) add_step(key, at, object, gone);
   if (problem) add_trouble(key, at, object, gone);
   if (view && inquiry::by_person(*view)) {
@@ -128,6 +131,12 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
                 static_cast<uint8_t>(event.type())},
                object);
   }
+}
+
+void Outline::note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone) {
+  bool follows_pruned = unknown_.erase(key) > 0;
+  if (pruned || follows_pruned) pruned_[std::string(key.kind->resource)] = revision - 1;
+  if (pruned && !gone) unknown_.insert(key);
 }
 
 void Outline::add_step(const ObjectKey& key, Moment at, const Object& object, bool gone) {
@@ -179,7 +188,6 @@ void Outline::add_trouble(const ObjectKey& key, Moment at, const Object& object,
 }
 
 void Outline::add_change(Change change, const Object& object) {
-  constexpr size_t kTidyEvery = 1024;
   // A track that ended earlier could be forgotten before the change is.
   auto mark = [&](const ObjectKey& key) {
     auto found = tracks_.find(key);
@@ -189,21 +197,34 @@ void Outline::add_change(Change change, const Object& object) {
       return;
     if (!track.changes.empty() && track.changes.back() == change.at.revision) return;
     track.changes.push_back(change.at.revision);
-    if (track.changes.size() % kTidyEvery == 0) drop_changes_to(dropped_, &track);
+    ++change.marks;
     if (change.row == nullptr) change.row = &found->first;
   };
   mark(change.object);
   if (auto whole = object ? whole_of(object) : std::nullopt) mark(*whole);
-  if (auto users = users_.find(change.object); users != users_.end())
+  if (auto users = users_.find(change.object);
+      users != users_.end() && users->second.size() <= kMaxUsers)
     std::ranges::for_each(users->second, mark);
+  marks_ += change.marks;
   changes_.push_back(std::move(change));
-  if (changes_.size() <= max_changes_) return;
-  dropped_ = changes_.front().at.revision;
-  changes_.pop_front();
+  drop_excess_changes();
+}
+
+void Outline::drop_excess_changes() {
+  while (changes_.size() > max_changes_ || marks_ > 2 * max_changes_) {
+    dropped_ = changes_.front().at.revision;
+    marks_ -= changes_.front().marks;
+    stale_marks_ += changes_.front().marks;
+    changes_.pop_front();
+  }
+  if (stale_marks_ <= max_changes_) return;
+  stale_marks_ = 0;
+  for (auto& [key, track] : tracks_) drop_changes_to(dropped_, &track);
 }
 
 void Outline::forget_before(uint64_t horizon) {
-  changes_.erase(changes_.begin(), first_after(changes_, horizon));
+  for (; !changes_.empty() && changes_.front().at.revision <= horizon; changes_.pop_front())
+    marks_ -= changes_.front().marks;
   for (auto& [key, track] : tracks_) {
     drop_steps_before(horizon, &track.steps);
     drop_changes_to(horizon, &track);
@@ -226,6 +247,7 @@ void Outline::keep_only(const std::function<bool(const ObjectKey&)>& exists) {
     track = stays ? std::next(track) : tracks_.erase(track);
   }
   std::erase_if(troubles_, [&](const auto& one) { return !exists(one.first); });
+  std::erase_if(unknown_, [&](const ObjectKey& key) { return !exists(key); });
 }
 
 }  // namespace kubus::outline

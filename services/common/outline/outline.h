@@ -63,6 +63,7 @@ struct Change {
   std::string author;
   const ObjectKey* row = nullptr;  // the key of a Track that has it
   uint8_t type = 0;                // wire::EventType
+  uint8_t marks = 0;               // how many tracks have it
 };
 
 // Returns the first of the steps or changes after that revision.
@@ -86,7 +87,11 @@ class Outline {
   using Tracks = std::map<ObjectKey, Track, ByName>;
   using Troubles = std::map<ObjectKey, Trouble, ByName>;
 
-  // Keeps the latest `max_changes` changes by people.
+  // The changes of an object that more workloads use are on none of their tracks.
+  static constexpr size_t kMaxUsers = 64;
+
+  // Keeps the latest `max_changes` changes by people, or fewer if the tracks would have more than
+  // twice as many. That limits memory, and the work of an answer.
   explicit Outline(const schema::Registry& kinds, size_t max_changes = 100'000)
       : kinds_(kinds), max_changes_(max_changes) {}
   Outline(const Outline&) = delete;
@@ -106,11 +111,15 @@ class Outline {
   const std::deque<Change>& changes() const { return changes_; }
   // The last change that was dropped because there were too many; 0: none.
   uint64_t dropped() const { return dropped_; }
+  // For kinds of which add() got pruned versions: the last revision at which one of them applied.
+  const std::map<std::string, uint64_t>& pruned() const { return pruned_; }  // by resource
 
  private:
   void add_step(const ObjectKey& key, Moment at, const Object& object, bool gone);
   void add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone);
   void add_change(Change change, const Object& object);
+  void drop_excess_changes();
+  void note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone);
   void set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses);
 
   const schema::Registry& kinds_;
@@ -120,6 +129,10 @@ class Outline {
   std::deque<Change> changes_;
   std::map<ObjectKey, std::set<ObjectKey, ByName>, ByName> users_;  // the reverse of Track::uses
   uint64_t dropped_ = 0;
+  size_t marks_ = 0;        // the sum for `changes_`
+  size_t stale_marks_ = 0;  // of dropped changes, still in tracks
+  std::map<std::string, uint64_t> pruned_;
+  std::set<ObjectKey, ByName> unknown_;  // objects whose last added version is pruned
 };
 
 }  // namespace kubus::outline

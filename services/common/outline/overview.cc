@@ -129,9 +129,10 @@ class Overview {
     part["folded"] = nodes_.items.size() - nodes.size();
     part["items"] = std::move(nodes);
     out["hidden"] = r_.hidden();
-    json::array& notes = out["notes"].emplace_array();
+    json::array notes = r_.pruning_notes(r_.until, out["hidden"].as_array());
     if (groups_.size() > kMaxGroups)
       notes.emplace_back(fmt::format("{} of {} namespaces are shown", kMaxGroups, groups_.size()));
+    out["notes"] = std::move(notes);
     return out;
   }
 

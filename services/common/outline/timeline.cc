@@ -109,11 +109,12 @@ class Timeline {
     for (size_t i = first; i < first + count; ++i)
       page.push_back(shown_row(rows[i], std::min<size_t>(q_.buckets, kBucketsOfRows / count)));
     out["hidden"] = r_.hidden();
-    json::array& notes = out["notes"].emplace_array();
+    json::array notes = r_.pruning_notes(r_.since, out["hidden"].as_array());
     if (r_.outline.dropped() > r_.since.revision) {
       notes.emplace_back(fmt::format(
           "changes up to revision {} have no markers: there are too many", r_.outline.dropped()));
     }
+    out["notes"] = std::move(notes);
     return out;
   }
 

@@ -26,19 +26,22 @@ outline::Question summary_question(const Arguments& a, uint64_t limit) {
   return out;
 }
 
-// While the store's outline is behind, each request makes it read a part of the history.
+// While the store's outline is behind, each request makes it read a part of the history. The
+// token lets the store put writes first.
 Answer ask_store(inquiry::Source& source, const outline::Question& question) {
-  std::string text = question.text();
+  std::string text = question.text(), token;
   for (;;) {
     wire::RequestT request = replay::history_request({"", "", "*", "", ""}, Revision());
     request.operations[0]->verb = wire::Verb::Heads;
     request.operations[0]->patch.assign(text.begin(), text.end());
+    request.operations[0]->continue_token = token;
     auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     const auto* body = answer->outcome().text();
     if (body != nullptr && body->size() > 0)
       return std::move(boost::json::parse(as_text({body->data(), body->size()})).as_object());
-    if (text_of(answer->outcome().continue_token()).empty())
+    token = text_of(answer->outcome().continue_token());
+    if (token.empty())
       return Error(Code::kUnavailable, "the store is of an earlier release; finish the upgrade");
   }
 }

@@ -25,8 +25,13 @@ constexpr uint64_t kFar = 512;  // revisions; shorter ranges are read at once
 // the reader catch up.
 constexpr uint64_t kGain = kFar / 2;
 
+// A question that is asked again, because the outline was behind (outline_keeper.h).
+bool continues_outline(const wire::Operation& op) {
+  return op.verb() == wire::Verb::Heads && !text_of(op.continue_token()).empty();
+}
+
 bool reads_far(const View& view, const wire::Operation& op) {
-  if (op.verb() == wire::Verb::Archive) {
+  if (op.verb() == wire::Verb::Archive || continues_outline(op)) {
     std::string_view token = text_of(op.continue_token());
     uint64_t sent = 0, to = op.revision() == 0 ? view.revision().value() : op.revision();
     std::from_chars(token.data(), token.data() + token.size(), sent);
@@ -95,6 +100,15 @@ bool BulkReads::hold(Incoming* incoming, const View& view) {
   }
   bool follows = operations.Get(0)->verb() == wire::Verb::EventsAfter;
   Revision head(follows ? view.revision().value() + kGain : UINT64_MAX);
+  if (continues_outline(*operations.Get(0))) {
+    // There is one outline: it gains on the writers at the same pace, however many readers wait.
+    Revision last = view.revision();
+    for (const Waiting& w : waiting_) {
+      if (continues_outline(*w.incoming.request->operations()->Get(0)))
+        last = std::max(last, w.head);
+    }
+    head = Revision(last.value() + kGain);
+  }
   waiting_.push_back({std::move(*incoming), now + longest, head});
   arm();
   return true;

@@ -12,15 +12,29 @@
 namespace kubus::store {
 namespace {
 
-// A record takes some microseconds.
-constexpr size_t kRecordsForQuestion = 1024, kRecordsAhead = 256, kRecordPageBytes = 16 << 10;
+// A record takes some microseconds. BulkReads paces only the questions with a continue token, so
+// the others read little.
+constexpr size_t kRecordsAtFirst = 64, kRecordsContinued = 512, kRecordsAhead = 256;
+constexpr size_t kRecordPageBytes = 16 << 10;
+// A large object counts as several records.
+constexpr size_t kBytesOfRecord = 16 << 10;
 constexpr std::chrono::milliseconds kPauseWhenBehind{10}, kPauseWhenCurrent{500};
 constexpr uint64_t kBusyWritesPerMs = 3;
 
-// Revisions at the horizon and at the base of a jump have no record, or one of another number.
+// The time is that of the last change at or before `at`.
+// Compaction erases the record of a deletion at the horizon: then it is the time of the next
+// change.
 outline::Moment moment_of(const View& view, Revision at) {
   Payload event = view.event(view.last_change_at(at));
-  if (event.empty() && at < view.revision()) event = view.event(at.next());
+  if (event.empty() && at < view.revision()) {
+    // A jump may lie before the next change.
+    uint64_t before = at.value(), next = view.revision().value();
+    while (next - before > 1) {
+      uint64_t middle = before + (next - before) / 2;
+      (view.changes_between(at, Revision(middle)) == 0 ? before : next) = middle;
+    }
+    event = view.event(Revision(next));
+  }
   return {at.value(),
           event.empty() ? view.time_ns() : flatbuffers::GetRoot<wire::Event>(event.data())->time()};
 }
@@ -53,6 +67,7 @@ OutlineKeeper::OutlineKeeper(bus::Ports ports, State& state, bool reads_ahead)
 OutlineKeeper::~OutlineKeeper() = default;
 
 void OutlineKeeper::read_ahead() {
+  start_again_after_purge();
   View view = state_.committed();
   uint64_t writes = view.changes_between(std::exchange(head_, view.revision()), view.revision());
   bool busy = writes > kBusyWritesPerMs * static_cast<uint64_t>(pause_.count());
@@ -76,15 +91,16 @@ size_t OutlineKeeper::read_page(const View& view, Revision to) {
     ++count;
     auto record = archive::decode_record(entry->record);
     const schema::KindInfo* kind = record ? ports_.kinds.by_number(record->header.kind) : nullptr;
-    if (kind != nullptr && outline::Outline::needs(*kind))
-      outline_->add(*kind, view.event(Revision(entry->revision)));
+    if (kind == nullptr || !outline::Outline::needs(*kind)) continue;
+    Payload event = view.event(Revision(entry->revision));
+    count += event.size() / kBytesOfRecord;
+    outline_->add(*kind, event);
   }
   position_ = page.complete ? to : page.last;
   return count;
 }
 
 bool OutlineKeeper::read_up_to(Revision to, size_t max_events) {
-  start_again_after_purge();
   View view = state_.committed();
   if (std::exchange(horizon_, view.compacted()) != view.compacted()) {
     overtaken_ = overtaken_ || (position_ && position_ < horizon_);
@@ -119,10 +135,7 @@ Status OutlineKeeper::answer(Scope& s) {
       !st)
     return st;
   s.out->revision = newest;
-  if (!read_up_to(newest, kRecordsForQuestion)) {
-    s.out->continue_token = std::to_string(position_.value());
-    return {};
-  }
+  start_again_after_purge();  // replaces the outline, so it comes before any reference to it
   outline::Reading reading{*outline_,
                            *q,
                            moment_of(view, since),
@@ -134,6 +147,11 @@ Status OutlineKeeper::answer(Scope& s) {
   if (!q->ns.empty() && !reading.may_look_into(q->ns)) {
     Access access = outline_access(s, wire::Verb::List, schema::builtin_kind("", "pods"), q->ns);
     return forbidden(user_of(access), attributes_of(access));
+  }
+  bool continued = !text_of(s.op.continue_token()).empty();
+  if (!read_up_to(newest, continued ? kRecordsContinued : kRecordsAtFirst)) {
+    s.out->continue_token = std::to_string(position_.value());
+    return {};
   }
   s.out->text = boost::json::serialize(q->timeline ? timeline_of(reading) : overview_of(reading));
   return {};
