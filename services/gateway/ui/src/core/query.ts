@@ -46,7 +46,7 @@ export function isLease(event: HistoryEvent): boolean {
   return event.resource === 'leases' && event.group === 'coordination.k8s.io';
 }
 
-export function isProblem(event: HistoryEvent): boolean {
+export function isProblem(event: { group: string; resource: string }): boolean {
   return event.group === 'kubus.io' && (event.resource === 'problems' || event.resource === 'clusterproblems');
 }
 

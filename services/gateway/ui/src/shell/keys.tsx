@@ -1,5 +1,5 @@
 import { useEffect } from 'react';
-import { setParams } from '../core/router';
+import { hrefOf, navigate, setParams } from '../core/router';
 import { Store } from '../core/store';
 import { Dialog } from '../parts/dialog';
 import { goLive, step, toggleCompare, togglePlay, zoom } from './travel';
@@ -20,6 +20,10 @@ const ACTIONS: Record<string, () => void> = {
   '=': () => zoom(1 / 3),
   '-': () => zoom(3),
   '0': () => setParams({ range: undefined }),
+  '1': () => navigate(hrefOf([])),
+  '2': () => navigate(hrefOf(['timeline'])),
+  '3': () => navigate(hrefOf(['events'])),
+  '4': () => navigate(hrefOf(['objects'])),
   '/': () => overlay.set('search'),
   '?': () => overlay.set('keys'),
 };
@@ -32,6 +36,7 @@ const HELP: Record<string, [string, string][]> = {
     ['L', 'Back to live'],
     ['C', 'Compare two moments'],
     ['+ - 0', 'Narrow, widen or reset the range'],
+    ['1 2 3 4', 'Overview, Timeline, Events or Objects'],
     ['/', 'Search'],
     ['?', 'This list'],
   ],

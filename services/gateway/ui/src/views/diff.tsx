@@ -5,7 +5,7 @@ import { count, formatDuration, formatNumber, safe } from '../core/format';
 import { resourceOf } from '../core/kinds';
 import { extent } from '../core/live';
 import { fromHandle, rangeOf, useMoment, useNow } from '../core/moment';
-import { useRead } from '../core/query';
+import { isProblem, useRead } from '../core/query';
 import { hrefOf, navigate, setParams, useNamespace, useParam } from '../core/router';
 import { useStore } from '../core/store';
 import type { FieldChange, HistoryEvent } from '../core/types';
@@ -36,7 +36,7 @@ interface Difference {
 }
 
 const WORDS = { added: 'Created', modified: 'Changed', deleted: 'Deleted' };
-const TONES = { added: 'healthy', modified: 'accent', deleted: 'problem' };
+const TONES = { added: 'healthy', modified: 'accent', deleted: '' };
 /** Kinds that components write in response to other objects. */
 const DERIVED = [
   'pods',
@@ -58,7 +58,13 @@ function isConsequence(item: Item): boolean {
   return DERIVED.includes(item.resource) || (item.change === 'modified' && !item.fields?.some(isSignificant));
 }
 
-function ObjectChange({ item, from }: { item: Item; from: number }) {
+interface ListProps {
+  items: Item[];
+  from: number;
+  withNamespace?: boolean;
+}
+
+function ObjectChange({ item, from, withNamespace }: Omit<ListProps, 'items'> & { item: Item }) {
   const [all, setAll] = useState(false);
   const fields = item.fields ?? [];
   const telling = fields.filter(isSignificant);
@@ -67,24 +73,28 @@ function ObjectChange({ item, from }: { item: Item; from: number }) {
     <li className="diff-object">
       <span className={`badge ${TONES[item.change]}`}>{WORDS[item.change]}</span>
       <div className="grow">
-        <ObjectLink object={item} params={item.change === 'deleted' ? { at: from, from: undefined } : {}} />
+        <ObjectLink
+          object={item}
+          withNamespace={withNamespace}
+          params={item.change === 'deleted' ? { at: from, from: undefined } : {}}
+        />
         {shown.length > 0 && <FieldChanges changes={shown} />}
+        {shown.length < fields.length && (
+          <button type="button" className="link" onClick={() => setAll(true)}>
+            {count(fields.length - shown.length, 'more field')}
+          </button>
+        )}
       </div>
-      {shown.length < fields.length && (
-        <button type="button" className="link" onClick={() => setAll(true)}>
-          {count(fields.length - shown.length, 'more field')}
-        </button>
-      )}
     </li>
   );
 }
 
-function ObjectChanges({ items, from }: { items: Item[]; from: number }) {
+function ObjectChanges({ items, ...rest }: ListProps) {
   const [limit, setLimit] = useState(SHOWN_OBJECTS);
   return (
     <ul>
       {items.slice(0, limit).map((item) => (
-        <ObjectChange key={`${item.group}/${item.resource}/${item.name}`} item={item} from={from} />
+        <ObjectChange key={`${item.group}/${item.resource}/${item.namespace}/${item.name}`} item={item} {...rest} />
       ))}
       {items.length > limit && (
         <li className="diff-object">
@@ -111,33 +121,60 @@ function tally(items: Item[]): string {
   );
 }
 
-function Group({
-  namespace,
-  items,
-  from,
-  unfolded,
-}: {
-  namespace: string;
-  items: Item[];
-  from: number;
-  unfolded: boolean;
-}) {
+function Group({ title, items, unfolded, ...rest }: ListProps & { title: string; unfolded: boolean }) {
   const [open, setOpen] = useState(false);
   const consequences = unfolded ? [] : items.filter(isConsequence);
   return (
-    <section className="card" aria-label={safe(namespace) || 'Cluster'}>
+    <section className="card" aria-label={title}>
       <header>
-        <h2>{safe(namespace) || 'Cluster'}</h2>
+        <h2>{title}</h2>
         <span className="faint">{count(items.length, 'object')}</span>
       </header>
-      <ObjectChanges items={unfolded ? items : items.filter((item) => !isConsequence(item))} from={from} />
+      <ObjectChanges items={unfolded ? items : items.filter((item) => !isConsequence(item))} {...rest} />
       {consequences.length > 0 && (
         <button type="button" className="diff-fold" aria-expanded={open} onClick={() => setOpen(!open)}>
           <Icon name={open ? 'down' : 'right'} size={14} />
           <span className="clip">Pods, status and other consequences: {tally(consequences)}</span>
         </button>
       )}
-      {open && <ObjectChanges items={consequences} from={from} />}
+      {open && <ObjectChanges items={consequences} {...rest} />}
+    </section>
+  );
+}
+
+/** The problems that are open at only one of the two moments. */
+function Problems({ items, from }: ListProps) {
+  const began = items.filter((item) => isProblem(item) && item.change === 'added');
+  const ended = items.filter((item) => isProblem(item) && item.change === 'deleted');
+  const all = [...began, ...ended];
+  if (all.length === 0) return null;
+  const parts = [
+    began.length > 0 && count(began.length, 'new problem'),
+    ended.length > 0 && count(ended.length, 'resolved problem'),
+  ];
+  return (
+    <section className="card" aria-label="Problems">
+      <header>
+        <h2>{parts.filter(Boolean).join(', ')}</h2>
+        {all.length > SHOWN_OBJECTS && <span className="faint">the first {SHOWN_OBJECTS}</span>}
+      </header>
+      <ul>
+        {all.slice(0, SHOWN_OBJECTS).map((item) => (
+          <li key={`${item.namespace}/${item.name}`} className="diff-object">
+            {item.change === 'added' ? (
+              <span className="badge problem">Began</span>
+            ) : (
+              <span className="badge healthy">Resolved</span>
+            )}
+            <ObjectLink
+              object={item}
+              bare
+              withNamespace
+              params={{ from: undefined, ...(item.change === 'deleted' && { at: from }) }}
+            />
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }
@@ -150,8 +187,10 @@ function Groups({ difference }: { difference: Difference }) {
     if (!`${item.namespace} ${item.kind} ${item.name}`.toLowerCase().includes(search)) continue;
     if (!groups.get(item.namespace)?.push(item)) groups.set(item.namespace, [item]);
   }
-  const quiet = (items: Item[]) => Number(items.every(isConsequence));
-  const sorted = [...groups].sort((a, b) => quiet(a[1]) - quiet(b[1]) || a[0].localeCompare(b[0]));
+  const unfolded = Boolean(kind || search);
+  const isQuiet = (items: Item[]) => !unfolded && items.every(isConsequence);
+  const sorted = [...groups].filter(([, own]) => !isQuiet(own)).sort((a, b) => a[0].localeCompare(b[0]));
+  const quiet = [...groups.values()].filter(isQuiet).flat();
   const { total, items, notes = [], from } = difference;
   return (
     <>
@@ -164,16 +203,26 @@ function Groups({ difference }: { difference: Difference }) {
       {notes.map((note) => (
         <Note key={note}>{safe(note)}</Note>
       ))}
-      {sorted.length === 0 && (
+      {groups.size === 0 && (
         <div className="card">
           <Empty icon="compare" title={total > 0 ? 'No changed object matches' : 'Nothing differs'}>
             Events and Leases are compared only if you choose their kind.
           </Empty>
         </div>
       )}
+      {!unfolded && <Problems items={items} from={from} />}
       {sorted.map(([namespace, own]) => (
-        <Group key={namespace} namespace={namespace} items={own} from={from} unfolded={Boolean(kind || search)} />
+        <Group key={namespace} title={safe(namespace) || 'Cluster'} items={own} from={from} unfolded={unfolded} />
       ))}
+      {quiet.length > 0 && (
+        <Group
+          title={sorted.length > 0 ? 'Elsewhere' : 'Only consequences'}
+          items={quiet}
+          from={from}
+          unfolded={false}
+          withNamespace
+        />
+      )}
     </>
   );
 }

@@ -61,16 +61,42 @@ export function EventMark({ event }: { event: HistoryEvent }) {
   );
 }
 
+/** Takes the focus when a key has chosen the subject, and gives it back at the end. */
+function useFocus(subject: unknown) {
+  const ref = useRef<HTMLElement>(null);
+  const opener = useRef<HTMLElement>();
+  const isLost = () => document.activeElement === document.body;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: runs for each new subject
+  useEffect(() => {
+    const active = document.activeElement;
+    const outside = active instanceof HTMLButtonElement && !ref.current?.contains(active);
+    if (outside) opener.current = active;
+    if (outside ? active.matches(':focus-visible') : opener.current && isLost()) ref.current?.focus();
+  }, [subject]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, at the end
+  useEffect(() => () => void (isLost() && opener.current?.focus({ preventScroll: true })), []);
+  return ref;
+}
+
+interface PaneProps {
+  title: string;
+  /** Changes with the selection. */
+  subject?: string;
+  onClose(): void;
+  children: ReactNode;
+}
+
 /** The pane beside a view. Escape closes it. */
-export function Pane({ title, onClose, children }: { title: string; onClose(): void; children: ReactNode }) {
+export function Pane({ title, subject, onClose, children }: PaneProps) {
   const [undo] = useParam('undo');
+  const ref = useFocus(subject);
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => event.key === 'Escape' && !undo && onClose();
     addEventListener('keydown', onKey);
     return () => removeEventListener('keydown', onKey);
   }, [onClose, undo]);
   return (
-    <aside className="card event-pane" aria-label={title}>
+    <aside ref={ref} tabIndex={-1} className="card event-pane" aria-label={title}>
       <header>
         <h2 className="grow clip">{title}</h2>
         <button type="button" className="button quiet square" aria-label="Close" onClick={onClose}>

@@ -4,7 +4,7 @@ import { readPage } from '../core/api';
 import { count, formatNumber, safe } from '../core/format';
 import { useLiveEvents } from '../core/live';
 import { goTo, useMoment } from '../core/moment';
-import { useRead } from '../core/query';
+import { isProblem, useRead } from '../core/query';
 import { setParams, useParam, useRoute } from '../core/router';
 import { useStore } from '../core/store';
 import type { HistoryEvent } from '../core/types';
@@ -13,12 +13,13 @@ import { KindSelect } from '../parts/kind_select';
 import { Sentence, sentenceOf } from '../parts/sentence';
 import { Empty, Failure, Loading } from '../parts/states';
 import { Time } from '../parts/text';
-import { Toggle } from '../parts/toggle';
-import { VirtualList } from '../parts/virtual_list';
+import { useWidth, VirtualList } from '../parts/virtual_list';
 import { EventDetail, EventMark, Pane, useTrace } from './event_detail';
 import { Feed, type FeedState, type Filter, MAX_EVENTS } from './event_feed';
 
 const ROW_HEIGHT = 30;
+/** A narrow list has two lines for the sentence, and one for the rest. */
+const NARROW = { width: 560, rowHeight: 62 };
 /** Between two drawings of a busy stream. */
 const FLUSH_MS = 60;
 /** A search stops by itself after this many pages without a match. */
@@ -56,6 +57,33 @@ function useFeed(filter: Filter, held: boolean) {
   return { feed, query };
 }
 
+const LEVELS = [
+  { name: 'People', title: 'Only what people wrote', people: 1 },
+  { name: 'Important', title: 'Also what components and service accounts wrote' },
+  { name: 'Everything', title: 'Also Lease renewals, changes of status and Event objects', routine: 1 },
+];
+
+function Levels() {
+  const filter = useFilter();
+  const chosen = filter.people ? 0 : filter.routine ? 2 : 1;
+  return (
+    <div className="events-levels">
+      {LEVELS.map(({ name, title, people, routine }, index) => (
+        <button
+          key={name}
+          type="button"
+          className="button"
+          title={title}
+          aria-pressed={index === chosen}
+          onClick={() => setParams({ people, routine })}
+        >
+          {name}
+        </button>
+      ))}
+    </div>
+  );
+}
+
 /** Offers the authors that the list has shown. */
 function AuthorSelect({ feed }: { feed: Feed }) {
   const [author, setAuthor] = useParam('author');
@@ -87,8 +115,11 @@ function Filters({ feed }: { feed: Feed }) {
   const [search, setSearch] = useParam('search');
   const [paused, setPaused] = useParam('paused');
   const { present } = useMoment();
+  const { kind, actor } = useFilter();
+  // A narrow screen hides the fields until they are asked for, or in use.
+  const [open, setOpen] = useState(Boolean(search || kind || actor));
   return (
-    <div className="toolbar events-filters">
+    <div className={open ? 'toolbar events-filters open' : 'toolbar events-filters'}>
       <h1 className="grow">Events</h1>
       <input
         className="input"
@@ -101,16 +132,20 @@ function Filters({ feed }: { feed: Feed }) {
       />
       <KindSelect />
       <AuthorSelect feed={feed} />
-      <Toggle name="people" title="Hide what components and service accounts wrote">
-        Only people
-      </Toggle>
-      <Toggle name="routine" title="Also show Lease renewals, changes of status and Event objects">
-        Routine
-      </Toggle>
+      <Levels />
+      <button
+        type="button"
+        className="button square events-more"
+        aria-label="More filters"
+        aria-expanded={open}
+        onClick={() => setOpen(!open)}
+      >
+        <Icon name="search" size={14} />
+      </button>
       {present && (
         <button type="button" className="button events-pause" onClick={() => setPaused(paused ? undefined : 1)}>
           <Icon name={paused ? 'play' : 'pause'} size={14} />
-          {paused ? 'Resume' : 'Pause'}
+          <span>{paused ? 'Resume' : 'Pause'}</span>
         </button>
       )}
     </div>
@@ -121,7 +156,7 @@ function Row({ event, selected }: { event: HistoryEvent; selected: boolean }) {
   return (
     <button
       type="button"
-      className={event.routine ? 'events-row routine' : 'events-row'}
+      className={event.byPerson || isProblem(event) ? 'events-row' : 'events-row muted'}
       aria-pressed={selected}
       onClick={() => setParams({ event: selected ? undefined : event.revision })}
     >
@@ -133,7 +168,7 @@ function Row({ event, selected }: { event: HistoryEvent; selected: boolean }) {
         <Sentence event={event} />
       </span>
       <span className="muted clip events-namespace">{safe(event.namespace)}</span>
-      <span className="faint number events-revision">{event.revision}</span>
+      <span className="faint number events-revision">rev. {event.revision}</span>
     </button>
   );
 }
@@ -155,7 +190,7 @@ function End({ feed, state }: { feed: Feed; state: FeedState }) {
   if (!older && events.length === 0) {
     return (
       <Empty icon="search" title="No events match">
-        Lease renewals and changes of status are shown only with “Routine”.
+        Lease renewals and changes of status are shown only with “Everything”.
       </Empty>
     );
   }
@@ -190,6 +225,7 @@ function step(event: KeyboardEvent): void {
 function List({ feed, selected, onScrolled }: { feed: Feed; selected: number; onScrolled(scrolled: boolean): void }) {
   const state = useStore(feed.state);
   const scroller = useRef<HTMLDivElement>(null);
+  const narrow = useWidth(scroller) < NARROW.width;
   const resume = () => {
     setParams({ paused: undefined });
     scroller.current?.scrollTo(0, 0);
@@ -205,11 +241,16 @@ function List({ feed, selected, onScrolled }: { feed: Feed; selected: number; on
       {/* biome-ignore lint/a11y/noStaticElementInteractions: the keys come from the rows, which are buttons */}
       <div
         ref={scroller}
-        className="events-scroll"
+        className={narrow ? 'events-scroll narrow' : 'events-scroll'}
         onKeyDown={step}
         onScroll={(event) => onScrolled(event.currentTarget.scrollTop > ROW_HEIGHT / 2)}
       >
-        <VirtualList items={state.events ?? []} rowHeight={ROW_HEIGHT} label="Events" keyOf={(event) => event.revision}>
+        <VirtualList
+          items={state.events ?? []}
+          rowHeight={narrow ? NARROW.rowHeight : ROW_HEIGHT}
+          label="Events"
+          keyOf={(event) => event.revision}
+        >
           {(event) => <Row event={event} selected={event.revision === selected} />}
         </VirtualList>
         <End feed={feed} state={state} />
@@ -238,7 +279,7 @@ export function EventsView() {
           )}
         </div>
         {revision > 0 && (
-          <Pane title="Event" onClose={() => select(undefined)}>
+          <Pane title="Event" subject={selection} onClose={() => select(undefined)}>
             <EventDetail revision={revision} trace={trace} onSelect={select} />
           </Pane>
         )}

@@ -1,68 +1,44 @@
 import { useMemo } from 'react';
 import { safe } from '../core/format';
-import { findKind, isWorkload, paramsOf } from '../core/kinds';
+import { findKind, paramsOf } from '../core/kinds';
 import { goTo, revisionOf, useMoment } from '../core/moment';
 import { useQuery, useRead } from '../core/query';
-import { pathOf, useParam } from '../core/router';
+import { useParam } from '../core/router';
 import type { Diagnosis, Ref } from '../core/types';
 import { ExplanationOf } from '../parts/explanation';
-import { Icon } from '../parts/icon';
-import { Link, ObjectLink } from '../parts/link';
+import { ObjectLink } from '../parts/link';
 import { Empty, Failure, Loaded, Note } from '../parts/states';
 import { Tabs } from '../parts/tabs';
-import { Age, Time } from '../parts/text';
+import { Time } from '../parts/text';
 import { UndoButton } from '../parts/undo';
 import { type Line, linesOf, yamlOf } from '../yaml/lines';
 import { Blame } from './object/blame';
 import { Between, Change } from './object/change';
 import { CopyButton } from './object/copy';
+import { Heading } from './object/heading';
 import { type Absent, type Existing, isAbout, keyOf, readObject, type Stored } from './object/reads';
 import { SecretValues } from './object/secret';
 import { isSecret, withoutMetadata } from './object/shown';
 import { Versions } from './object/versions';
-import { pluralOf } from './objects/words';
 import './object.css';
 
-function Heading({ object, stored, absent }: { object: Ref; stored?: Stored; absent?: Absent }) {
-  const kind = findKind(object);
+function Header({ object, stored, absent }: { object: Ref; stored?: Stored; absent?: Absent }) {
   const { creationTimestamp, deletionTimestamp, ownerReferences = [] } = stored?.metadata ?? {};
   // An owner may be a cluster's object, such as a node.
   const owners = ownerReferences.map((o) => ({ ...o, namespace: findKind(o)?.namespaced ? object.namespace : '' }));
+  const badge = deletionTimestamp ? (
+    <span className="badge progressing">Being deleted</span>
+  ) : (
+    absent?.deletion && <span className="badge">Deleted</span>
+  );
   return (
-    <header className="object-heading">
-      <nav className="row muted" aria-label="Breadcrumb">
-        <Link to={['objects']}>Objects</Link>
-        <Icon name="right" size={12} />
-        <Link to={['objects', object.resource]}>{safe(kind ? pluralOf(kind) : object.resource)}</Link>
-      </nav>
-      <div className="toolbar">
-        <h1>
-          <span className="object-kind">{safe(kind?.kind ?? object.resource)}</span> {safe(object.name)}
-        </h1>
-        {deletionTimestamp && <span className="badge progressing">Being deleted</span>}
-        {absent?.deletion && <span className="badge">Deleted</span>}
-        <span className="grow" />
-        {isWorkload(object.resource) && (
-          <Link className="button" to={pathOf('workload', object)}>
-            Open as workload
-            <Icon name="arrow" size={14} />
-          </Link>
-        )}
-      </div>
-      <p className="object-facts muted">
-        {object.namespace && <span>In namespace {safe(object.namespace)}</span>}
-        {creationTimestamp && (
-          <span>
-            Created <Age time={creationTimestamp} ago />
-          </span>
-        )}
-        {owners.map((owner) => (
-          <span key={owner.uid}>
-            Belongs to <ObjectLink object={owner} view="object" />
-          </span>
-        ))}
-      </p>
-    </header>
+    <Heading object={object} view="object" badge={badge} created={creationTimestamp}>
+      {owners.map((owner) => (
+        <span key={owner.uid}>
+          Belongs to <ObjectLink object={owner} view="object" />
+        </span>
+      ))}
+    </Heading>
   );
 }
 
@@ -146,7 +122,7 @@ function ObjectPage({ object }: { object: Ref }) {
   const refused = query.error && [400, 403].includes(query.error.code) ? query.error : undefined;
   return (
     <div className="page">
-      <Heading object={object} stored={stored} absent={query.data?.object ? undefined : query.data} />
+      <Header object={object} stored={stored} absent={query.data?.object ? undefined : query.data} />
       {stored && <Problem object={object} />}
       {refused ? (
         <Failure error={refused} />
@@ -154,7 +130,7 @@ function ObjectPage({ object }: { object: Ref }) {
         <div className="object-columns">
           <section className="card" aria-label="Content">
             <header className="object-tabs">
-              <Tabs label="Content" tabs={tabs} value={tab} onChange={setTab} />
+              {tabs.length > 1 ? <Tabs label="Content" tabs={tabs} value={tab} onChange={setTab} /> : <h2>YAML</h2>}
               {tab === 'yaml' && stored && <CopyButton label="Copy YAML" text={() => yamlOf(lines)} />}
             </header>
             {tab === 'change' && change && <Change object={object} revision={change} />}

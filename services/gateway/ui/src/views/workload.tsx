@@ -1,16 +1,17 @@
 import { useRef } from 'react';
 import { count, formatNumber, safe } from '../core/format';
-import { findKind, kinds, paramsOf, refOf } from '../core/kinds';
+import { kinds, paramsOf, refOf } from '../core/kinds';
 import { goTo, useMoment } from '../core/moment';
 import { useQuery } from '../core/query';
-import { pathOf, useParam } from '../core/router';
+import { useParam } from '../core/router';
 import type { HistoryEvent, Ref } from '../core/types';
 import { Explanation } from '../parts/explanation';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
-import { Link, ObjectLink } from '../parts/link';
+import { ObjectLink } from '../parts/link';
 import { Empty, Loaded, Note } from '../parts/states';
-import { Age, Time } from '../parts/text';
+import { Time } from '../parts/text';
+import { Heading } from './object/heading';
 import { WorkloadGraph } from './workload/graph';
 import { plural } from './workload/layout';
 import { Logs } from './workload/logs';
@@ -53,41 +54,20 @@ function isConcerned(object: Ref, graph: Graph | undefined, event: HistoryEvent)
 
 function Header({ object, graph }: { object: Ref; graph?: Graph }) {
   const box = graph?.boxes.find((one) => one.role === 'workload');
+  const badge = box && box.health !== 'missing' && (
+    <span className={`badge ${box.health}`}>
+      <HealthMark health={box.health} label={box.state} />
+    </span>
+  );
   return (
-    <header className="workload-header">
-      <div className="grow">
-        <div className="toolbar">
-          <h1>{safe(object.name)}</h1>
-          {box && box.health !== 'missing' && (
-            <span className={`badge ${box.health}`}>
-              <HealthMark health={box.health} label={box.state} />
-            </span>
-          )}
-        </div>
-        <p className="muted">
-          {safe(graph?.subject.kind ?? findKind(object)?.kind ?? object.resource)} in {safe(object.namespace)}
-          {graph?.partOf && (
-            <>
-              {' · part of '}
-              <ObjectLink object={graph.partOf} />
-            </>
-          )}
-          {graph?.created && (
-            <>
-              {' · created '}
-              <Age time={graph.created} ago />
-            </>
-          )}
-          {box?.detail && box.health !== 'problem' && ` · ${safe(box.detail)}`}
-        </p>
-      </div>
-      <Link to={pathOf('object', object)} className="button">
-        <Icon name="file" size={14} />
+    <Heading object={object} view="workload" badge={badge} created={graph?.created}>
+      {graph?.partOf && (
         <span>
-          YAML<span className="workload-roomy"> and versions</span>
+          Belongs to <ObjectLink object={graph.partOf} />
         </span>
-      </Link>
-    </header>
+      )}
+      {box?.detail && box.health !== 'problem' && <span>{safe(box.detail)}</span>}
+    </Heading>
   );
 }
 
@@ -157,13 +137,18 @@ function Body({ graph }: { graph: Graph }) {
   )[0];
   const { hidden, pruned = [] } = graph;
   const denied = `You don't have permission to see ${listOf(hidden)}.`;
+  const failing = graph.boxes.filter((box) => box.role === 'set' && box.health === 'problem').map((box) => box.name);
+  const rollout = graph.rollout && <RolloutPanel rollout={graph.rollout} failing={failing} />;
   const usual = hidden.every((resource) => USUALLY_HIDDEN.includes(resource));
   return (
     <>
       {troubled && (
-        <section className="card card-body workload-problem" aria-label="Problem">
-          <Explanation object={refOf(troubled)} bare={troubled.role === 'workload'} />
-        </section>
+        <div className={rollout ? 'workload-panels workload-trouble' : undefined}>
+          <section className="card card-body object-problem" aria-label="Problem">
+            <Explanation object={refOf(troubled)} bare={troubled.role === 'workload'} />
+          </section>
+          {rollout}
+        </div>
       )}
       <Panel
         title="Graph"
@@ -191,7 +176,7 @@ function Body({ graph }: { graph: Graph }) {
           {graph.rollout && <RecentChanges graph={graph} />}
         </div>
         <div className="stack">
-          {graph.rollout && <RolloutPanel rollout={graph.rollout} />}
+          {!troubled && rollout}
           <Usage graph={graph} />
           {!graph.rollout && <RecentChanges graph={graph} />}
         </div>

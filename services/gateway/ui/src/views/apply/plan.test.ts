@@ -43,6 +43,8 @@ test('refusals are placed at the lines of their fields', () => {
     errors({ details: { causes: [{ field: 'spec.containers[0].image', message: 'Required value' }] } }),
     ['6 spec.containers[0].image is required.'],
   );
+  const mismatch = { field: 'spec.containers[0].port', message: 'Invalid value: {"a":"b"}: it does not match' };
+  assert.deepEqual(errors({ details: { causes: [mismatch] } }), ['8 port: it does not match.']);
   assert.deepEqual(errors({ message: 'pods "p" is forbidden: quota' }), ['1 pods "p" is forbidden: quota.']);
   assert.deepEqual(warningsIn('299 - "a \\"b\\", c", 299 - "d"'), ['a "b", c', 'd']);
 });

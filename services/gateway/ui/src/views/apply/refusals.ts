@@ -30,8 +30,9 @@ function fieldProblem(manifest: Manifest, path: string, problem: string): string
   const written = new FieldFinder(manifest.value).find(path).rest === '';
   const name = written ? lastName(path) : path;
   const rule = written && /^Invalid value: (?:"(?:[^"\\]|\\.)*"|[^:"]*): (must .*)/s.exec(problem)?.[1];
+  const ofMapping = written && /^Invalid value: \{.*\}: (.*)/s.exec(problem)?.[1];
   if (problem === 'Required value') return `${name} is required.`;
-  return sentence(rule ? `${name} ${rule}` : `${name}: ${problem}`);
+  return sentence(rule ? `${name} ${rule}` : `${name}: ${ofMapping || problem}`);
 }
 
 /** Places a message that may start with the path of a field, as warnings and wrong types do. */

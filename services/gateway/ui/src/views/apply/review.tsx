@@ -104,6 +104,7 @@ function StepRow({ step, open, onLine }: { step: Step; open: boolean; onLine(lin
         {secret && !shown && <span className="link">Compare values</span>}
         {differs && <Icon name={shown ? 'down' : 'right'} size={14} />}
       </button>
+      <Remarks marks={step.errors.map((remark) => ({ ...remark, severity: 'error' }))} onLine={onLine} />
       {shown && (secret ? <SecretDifference step={step} /> : <CodeDifference rows={step.difference} />)}
     </li>
   );
@@ -135,7 +136,7 @@ function Decision({ checked, stale, applying, errors }: ReviewProps & { errors: 
   const agreed = conflicts.length === 0 || forced === checked;
   const summary =
     errors > 0
-      ? `Nothing is applied until ${errors > 1 ? `all ${errors} errors are` : 'the error is'} fixed.`
+      ? `Fix ${errors > 1 ? `these ${errors} errors` : 'this error'} first. The next check may find more.`
       : summaryOf(checked.steps);
   return (
     <footer className="apply-footer">
@@ -180,16 +181,18 @@ function Decision({ checked, stale, applying, errors }: ReviewProps & { errors: 
 export function Review(props: ReviewProps) {
   const { checked, stale, blocked, onLine } = props;
   const { steps, failure } = checked;
-  const marks = marksOf(checked);
-  const errors = marks.filter(({ severity }) => severity === 'error').length;
+  const errors = marksOf(checked).filter(({ severity }) => severity === 'error').length;
   const changing = steps.filter(({ difference }) => difference.length > 0);
   const needed = [...new Set(steps.flatMap(({ needs }) => (needs ? `${needs.kind} ${needs.name}` : [])))];
-  // What differs comes first: a chart has many objects that don't.
-  const ordered = [...steps].sort((a, b) => Number(a.action === 'none') - Number(b.action === 'none'));
+  // Errors come first, then what differs: a chart has many objects that don't.
+  const rank = (step: Step) => (step.errors.length > 0 ? 0 : step.action === 'none' ? 2 : 1);
+  const ordered = [...steps].sort((a, b) => rank(a) - rank(b));
+  // An object's errors are listed below it.
+  const general = marksOf({ ...checked, steps: steps.map((step) => ({ ...step, errors: [] })) });
   return (
     <>
       <div className={stale ? 'apply-results stale' : 'apply-results'}>
-        <Remarks marks={marks} onLine={onLine} />
+        <Remarks marks={general} onLine={onLine} />
         {failure && (
           <Empty icon="warning" title="The manifest couldn't be checked">
             <p>{safe(failure)} Nothing was applied.</p>

@@ -4,7 +4,7 @@ import { setParams } from '../../core/router';
 import { Icon } from '../../parts/icon';
 import { Age } from '../../parts/text';
 import { type Line, originsOf } from '../../yaml/lines';
-import { CodeLine, CodeLines } from './code';
+import { CodeLine, CodeLines, MAX_DRAWN_LINES } from './code';
 import type { Existing, Origin } from './reads';
 
 function Author({ origin }: { origin: Origin }) {
@@ -34,18 +34,30 @@ export function Blame({ found, lines }: { found: Existing; lines: Line[] }) {
       const origin = i === 0 ? origins.find(Boolean) : origins[i];
       const starts = origin && origin.revision !== previous?.revision;
       previous = origin ?? previous;
-      return { line, start: starts ? origin : undefined, latest: origin && origin.revision === latest };
+      return { line, start: starts ? origin : undefined, latest: origin?.revision === latest ? origin : undefined };
     });
   }, [found, lines]);
+  const newest = rows.find((row) => row.latest)?.latest;
+  const jump = () => document.querySelector('.object-line.latest')?.scrollIntoView({ block: 'center' });
   return (
-    <CodeLines label="YAML" items={rows}>
-      {({ line, start, latest }, index) => (
-        <div className={`code-row object-line${start && index > 0 ? ' starts' : ''}${latest ? ' latest' : ''}`}>
-          {found.origins.length > 0 && <span className="object-gutter">{start && <Author origin={start} />}</span>}
-          <span className="object-number" data-number={index + 1} />
-          <CodeLine line={line} />
-        </div>
+    <>
+      {newest && rows.length <= MAX_DRAWN_LINES && (
+        <p className="object-bar muted">
+          The lines that {safe(newest.author)} set <Age time={newest.time} ago /> are highlighted.{' '}
+          <button type="button" className="link" onClick={jump}>
+            Jump to them
+          </button>
+        </p>
       )}
-    </CodeLines>
+      <CodeLines label="YAML" items={rows}>
+        {({ line, start, latest }, index) => (
+          <div className={`code-row object-line${start && index > 0 ? ' starts' : ''}${latest ? ' latest' : ''}`}>
+            {found.origins.length > 0 && <span className="object-gutter">{start && <Author origin={start} />}</span>}
+            <span className="object-number" data-number={index + 1} />
+            <CodeLine line={line} />
+          </div>
+        )}
+      </CodeLines>
+    </>
   );
 }

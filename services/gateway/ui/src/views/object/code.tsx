@@ -8,7 +8,7 @@ import './code.css';
 
 const LINE_HEIGHT = 20;
 /** Up to this length all lines are drawn, so they can wrap and the browser can search them. */
-const MAX_DRAWN_LINES = 800;
+export const MAX_DRAWN_LINES = 800;
 const MAX_CHARACTERS = 2000;
 
 export function CodeLines<T>(props: { label: string; items: T[]; children(item: T, index: number): ReactNode }) {

@@ -4,12 +4,30 @@ import { type Kind, useKinds } from '../../core/kinds';
 import { Link } from '../../parts/link';
 import { pluralOf } from './words';
 
-/** Returns the kinds by API group: first the groups without a domain, which have the common kinds. */
-function byGroup(kinds: Kind[]): [string, Kind[]][] {
+const COMMON = [
+  'pods',
+  'deployments.apps',
+  'statefulsets.apps',
+  'daemonsets.apps',
+  'jobs.batch',
+  'cronjobs.batch',
+  'services',
+  'ingresses.networking.k8s.io',
+  'configmaps',
+  'secrets',
+  'persistentvolumeclaims',
+  'nodes',
+];
+
+/** Returns the common kinds, then the others by API group: first the groups without a domain. */
+function byGroup(all: Kind[]): [string, Kind[]][] {
+  const common = COMMON.flatMap((resource) => all.filter((kind) => kind.resource === resource));
+  const kinds = all.filter((kind) => !common.includes(kind));
   const groups = [...new Set(kinds.map(({ group }) => group))];
   groups.sort((a, b) => Number(a.includes('.')) - Number(b.includes('.')) || a.localeCompare(b));
   const sorted = [...kinds].sort((a, b) => a.kind.localeCompare(b.kind));
-  return groups.map((group) => [group, sorted.filter((kind) => kind.group === group)]);
+  const others = groups.map((group): [string, Kind[]] => [group, sorted.filter((kind) => kind.group === group)]);
+  return common.length > 0 ? [['Common', common], ...others] : others;
 }
 
 /** The kinds that have a history. Reviews and metrics have none, and can't be watched. */

@@ -7,9 +7,10 @@ import { useClock, useMoment } from '../../core/moment';
 import { type Query, useRead } from '../../core/query';
 import { hrefOf, navigate, pathOf, setParams, useNamespace, useParam } from '../../core/router';
 import type { HistoryEvent } from '../../core/types';
+import { HealthMark } from '../../parts/health';
 import { Link } from '../../parts/link';
 import { Empty, Loaded } from '../../parts/states';
-import { pluralOf, tableAge } from './words';
+import { pluralOf, tableAge, troubleOf } from './words';
 
 interface Row {
   namespace: string;
@@ -62,9 +63,8 @@ function cellText(cell: unknown): string {
   return safe((typeof cell === 'object' ? JSON.stringify(cell) : String(cell)).slice(0, 500));
 }
 
-/** Emphasizes the words of failures, so they can be found in a long table. */
 function toneOf(column: string, text: string): string | undefined {
-  if (column === 'Status' && /Err|BackOff|Fail|NotReady|Evicted|OOM|Lost/.test(text)) return 'objects-failing';
+  if (column === 'Status' && troubleOf(text)) return `objects-${troubleOf(text)}`;
   return text === '<none>' ? 'faint' : undefined;
 }
 
@@ -81,15 +81,18 @@ const Table = memo(({ kind, table, total, live, wide, withNamespace }: BodyProps
   const all = table.columns.map((column, index) => ({ ...column, index }));
   const columns = all.filter(({ priority }) => wide || priority === 0);
   const link = columns.find(({ name }) => name === 'Name') ?? columns[0];
+  const status = columns.find(({ name }) => name === 'Status');
   const below = Math.max(0, total - table.offset - table.rows.length);
   return (
     <div style={{ paddingTop: table.offset * ROW_HEIGHT, paddingBottom: below * ROW_HEIGHT }}>
-      <table aria-label={safe(pluralOf(kind))} aria-rowcount={total + 1}>
+      <table className={status && 'objects-marked'} aria-label={safe(pluralOf(kind))} aria-rowcount={total + 1}>
         <thead>
           <tr>
-            {withNamespace && <th>Namespace</th>}
+            {withNamespace && <th className="objects-namespace">Namespace</th>}
             {columns.map(({ name, index }) => (
-              <th key={index}>{safe(name)}</th>
+              <th key={index} className={index === link?.index ? 'objects-name' : undefined}>
+                {safe(name)}
+              </th>
             ))}
           </tr>
         </thead>
@@ -98,19 +101,22 @@ const Table = memo(({ kind, table, total, live, wide, withNamespace }: BodyProps
             const to = pathOf('object', { resource: kind.resource, namespace: row.namespace, name: row.name });
             // As the key, it lets another moment reuse the elements.
             const position = table.offset + i + 2;
+            const trouble = status && troubleOf(cellText(row.cells[status.index]));
             const open = () => getSelection()?.isCollapsed !== false && navigate(hrefOf(to));
             return (
               <tr key={position} aria-rowindex={position} onClick={open}>
-                {withNamespace && <td className="muted">{safe(row.namespace)}</td>}
+                {withNamespace && <td className="muted objects-namespace">{safe(row.namespace)}</td>}
                 {columns.map((column) => {
                   const text = cellText(row.cells[column.index]);
                   const ticks = live && column.name === 'Age' && row.created;
                   return (
                     <td
                       key={column.index}
-                      className={toneOf(column.name, text)}
+                      className={column === link ? 'objects-name' : toneOf(column.name, text)}
+                      data-namespace={column === link && withNamespace ? safe(row.namespace) : undefined}
                       title={text.length > 40 ? text : undefined}
                     >
+                      {column === link && trouble && <HealthMark health={trouble} />}
                       {column === link ? <Link to={to}>{text}</Link> : ticks ? <LiveAge created={ticks} /> : text}
                     </td>
                   );

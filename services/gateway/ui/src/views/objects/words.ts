@@ -5,6 +5,12 @@ export function pluralOf({ kind, plural }: { kind: string; plural: string }): st
   return kind.slice(0, same) + plural.slice(same);
 }
 
+/** Returns what a cell of the column Status says about its object, unless all is well or the word is unknown. */
+export function troubleOf(status: string): 'problem' | 'progressing' | undefined {
+  if (/Err|BackOff|Fail|Invalid|NotReady|Evicted|OOM|Lost/.test(status)) return 'problem';
+  return /^(Pending|ContainerCreating|PodInitializing|Init:|Terminating)/.test(status) ? 'progressing' : undefined;
+}
+
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86_400, y: 365 * 86_400 };
 type Unit = keyof typeof SECONDS;
 /** An age below the limit is written in these units. */

@@ -34,6 +34,8 @@ function BoxLink({ box, workload, room, onPoint }: BoxProps) {
       ? { to: route.path, params: { ...route.params, pods: 1 } }
       : { to: ['objects', ref.resource], params: { ns: ref.namespace || undefined } };
   const kind = box.kind === 'PersistentVolumeClaim' ? 'Claim' : box.kind;
+  // The ReplicaSet's box has the rest of a generated name.
+  const generated = box.role === 'pod' && /-\w{5,10}-\w{5}$/.test(box.name);
   const prefix = box.role === 'input' ? kind : '';
   return (
     <Link
@@ -47,7 +49,7 @@ function BoxLink({ box, workload, room, onPoint }: BoxProps) {
       onBlur={() => onPoint(undefined)}
     >
       <HealthMark health={box.health === 'missing' ? 'deleted' : box.health} />
-      <strong className="clip">{box.count ? more : safe(shortName(box.name, workload, room))}</strong>
+      <strong className="clip">{box.count ? more : safe(shortName(box.name, workload, generated ? 0 : room))}</strong>
       {box.number ? <small>#{box.number}</small> : null}
       <span className="clip workload-box-state">
         {prefix && box.health === 'healthy' ? `${prefix} · ` : ''}

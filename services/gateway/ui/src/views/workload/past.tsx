@@ -30,7 +30,7 @@ function useFew<T>(items: T[], noun: string): [T[], JSX.Element | false] {
   return [all ? items : items.slice(0, FEW), button];
 }
 
-function Progress({ rollout }: { rollout: Rollout }) {
+function Progress({ rollout, failing }: { rollout: Rollout; failing: string[] }) {
   const { desired, revisions } = rollout;
   const current = revisions.find((one) => one.current);
   // Without the right to list Pods or revisions, uses the status.
@@ -41,10 +41,14 @@ function Progress({ rollout }: { rollout: Rollout }) {
     desired + ready + waiting + old === 0
       ? 'Scaled to zero'
       : `${formatNumber(ready)} of ${count(desired, old > 0 ? 'new Pod' : 'Pod')} ready${old > 0 ? `, ${formatNumber(old)} old` : ''}`;
-  const parts = { ready, waiting, old, lacking: desired - ready - waiting - old };
+  const fails = current && failing.includes(current.name);
+  const parts = { ready, [fails ? 'failing' : 'waiting']: waiting, old, lacking: desired - ready - waiting - old };
   return (
     <div className="workload-progress">
-      <p>{text}</p>
+      <p>
+        {fails && <strong>Failing: </strong>}
+        {text}
+      </p>
       <div
         role="progressbar"
         aria-label="Rollout"
@@ -78,17 +82,18 @@ function Revision({ revision: one }: { revision: RolloutRevision }) {
         </span>
       </div>
       <span className="muted number">
-        {one.pods ? `${formatNumber(one.ready ?? 0)} of ${formatNumber(one.pods)} ready` : ''}
+        {one.pods ? `${count(one.pods, 'Pod')}, ${formatNumber(one.ready ?? 0)} ready` : ''}
       </span>
     </li>
   );
 }
 
-export function RolloutPanel({ rollout }: { rollout: Rollout }) {
+/** `failing` has the names of the revisions whose Pods have a problem. */
+export function RolloutPanel({ rollout, failing }: { rollout: Rollout; failing: string[] }) {
   const [revisions, more] = useFew(rollout.revisions, 'earlier revision');
   return (
     <Panel title="Rollout" aside={rollout.paused && <span className="badge progressing">Paused</span>}>
-      <Progress rollout={rollout} />
+      <Progress rollout={rollout} failing={failing} />
       <ul className="workload-rows">
         {revisions.map((one) => (
           <Revision key={one.name} revision={one} />

@@ -1,0 +1,58 @@
+import type { ReactNode } from 'react';
+import { safe } from '../../core/format';
+import { findKind, isWorkload } from '../../core/kinds';
+import { pathOf } from '../../core/router';
+import type { Ref } from '../../core/types';
+import { Icon } from '../../parts/icon';
+import { Link } from '../../parts/link';
+import { Age } from '../../parts/text';
+import { pluralOf } from '../objects/words';
+
+interface HeadingProps {
+  object: Ref;
+  view: 'workload' | 'object';
+  badge?: ReactNode;
+  created?: string;
+  /** Further facts, each in a span. */
+  children?: ReactNode;
+}
+
+/** The top of the views Workload and Object. A workload has both, and links between them. */
+export function Heading({ object, view, badge, created, children }: HeadingProps) {
+  const kind = findKind(object);
+  const tab = (to: typeof view, title: string) => (
+    <Link to={pathOf(to, object)} aria-current={to === view ? 'page' : undefined}>
+      {title}
+    </Link>
+  );
+  return (
+    <header className="object-heading">
+      <nav className="row muted" aria-label="Breadcrumb">
+        <Link to={['objects']}>Objects</Link>
+        <Icon name="right" size={12} />
+        <Link to={['objects', object.resource]}>{safe(kind ? pluralOf(kind) : object.resource)}</Link>
+      </nav>
+      <div className="toolbar">
+        <h1>
+          <span className="object-kind">{safe(kind?.kind ?? object.resource)}</span> {safe(object.name)}
+        </h1>
+        {badge}
+      </div>
+      <p className="object-facts muted">
+        {object.namespace && <span>In namespace {safe(object.namespace)}</span>}
+        {created && (
+          <span>
+            Created <Age time={created} ago />
+          </span>
+        )}
+        {children}
+      </p>
+      {(view === 'workload' || isWorkload(object.resource)) && (
+        <nav className="object-views" aria-label="Pages of this workload">
+          {tab('workload', 'Workload')}
+          {tab('object', 'YAML and versions')}
+        </nav>
+      )}
+    </header>
+  );
+}
