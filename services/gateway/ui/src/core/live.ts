@@ -31,8 +31,10 @@ export const extent = new Store<Extent>({ oldest: 0, oldestTime: 0, newest: 0 })
 const listeners = new Set<Listener>();
 let clockOffset = 0;
 let frozenTime: number | undefined;
+/** When the stream last sent something, by the server's clock. */
+let heardAt: number | undefined;
 
-/** Returns the time of the slider's right end, in ms: the server's clock, or the time of the export. */
+/** Returns the time of the slider's right end, in ms: the server's clock, or the time of the export or of a cut. */
 export function serverNow(): number {
   return frozenTime ?? Date.now() + clockOffset;
 }
@@ -63,6 +65,7 @@ export function useLiveEvents(events: Listener['events'], gap?: Listener['gap'])
 }
 
 function deliver(lines: string[]): void {
+  heardAt = serverNow();
   const frames: Frame[] = lines.filter(Boolean).map((line) => JSON.parse(line));
   const events = frames.filter(isEvent);
   if (events.length > 0) for (const listener of [...listeners]) listener.events(events);
@@ -112,7 +115,10 @@ export async function follow(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
     skip = error?.code === 410;
     failures = Date.now() - began > 5000 ? 0 : failures + 1;
-    if (error && !skip) connection.set('cut');
+    if (error && !skip) {
+      frozenTime = heardAt;
+      connection.set('cut');
+    }
     await new Promise((resolve) => setTimeout(resolve, Math.min(failures * 400, 3000)));
   }
 }

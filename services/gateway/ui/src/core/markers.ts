@@ -20,6 +20,7 @@ export interface Marker extends TimedRevision {
 
 export const VERBS = { added: 'created', modified: 'changed', deleted: 'deleted' };
 const MAX_KNOWN_EVENTS = 500;
+const MAX_KNOWN_CHANGES_LENGTH = 4000;
 const knownEvents = new Map<number, HistoryEvent>();
 
 /** Sentences have values, which may have been purged since, or be hidden from the next user. */
@@ -55,7 +56,8 @@ export async function readEvent(revision: number): Promise<HistoryEvent | undefi
   const known = knownEvents.get(revision);
   const event = known ?? (await getEvents({ since: revision - 1, until: revision }).catch(() => []))[0];
   knownEvents.delete(revision);
-  if (event) knownEvents.set(revision, { ...event, changed: [], changes: undefined });
+  const small = JSON.stringify(event?.changes ?? []).length <= MAX_KNOWN_CHANGES_LENGTH;
+  if (event) knownEvents.set(revision, { ...event, changed: [], changes: small ? event.changes : undefined });
   if (knownEvents.size > MAX_KNOWN_EVENTS) knownEvents.delete(knownEvents.keys().next().value);
   return event;
 }

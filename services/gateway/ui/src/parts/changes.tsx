@@ -1,20 +1,33 @@
 import { useState } from 'react';
 import { count, formatValue, safe } from '../core/format';
+import { useQuery } from '../core/query';
 import type { FieldChange } from '../core/types';
-import { differingParts, fieldLabel } from './changes_text';
+import { differingParts, fieldLabel, ranked } from './changes_text';
+
+/** What /diff has in place of a Secret's values. */
+const [HIDDEN, HIDDEN_CHANGED] = ['(hidden)', '(hidden, changed)'];
 
 function Values({ before, after }: FieldChange) {
   const [whole, setWhole] = useState(false);
   // Secrets and pruned versions have only paths.
   if (before === undefined && after === undefined) return <span className="faint">(values not shown)</span>;
+  const verb = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed';
+  if ((before ?? HIDDEN) === HIDDEN && (after ?? HIDDEN_CHANGED) === HIDDEN_CHANGED && (before || after)) {
+    return (
+      <span className="changes-verb" title="Values of Secrets are hidden">
+        {verb}
+      </span>
+    );
+  }
   const full = [formatValue(before), formatValue(after)];
   const [was, is] = whole ? full : differingParts(before, after);
   const hidden = full.join('').length - `${was}${is}`.length;
   return (
     <>
-      {before === undefined ? <span className="faint">(none)</span> : <del title={full[0]?.slice(0, 500)}>{was}</del>}
-      <span className="faint"> → </span>
-      {after === undefined ? <span className="faint">(none)</span> : <ins title={full[1]?.slice(0, 500)}>{is}</ins>}
+      {verb !== 'changed' && <span className="changes-verb">{verb} </span>}
+      {before !== undefined && <del title={full[0]?.slice(0, 500)}>{was}</del>}
+      {verb === 'changed' && <span className="faint"> → </span>}
+      {after !== undefined && <ins title={full[1]?.slice(0, 500)}>{is}</ins>}
       {hidden > 200 && (
         <>
           {' '}
@@ -31,15 +44,38 @@ function Values({ before, after }: FieldChange) {
 export function FieldChanges({ changes, max = Infinity }: { changes: FieldChange[]; max?: number }) {
   return (
     <ul className="changes">
-      {changes.slice(0, max).map((change) => (
-        <li key={change.path}>
-          <span className="changes-path" title={safe(change.path)}>
-            {fieldLabel(change.path)}
-          </span>{' '}
-          <Values {...change} />
-        </li>
-      ))}
-      {changes.length > max && <li className="faint">and {count(changes.length - max, 'more field')}</li>}
+      {ranked(changes)
+        .slice(0, max)
+        .map((change) => (
+          <li key={change.path}>
+            <span className="changes-path" title={safe(change.path)}>
+              {fieldLabel(change.path)}
+            </span>{' '}
+            <Values {...change} />
+          </li>
+        ))}
+      {changes.length > max && <li className="changes-more faint">and {count(changes.length - max, 'more field')}</li>}
     </ul>
   );
+}
+
+interface SecretChangesProps {
+  secret: { namespace: string; name: string };
+  revision: number;
+  /** These come first. They stand alone until the others have been read. */
+  known?: FieldChange[];
+  max: number;
+}
+
+/** The keys that a revision added to a Secret, removed or changed. Events don't tell these apart. */
+export function SecretChanges({ secret: { namespace, name }, revision, known = [], max }: SecretChangesProps) {
+  const { data } = useQuery<{ items: { fields?: FieldChange[] }[] }>(
+    '/diff',
+    { kind: 'secrets', namespace, name, from: revision - 1, to: revision },
+    { timeless: true, background: true, concerns: () => false },
+  );
+  const keys = data?.items[0]?.fields?.filter(({ path }) => path.startsWith('data'));
+  const isKnown = ({ path }: FieldChange) => Number(known.some((change) => change.path === path));
+  keys?.sort((a, b) => isKnown(b) - isKnown(a));
+  return <FieldChanges changes={keys?.length ? keys : known} max={max} />;
 }

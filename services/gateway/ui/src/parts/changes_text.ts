@@ -1,4 +1,5 @@
 import { formatValue, safe, shortPath } from '../core/format';
+import type { FieldChange } from '../core/types';
 
 /** Values up to this length are shown whole. */
 const SHORT = 32;
@@ -8,8 +9,17 @@ const MAX_SHOWN = 400;
 /** Returns `image of web`, `env PORT of web` or `replicas`. */
 export function fieldLabel(path: string): string {
   if (path.endsWith('[kubectl.kubernetes.io/restartedAt]')) return 'restarted at';
-  const short = shortPath(path).replace(/env\[name=([^\]]*)\]\.value$/, 'env $1');
+  const short = shortPath(path)
+    .replace(/^data(?:\.(.+)|\[(.+)\])$/, '$1$2')
+    .replace(/env\[name=([^\]]*)\]\.value$/, 'env $1');
   return safe(short.replace(/^containers\[name=([^\]]*)\]\.(.+)$/, '$2 of $1'));
+}
+
+/** Returns the fields with images first and annotations last. */
+export function ranked(changes: FieldChange[]): FieldChange[] {
+  const rank = ({ path }: FieldChange) =>
+    path.endsWith('].image') ? 0 : path.includes('metadata.annotations') ? 2 : 1;
+  return [...changes].sort((a, b) => rank(a) - rank(b));
 }
 
 /** Returns two values on one line each. Of long texts, only the part around their difference is left. */

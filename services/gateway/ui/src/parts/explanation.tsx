@@ -2,10 +2,11 @@ import './explanation.css';
 import type { ReactNode } from 'react';
 import { count, formatValue, safe, sentence, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
+import { isDown, reasonWords } from '../core/problem';
 import { useQuery } from '../core/query';
 import { useSession } from '../core/session';
 import type { Change, Diagnosis, Ref } from '../core/types';
-import { FieldChanges } from './changes';
+import { FieldChanges, SecretChanges } from './changes';
 import { HealthMark } from './health';
 import { ObjectLink } from './link';
 import { Loaded } from './states';
@@ -50,7 +51,11 @@ function ChangeOf({ change, home }: { change: Change; home: string }) {
           at <Time time={change.time} />
         </span>
       </p>
-      {change.changes.length > 0 && <FieldChanges changes={change.changes} max={MAX_FIELDS} />}
+      {change.object.kind === 'Secret' && change.object.apiVersion === 'v1' && change.type === 'changed' ? (
+        <SecretChanges secret={change.object} revision={change.revision} known={change.changes} max={MAX_FIELDS} />
+      ) : (
+        change.changes.length > 0 && <FieldChanges changes={change.changes} max={MAX_FIELDS} />
+      )}
     </>
   );
 }
@@ -84,8 +89,16 @@ function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
   );
 }
 
-function WayBack({ way }: { way: Diagnosis['wayBack'] }) {
+function WayBack({ way, resolved }: { way: Diagnosis['wayBack']; resolved?: string }) {
   const file = useSession().mode === 'file';
+  if (resolved)
+    return (
+      <Fact label="Resolved">
+        <p>
+          later, at <Time time={resolved} />
+        </p>
+      </Fact>
+    );
   if (!way.undo && !way.advice) return null;
   return (
     <Fact label="Way back">
@@ -119,14 +132,15 @@ function WayBack({ way }: { way: Diagnosis['wayBack'] }) {
   );
 }
 
-function Subject({ diagnosis: { subject, state, reason, since } }: { diagnosis: Diagnosis }) {
+function Subject({ diagnosis: { subject, state, reason, since, remaining } }: { diagnosis: Diagnosis }) {
   return (
     <div className="explanation-subject">
       <HealthMark health={state === 'problem' ? state : state === 'gone' ? 'deleted' : 'healthy'} />
-      <h3>
+      <h2>
         <ObjectLink object={subject} withNamespace />
-      </h3>
-      {reason && state === 'problem' && <span className="badge problem">{safe(reason)}</span>}
+      </h2>
+      {isDown(remaining) && <span className="badge down">Down</span>}
+      {reason && state === 'problem' && <span className="badge problem">{reasonWords(reason)}</span>}
       {since && (
         <span className="faint">
           since <Time time={since} />
@@ -136,8 +150,20 @@ function Subject({ diagnosis: { subject, state, reason, since } }: { diagnosis: 
   );
 }
 
-/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. `bare` omits its subject. */
-export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?: boolean }) {
+function Remaining({ text }: { text: string }) {
+  return isDown(text) ? <strong>{asSentence(text)}</strong> : <span className="muted">{asSentence(text)}</span>;
+}
+
+interface ExplanationProps {
+  diagnosis: Diagnosis;
+  /** Omit the subject. */
+  bare?: boolean;
+  /** When the problem of a past moment ended. It then needs no way back. */
+  resolved?: string;
+}
+
+/** A diagnosis that the caller has read: what is wrong, the cause, and the way back. */
+export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
   const { remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
   // An exit code says little beside the program's own words.
   const reported = lastOutput.length > 0 && message?.startsWith('exit code') ? '' : message;
@@ -147,7 +173,7 @@ export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?
       <div>
         {!bare && <Subject diagnosis={diagnosis} />}
         <p>
-          {asSentence(diagnosis.summary)} {remaining && <span className="muted">{asSentence(remaining)}</span>}
+          {asSentence(diagnosis.summary)} {remaining && <Remaining text={remaining} />}
         </p>
       </div>
       <dl>
@@ -188,7 +214,7 @@ export function ExplanationOf({ diagnosis, bare }: { diagnosis: Diagnosis; bare?
             )}
           </Fact>
         )}
-        <WayBack way={diagnosis.wayBack} />
+        <WayBack way={diagnosis.wayBack} resolved={resolved} />
         {missingRights.length > 0 && (
           <Fact label="You may not">
             <p className="muted">{safe(missingRights.join('; '))}</p>

@@ -1,12 +1,13 @@
 import { formatDay, formatDuration, formatTime, toMs } from '../core/format';
 import { serverNow } from '../core/live';
-import { useNow } from '../core/moment';
+import { useMoment, useNow } from '../core/moment';
 
-/** The age of a time at the current moment: `12 min`, or with `ago`, `12 min ago`. */
+/** The age of a time at the current moment: `12 min`, or with `ago`, `12 min ago` (in the past, `12 min earlier`). */
 export function Age({ time, ago }: { time: string | number; ago?: boolean }) {
   const age = useNow() - toMs(time);
-  const relative = age < -2000 ? `${formatDuration(-age)} later` : `${formatDuration(age)} ago`;
-  const text = ago && Math.abs(age) < 2000 ? 'just now' : ago ? relative : formatDuration(age);
+  const [earlier, same] = useMoment().present ? ['ago', 'just now'] : ['earlier', 'at this moment'];
+  const relative = age < -2000 ? `${formatDuration(-age)} later` : `${formatDuration(age)} ${earlier}`;
+  const text = ago && Math.abs(age) < 2000 ? same : ago ? relative : formatDuration(age);
   return <time title={`${formatDay(time)}, ${formatTime(time)}`}>{text}</time>;
 }
 

@@ -2,15 +2,16 @@ import './explanation.css';
 import { type ReactNode, useState } from 'react';
 import { type ApiError, getEvents, postJson, toApiError } from '../core/api';
 import { count, safe, shortPath } from '../core/format';
+import { connection } from '../core/live';
 import { useMoment } from '../core/moment';
 import { useRead } from '../core/query';
 import { setParams } from '../core/router';
 import { useSession } from '../core/session';
+import { useStore } from '../core/store';
 import type { FieldChange, HistoryEvent, ObjectName } from '../core/types';
 import { FieldChanges } from './changes';
 import { Dialog } from './dialog';
 import { Icon } from './icon';
-import { Sentence } from './sentence';
 import { Loading, Note } from './states';
 import { Time } from './text';
 
@@ -37,12 +38,15 @@ const MAX_FIELDS = 12;
 const ACTIONS = { patch: 'Change', create: 'Restore', delete: 'Delete', none: 'Leave' };
 
 /** Opens the undo dialog. The frame draws it for `undo=REVISION`, so it outlives the problem that it solves. */
-export function UndoButton({ revision, primary }: { revision: number; primary?: boolean }) {
+export function UndoButton({ revision, primary, what }: { revision: number; primary?: boolean; what?: string }) {
+  const cut = useStore(connection) === 'cut';
   if (useSession().mode === 'file') return <span className="faint">No undo in a file</span>;
   return (
     <button
       type="button"
       className={primary ? 'button primary' : 'button'}
+      title={what && safe(`Undo ${what}`)}
+      disabled={cut}
       onClick={() => setParams({ undo: revision })}
     >
       <Icon name="undo" size={14} />
@@ -87,7 +91,7 @@ function writes(plan: Plan): boolean {
 /** Returns why the plan doesn't bring everything back. */
 function obstacleOf(plan: Plan): string {
   if (plan.conflicts) return 'These fields were changed again later. Undo the later change first, or edit the object.';
-  if (plan.complete) return writes(plan) ? '' : 'There is nothing to undo: everything is already as it was before.';
+  if (plan.complete) return '';
   const forbidden = plan.steps.some((step) => step.lost && step.note?.includes(' is forbidden: User '));
   if (forbidden) return `You don't have permission to undo ${writes(plan) ? 'all of ' : ''}this change.`;
   return writes(plan) ? 'Only a part of this change can be undone.' : "This change can't be undone.";
@@ -95,6 +99,10 @@ function obstacleOf(plan: Plan): string {
 
 function Preview({ plan, done }: { plan: Plan; done: boolean }) {
   const { live } = useMoment();
+  const { name } = useSession();
+  if (!done && plan.complete && !plan.conflicts && !writes(plan)) {
+    return <Notice done>There is nothing to undo: everything is already as it was before.</Notice>;
+  }
   const obstacle = done ? '' : obstacleOf(plan);
   // What can't return must be seen, also in a long plan.
   const troubled = (step: Step) => Number(step.lost || Boolean(step.conflicts?.length));
@@ -102,6 +110,7 @@ function Preview({ plan, done }: { plan: Plan; done: boolean }) {
   return (
     <>
       {obstacle && <Notice>{obstacle}</Notice>}
+      {!done && writes(plan) && !plan.conflicts && <h3>The undo will:</h3>}
       {steps.length > 0 && (
         <ul className="undo-steps" aria-label="Steps">
           {steps.slice(0, MAX_STEPS).map((step) => (
@@ -115,8 +124,8 @@ function Preview({ plan, done }: { plan: Plan; done: boolean }) {
       )}
       {!done && !obstacle && (
         <Note>
-          This is a preview. The undo changes the cluster {live ? '' : 'as it is now, '}in your name, and can itself be
-          undone.
+          This is a preview. The undo changes the cluster {name !== 'default' && <strong>{safe(name)} </strong>}
+          {live ? '' : 'as it is now, '}in your name, and can itself be undone.
         </Note>
       )}
     </>
@@ -166,6 +175,14 @@ async function readPreview(revision: number, signal: AbortSignal): Promise<{ pla
   return { plan, event: events[0] };
 }
 
+function titleOf(revision: number, plan?: Plan, event?: HistoryEvent): string {
+  if (!plan) return `Undo revision ${revision}`;
+  const what = event && { added: 'creation of', modified: 'change to', deleted: 'deletion of' }[event.type];
+  // One command may have changed several objects.
+  const object = event && plan.steps.length === 1 ? `${what} ${event.name}` : 'change';
+  return safe(`Undo ${plan.author}'s ${object}`);
+}
+
 /** Shows the plan of an undo from a dry run, and executes it on request. */
 export function UndoDialog({ revision, onClose }: { revision: number; onClose(): void }) {
   const file = useSession().mode === 'file';
@@ -195,7 +212,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
         </button>
       )}
       <button type="button" className="button" data-autofocus disabled={running} onClick={onClose}>
-        {done ? 'Done' : 'Cancel'}
+        {done ? 'Done' : possible || preview.loading ? 'Cancel' : 'Close'}
       </button>
       {possible && (
         <button type="button" className="button primary" disabled={running} onClick={() => run(plan)}>
@@ -205,16 +222,13 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
     </>
   );
   return (
-    <Dialog title="Undo" onClose={() => running || onClose()} footer={footer}>
+    <Dialog title={titleOf(revision, plan, event)} onClose={() => running || onClose()} footer={footer}>
       <div className="stack">
         {file && <Notice>This is an exported file, which can't be changed. Undo the change in its cluster.</Notice>}
         {preview.loading && <Loading what="the plan" />}
         {plan && (
-          <p>
-            {event ? <Sentence event={event} /> : `A change by ${safe(plan.author)}`}{' '}
-            <span className="muted">
-              at <Time time={plan.time} />
-            </span>
+          <p className="muted">
+            Made at <Time time={plan.time} />, revision {revision}.
           </p>
         )}
         {error && <Refusal error={error} />}

@@ -1,10 +1,10 @@
 import './frame.css';
 import { type ReactNode, useEffect, useLayoutEffect, useMemo, useRef } from 'react';
 import { busy, laggingAt } from '../core/busy';
-import { safe } from '../core/format';
+import { formatTime, safe } from '../core/format';
 import { discover, resolveResource } from '../core/kinds';
 import { connection, extent, startLive, subscribe } from '../core/live';
-import { atHandle, fromHandle, revisionOf, startClock, useMoment } from '../core/moment';
+import { atHandle, fromHandle, revisionOf, startClock, useClock, useMoment } from '../core/moment';
 import { route, setParams, setPath, useNamespace, useParam } from '../core/router';
 import { Serial } from '../core/serial';
 import { session } from '../core/session';
@@ -76,11 +76,13 @@ function AtMoment({ children }: { children: JSX.Element }) {
 }
 
 function CutNotice() {
+  const clock = useClock();
   if (useStore(connection) !== 'cut') return null;
   return (
     <p className="frame-notice" role="alert">
       <Icon name="warning" size={14} />
-      The connection is cut, so this page may be out of date. It catches up as soon as the server answers.
+      The connection is cut. The page stopped at {formatTime(clock, Date.now())}, and catches up when the server
+      answers.
     </p>
   );
 }

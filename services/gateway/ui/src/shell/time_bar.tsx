@@ -100,7 +100,7 @@ function Zoom() {
   };
   return (
     <div className="time-zoom">
-      <IconButton icon="minus" label="Widen the range" keys="-" disabled={!range} run={() => zoom(3)} />
+      <IconButton icon="zoomOut" label="Widen the range" keys="-" disabled={!range} run={() => zoom(3)} />
       <select
         className="time-select"
         aria-label="Range"
@@ -117,7 +117,7 @@ function Zoom() {
           ))}
         <option value={0}>All time</option>
       </select>
-      <IconButton icon="plus" label="Narrow the range" keys="+" run={() => zoom(1 / 3)} />
+      <IconButton icon="zoomIn" label="Narrow the range" keys="+" run={() => zoom(1 / 3)} />
     </div>
   );
 }

@@ -6,9 +6,11 @@ import { paramsOf, refOf } from '../core/kinds';
 import { describe, forgetEvents, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem } from '../core/overview';
-import { type Query, useQuery, useRead } from '../core/query';
+import { isDown, outagesFirst, reasonWords } from '../core/problem';
+import { isProblem, type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import type { Diagnosis, HistoryEvent } from '../core/types';
+import { FieldChanges, SecretChanges } from '../parts/changes';
 import { ExplanationOf } from '../parts/explanation';
 import { type Health, HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
@@ -18,6 +20,7 @@ import { Empty, Loaded, Note } from '../parts/states';
 import { Age } from '../parts/text';
 import { UndoButton } from '../parts/undo';
 import { Nodes, useNames, Workloads } from './overview_health';
+import type { Timeline } from './timeline_model';
 
 /** Each explanation is a request at each move of the slider. Further problems open on a click. */
 const EXPLAINED = 3;
@@ -39,7 +42,7 @@ function useOverview(namespace: string): Query<Overview> {
     });
     const nodes = allNodes && overview.nodes.folded > 0 ? get({ ...rest, part: 'nodes' }) : overview;
     const [unfolded, withNodes] = await Promise.all([Promise.all(groups), nodes]);
-    return { ...overview, groups: unfolded, nodes: withNodes.nodes };
+    return { ...overview, problems: outagesFirst(overview.problems), groups: unfolded, nodes: withNodes.nodes };
   };
   const concerns = (event: HistoryEvent) =>
     event.resource !== 'events' && (!namespace || !event.namespace || event.namespace === namespace);
@@ -48,18 +51,30 @@ function useOverview(namespace: string): Query<Overview> {
 
 function Headline({ overview, namespace }: { overview: Overview; namespace: string }) {
   const { problems, workloads, nodes, pods } = overview.counts;
-  const is = useMoment().live ? 'is' : 'was';
+  const { live } = useMoment();
+  const [is, are] = live ? ['is', 'are'] : ['was', 'were'];
   const where = namespace && ` in ${safe(namespace)}`;
   const failing = workloads.problem + nodes.problem;
   let [health, title]: [Health, string] = ['healthy', `Everything${where} ${is} healthy`];
-  if (problems + failing > 0) [health, title] = ['problem', `${count(problems || failing, 'open problem')}${where}`];
+  const open = live
+    ? count(problems || failing, 'open problem')
+    : `${count(problems || failing, 'problem was', 'problems were')} open`;
+  const [down, ...alsoDown] = overview.problems.filter((problem) => isDown(problem.impact));
+  if (down) {
+    const others = alsoDown.length > 0 ? ` and ${count(alsoDown.length, 'other workload')} ${are}` : ` ${is}`;
+    [health, title] = ['problem', `${safe(down.subject.name)}${others} down`];
+  } else if (problems + failing > 0) [health, title] = ['problem', `${open}${where}`];
   else if (workloads.total === 0) [health, title] = ['stopped', `Nothing ${is} running${where}`];
   else if (workloads.progressing > 0) {
     [health, title] = ['progressing', `No problems${where}, ${count(workloads.progressing, 'workload')} in progress`];
   }
+  const [allWorkloads, readyPods] = [count(workloads.total, 'workload'), count(pods.ready, 'Pod')];
   const facts = [
-    count(workloads.total, 'workload'),
-    pods.desired > 0 && `${formatNumber(pods.ready)} of ${count(pods.desired, 'Pod')} ready`,
+    down && open,
+    workloads.problem > 0 ? `${formatNumber(workloads.problem)} of ${allWorkloads} failing` : allWorkloads,
+    pods.ready < pods.desired && `${formatNumber(pods.ready)} of ${count(pods.desired, 'Pod')} ready`,
+    // The failing Pods of a rollout come on top of the desired ones, so "31 of 31" would hide them.
+    pods.ready >= Math.max(pods.desired, 1) && `${readyPods} ready`,
     nodes.total > 0 && count(nodes.total, 'node'),
   ];
   return (
@@ -75,6 +90,22 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
   );
 }
 
+/** Returns when a problem of a past moment ended, if it has. */
+function useResolution({ subject, revision }: Problem, wanted: boolean): string | undefined {
+  const { at } = useMoment();
+  const { data } = useQuery<Timeline>(
+    wanted && at ? '/timeline' : null,
+    { namespace: subject.namespace, search: subject.name, since: revision },
+    { timeless: true, background: true, concerns: isProblem, pauseMs: EXPLANATION_PAUSE_MS },
+  );
+  const spans = data?.rows
+    .find((row) => keyOf(row) === keyOf(subject))
+    ?.spans.filter(({ health }) => health === 'problem');
+  // A problem whose reason changes continues in the next span.
+  const continued = (end: number) => spans?.some(({ from }) => from.revision === end);
+  return spans?.find(({ to }) => at && to && to.revision > at && !continued(to.revision))?.to?.time;
+}
+
 /** Shows a problem on one line until its explanation is wanted and has arrived. */
 function ProblemCard({ problem, open, explain }: { problem: Problem; open: boolean; explain(): void }) {
   const { namespace } = problem.subject;
@@ -82,10 +113,11 @@ function ProblemCard({ problem, open, explain }: { problem: Problem; open: boole
     concerns: (event) => !namespace || event.namespace === namespace || event.resource === 'nodes',
     pauseMs: EXPLANATION_PAUSE_MS,
   });
+  const resolved = useResolution(problem, open);
   if (data) {
     return (
       <article className="card card-body overview-problem">
-        <ExplanationOf diagnosis={data} />
+        <ExplanationOf diagnosis={data} resolved={resolved} />
       </article>
     );
   }
@@ -96,7 +128,8 @@ function ProblemCard({ problem, open, explain }: { problem: Problem; open: boole
         <span className="clip grow">
           <ObjectLink object={problem.subject} withNamespace /> <span className="muted">{safe(problem.impact)}</span>
         </span>
-        <span className="badge problem">{safe(problem.reason)}</span>
+        {isDown(problem.impact) && <span className="badge down">Down</span>}
+        <span className="badge problem">{reasonWords(problem.reason)}</span>
         {!open && (
           <button type="button" className="button quiet" onClick={explain}>
             Explain
@@ -134,6 +167,9 @@ function Problems({ overview }: { overview: Overview }) {
 function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: boolean }) {
   const { revision, author, object, time } = change;
   const event = knownEvent(revision);
+  const secret = object.resource === 'secrets' && change.type === 'modified';
+  // Other verbs, such as "scaled", say it all.
+  const fields = event?.sentence?.startsWith(`${author} changed `) ? event.changes : undefined;
   return (
     <li className="overview-change">
       <span className="overview-avatar" aria-hidden="true">
@@ -141,8 +177,13 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
       </span>
       <div className="grow">
         <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
-          {event ? <Sentence event={event} /> : safe(describe(change))}
+          {event ? <Sentence event={event} brief={secret || Boolean(fields?.length)} /> : safe(describe(change))}
         </Link>
+        {secret ? (
+          <SecretChanges secret={object} revision={revision} max={2} />
+        ) : (
+          fields && <FieldChanges changes={fields} max={1} />
+        )}
         <p className="faint">
           <Link to={[]} params={{ at: revision }} title="Move the slider to this change">
             <Age time={time} ago />
@@ -150,7 +191,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
           {withNamespace && object.namespace && ` · ${safe(object.namespace)}`}
         </p>
       </div>
-      <UndoButton revision={revision} />
+      <UndoButton revision={revision} what={`${author}'s change to ${object.name}`} />
     </li>
   );
 }

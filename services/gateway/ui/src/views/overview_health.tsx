@@ -1,5 +1,6 @@
 import { count, formatNumber, safe } from '../core/format';
 import type { Counts, Group, Member, Overview } from '../core/overview';
+import { reasonWords } from '../core/problem';
 import { setParams, useParam } from '../core/router';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
@@ -33,10 +34,10 @@ function Tally({ counts }: { counts: Counts }) {
   );
 }
 
-/** One pip for each Pod, filled if it is ready. More Pods than pips share them. */
-function Pips({ ready, desired }: { ready: number; desired: number }) {
-  const pips = Math.min(desired, MAX_PIPS);
-  const filled = Math.floor((ready / desired) * pips);
+/** One pip for each Pod, filled if it is ready. More Pods than pips share them. `surplus` adds an empty one. */
+function Pips({ ready, desired, surplus }: { ready: number; desired: number; surplus: boolean }) {
+  const pips = Math.min(desired + Number(surplus), MAX_PIPS);
+  const filled = surplus ? pips - 1 : Math.floor((ready / desired) * pips);
   return (
     <span className="overview-pips" aria-hidden="true">
       {Array.from({ length: pips }, (_, index) => index).map((index) => (
@@ -48,16 +49,18 @@ function Pips({ ready, desired }: { ready: number; desired: number }) {
 
 function WorkloadRow({ workload }: { workload: Member }) {
   const { health, state, kind, ready = 0, desired = 0, created } = workload;
+  // In a rollout that fails, the old Pods are all ready, and the server doesn't count the new ones.
+  const surplus = health === 'problem' && desired > 0 && ready >= desired && kind === 'Deployment';
   return (
     <div className={`overview-row overview-workload is-${health}`}>
       <HealthMark health={health} />
       <span className="clip">
         <ObjectLink object={workload} bare /> <span className="faint">{safe(kind)}</span>
       </span>
-      <span className="clip overview-state">{safe(state)}</span>
-      <Pips ready={ready} desired={desired} />
+      <span className="clip overview-state">{reasonWords(state)}</span>
+      <Pips ready={ready} desired={desired} surplus={surplus} />
       <span className="number muted" title="Ready Pods">
-        {desired > 0 && `${formatNumber(ready)}/${formatNumber(desired)}`}
+        {desired > 0 && `${formatNumber(ready)}${surplus ? ' ready' : `/${formatNumber(desired)}`}`}
       </span>
       <span className="faint overview-age">{created && <Age time={created} />}</span>
     </div>
@@ -78,9 +81,21 @@ function GroupRow({ group, open, toggle }: { group: Group; open: boolean; toggle
   );
 }
 
+function HealthyGroups({ groups, show }: { groups: Group[]; show(): void }) {
+  const workloads = groups.reduce((sum, group) => sum + group.counts.total, 0);
+  return (
+    <button type="button" className="overview-row overview-group" aria-expanded={false} onClick={show}>
+      <Icon name="right" size={12} />
+      <strong>{count(groups.length, 'healthy namespace')}</strong>
+      <span className="clip grow faint">{count(workloads, 'workload')}</span>
+    </button>
+  );
+}
+
 export function Workloads({ overview }: { overview: Overview }) {
   const [opened, closed] = [useNames('open'), useNames('closed')];
-  const rows = rowsOf(overview.groups, opened, closed);
+  const [all, setAll] = useParam('groups');
+  const rows = rowsOf(overview.groups, opened, closed, Boolean(all));
   const show = ({ namespace }: Group, open: boolean) => {
     const names = (list: string[], add: boolean) => [
       ...list.filter((n) => n !== namespace),
@@ -106,6 +121,7 @@ export function Workloads({ overview }: { overview: Overview }) {
       <VirtualList items={rows} rowHeight={ROW_HEIGHT} label="Workloads by namespace" keyOf={(row) => row.key}>
         {(row) => {
           if (row.type === 'workload') return <WorkloadRow workload={row.workload} />;
+          if (row.type === 'healthy') return <HealthyGroups groups={row.groups} show={() => setAll('all')} />;
           const { group } = row;
           if (row.type === 'group') return <GroupRow {...row} toggle={() => show(group, !row.open)} />;
           if (opened.includes(group.namespace)) {
@@ -159,7 +175,7 @@ export function Nodes({ overview }: { overview: Overview }) {
             <span className="clip grow">
               <ObjectLink object={node} bare />
             </span>
-            <span className="overview-state">{safe(node.state)}</span>
+            <span className="overview-state">{reasonWords(node.state)}</span>
           </div>
         )}
       </VirtualList>

@@ -20,3 +20,9 @@ test("the user's choice replaces the default", () => {
   const groups = [group('a', 50, 1), group('b', 1, 0)];
   assert.deepEqual(types(groups, ['b'], ['a']), ['group', 'group', 'workload']);
 });
+
+test('many healthy groups share a row', () => {
+  const groups = [group('a', 1, 1), ...Array.from({ length: 20 }, (_, index) => group(`team-${index}`, 1, 0))];
+  assert.deepEqual(types(groups, [], []), ['group', 'workload', 'healthy']);
+  assert.equal(types(groups, [], [], true).length, 22);
+});

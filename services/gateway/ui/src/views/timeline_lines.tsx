@@ -1,5 +1,6 @@
 // The lines of the timeline's chart: a label, and a track with bands and markers.
 import { count, formatTime, safe } from '../core/format';
+import { reasonWords } from '../core/problem';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { ObjectLink } from '../parts/link';
@@ -91,7 +92,7 @@ function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing
   const time = span.to
     ? `from ${formatTime(span.from.time)} to ${formatTime(span.to.time)}`
     : `since ${formatTime(span.from.time)}`;
-  const reason = safe(span.reason || 'In progress');
+  const reason = reasonWords(span.reason || 'In progress');
   if (span.health !== 'problem')
     return <span className="timeline-progress" style={place} title={`${reason} ${time}`} />;
   const chosen = drawing.highlight?.incidents.some(

@@ -1,6 +1,7 @@
 import { readPage } from '../core/api';
 import { count, formatDuration, safe } from '../core/format';
 import { goTo } from '../core/moment';
+import { reasonWords } from '../core/problem';
 import { useRead } from '../core/query';
 import { useNamespace } from '../core/router';
 import { setSpan } from '../core/span';
@@ -94,7 +95,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
           <ObjectLink object={row} params={diagnosedAt ? { at: diagnosedAt } : {}} />
         </p>
         <p className="muted">
-          <span className="badge problem">{safe(span.reason ?? 'Problem')}</span>{' '}
+          <span className="badge problem">{reasonWords(span.reason ?? 'Problem')}</span>{' '}
           {span.to ? (
             <>
               from <Time time={span.from.time} />, resolved after {formatDuration(msOf(span.to) - msOf(span.from))}
