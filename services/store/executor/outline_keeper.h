@@ -1,5 +1,5 @@
 // Keeps the outline of the history (services/common/outline) in memory, and answers questions about
-// it. It reads committed records in short slices, so writes never wait for it. Loop thread only.
+// it. It reads committed records in short slices between writes. Loop thread only.
 #pragma once
 
 #include <chrono>
