@@ -11,14 +11,18 @@ export function sentenceOf(event: HistoryEvent): string {
 export function Sentence({ event, brief }: { event: HistoryEvent; brief?: boolean }) {
   const text = sentenceOf(event);
   const author = text.startsWith(`${safe(event.author)} `) ? safe(event.author) : '';
-  const [, before = text.slice(author.length), name, after] =
-    /^([^/]*\/)([^\s]*[^\s:,])(.*)$/s.exec(text.slice(author.length)) ?? [];
+  const rest = text.slice(author.length);
+  const [, before = rest, word] = /^([^/]*\/)([^\s]*[^\s:,])/.exec(rest) ?? [];
+  // Names of some kinds can have spaces.
+  const own = safe(event.name);
+  const name = word && own.startsWith(word) && rest.startsWith(own, before.length) ? own : word;
+  const after = rest.slice(before.length + (name?.length ?? 0));
   return (
     <span className="sentence">
       {event.byPerson ? <strong>{author}</strong> : <span className="muted">{author}</span>}
       {before}
       {name && <strong>{name}</strong>}
-      {brief && before === ` changed ${event.kind?.toLowerCase()}/` ? after?.match(/ \(an undo\)$/)?.[0] : after}
+      {brief && before === ` changed ${event.kind?.toLowerCase()}/` ? after.match(/ \(an undo\)$/)?.[0] : after}
     </span>
   );
 }

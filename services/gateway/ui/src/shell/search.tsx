@@ -1,8 +1,9 @@
 import { type KeyboardEvent, useState } from 'react';
+import { getHistory } from '../core/api';
 import { safe } from '../core/format';
 import { isWorkload, type Kind, refOf, useKinds } from '../core/kinds';
 import type { Member, Overview } from '../core/overview';
-import { useQuery } from '../core/query';
+import { useQuery, useRead } from '../core/query';
 import { hrefOf, navigate, pathOf, useNamespace } from '../core/router';
 import { Dialog } from '../parts/dialog';
 import { HealthMark } from '../parts/health';
@@ -19,7 +20,25 @@ interface Match {
   health?: Member['health'];
 }
 
-function matchesOf(text: string, found: Overview | undefined, kinds: Kind[]): Match[] {
+/** The overview doesn't have these kinds, so each costs a request. */
+const SEARCHED = { configmaps: 'ConfigMap', secrets: 'Secret', services: 'Service', 'ingresses.networking.k8s.io': 'Ingress' };
+const SEARCH_PAUSE_MS = 250;
+
+async function findOthers(search: string, namespace: string, at: number | undefined, signal: AbortSignal): Promise<Match[]> {
+  await new Promise((resolve) => setTimeout(resolve, SEARCH_PAUSE_MS));
+  type Table = { rows: { namespace: string; name: string }[] };
+  const found = Object.entries(SEARCHED).map(async ([resource, kind]) => {
+    const params = { kind: resource, search, namespace, at, limit: 50, count: false };
+    const { rows } = await getHistory<Table>('/table', params, signal).catch((error): Table => {
+      if (error.code !== 403 && error.code !== 404) throw error;
+      return { rows: [] };
+    });
+    return rows.map((row) => ({ path: pathOf('object', { ...row, resource }), name: row.name, detail: `${kind} in ${row.namespace}` }));
+  });
+  return (await Promise.all(found)).flat();
+}
+
+function matchesOf(text: string, found: Overview | undefined, others: Match[], kinds: Kind[]): Match[] {
   if (!text) return [];
   const members = found ? [...found.groups.flatMap((group) => group.workloads), ...found.nodes.items] : [];
   // The answer may still be that of the previous text.
@@ -33,10 +52,11 @@ function matchesOf(text: string, found: Overview | undefined, kinds: Kind[]): Ma
   const lists = kinds
     .filter((kind) => kind.verbs.includes('list') && (kind.plural.includes(text) || kind.shortNames.includes(text)))
     .map((kind) => ({ path: ['objects', kind.resource], name: kind.kind, detail: 'All of this kind' }));
-  return [...objects.slice(0, 10), ...lists.slice(0, 4)];
+  const named = others.filter(({ name }) => name.toLowerCase().includes(text));
+  return [...objects.slice(0, 10), ...named.slice(0, 10), ...lists.slice(0, 4)];
 }
 
-/** Finds workloads and nodes by a part of their name, at the current moment, and kinds. */
+/** Finds workloads, nodes and objects of the SEARCHED kinds by a part of their name, at the current moment, and kinds. */
 export function SearchDialog() {
   const [typed, setTyped] = useState('');
   const [chosen, setChosen] = useState(0);
@@ -44,7 +64,9 @@ export function SearchDialog() {
   const picked = useNamespace();
   const params = { search, namespace: reach.get().everywhere ? '' : picked, limit: 10 };
   const query = useQuery<Overview>(search ? '/overview' : null, params, { keep: true, concerns: () => false });
-  const matches = matchesOf(search, query.data, useKinds());
+  const others = useRead(search ? `${params.namespace}/${search}` : null, (at, signal) => findOthers(search, params.namespace, at, signal), { concerns: () => false });
+  const error = query.error ?? others.error;
+  const matches = matchesOf(search, query.data, others.data ?? [], useKinds());
   const press = (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     const match = matches[chosen];
@@ -59,7 +81,7 @@ export function SearchDialog() {
       <input
         className="input search-input"
         aria-label="Name"
-        placeholder="A workload, a node or a kind"
+        placeholder="The name of an object or a kind"
         data-autofocus
         value={typed}
         onKeyDown={press}
@@ -79,8 +101,8 @@ export function SearchDialog() {
           </li>
         ))}
       </ul>
-      {query.error && <Failure error={query.error} />}
-      {query.data && matches.length === 0 && <p className="muted">No workload, node or kind has this in its name.</p>}
+      {error && <Failure error={error} />}
+      {query.data && others.data && matches.length === 0 && <p className="muted">No workload, node, ConfigMap, Secret, Service, Ingress or kind has this in its name. For other objects, search for their kind.</p>}
     </Dialog>
   );
 }

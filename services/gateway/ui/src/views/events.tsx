@@ -14,6 +14,7 @@ import { Sentence, sentenceOf } from '../parts/sentence';
 import { Empty, Failure, Loading } from '../parts/states';
 import { Time } from '../parts/text';
 import { useWidth, VirtualList } from '../parts/virtual_list';
+import { reach } from '../shell/entry';
 import { EventDetail, EventMark, Pane, useTrace } from './event_detail';
 import { Feed, type FeedState, type Filter, MAX_EVENTS } from './event_feed';
 
@@ -187,10 +188,14 @@ function End({ feed, state }: { feed: Feed; state: FeedState }) {
     observer.observe(ref.current);
     return () => observer.disconnect();
   }, [feed, automatic, after]);
+  const { everywhere, namespaces } = useStore(reach);
   if (!older && events.length === 0) {
+    if (!everywhere && namespaces.length === 0) {
+      return <Empty icon="lock" title="You don't have permission to see events">Ask an administrator for a role in a namespace.</Empty>;
+    }
     return (
       <Empty icon="search" title="No events match">
-        Lease renewals and changes of status are shown only with “Everything”.
+        Lease renewals and changes of status are shown only with “Everything”. Kinds that you may not watch are left out.
       </Empty>
     );
   }

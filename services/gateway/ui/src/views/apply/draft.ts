@@ -1,8 +1,9 @@
-// The manifest and what became of it. It stays in memory while the user visits other views, and is never saved.
+// The manifest and what became of it. It stays in memory while the user visits other views.
 import { ApiError, getEvents, parseExactly, request, toApiError, token } from '../../core/api';
 import { readVersions } from '../../core/kinds';
 import { subscribe } from '../../core/live';
 import { Store } from '../../core/store';
+import { readSaved } from '../../shell/saved';
 import { parseManifests, type Remark } from '../../yaml/manifests';
 import { apply, check, isSamePlan, type Outcome, type Send, type Step } from './plan';
 
@@ -31,8 +32,36 @@ export interface Draft {
   undone?: boolean;
 }
 
-export const draft = new Store<Draft>({ text: '' });
-token.subscribe(() => draft.set({ text: '' }));
+const SAVED = 'kubus.manifest';
+const HAS_SECRET = /kind["']?\s*:\s*["']?Secret\b/;
+
+/** The tab keeps a text over a reload, if it also keeps the login. Secrets are never saved. */
+function saveText({ text, outcomes }: Draft): void {
+  try {
+    sessionStorage.removeItem(SAVED);
+    if (text && !outcomes && readSaved('token') && !HAS_SECRET.test(text)) sessionStorage.setItem(SAVED, text);
+  } catch {
+    // The storage is full or forbidden.
+  }
+}
+
+function savedText(): string {
+  try {
+    if (!readSaved('token')) sessionStorage.removeItem(SAVED);
+    return sessionStorage.getItem(SAVED) ?? '';
+  } catch {
+    return '';
+  }
+}
+
+export const draft = new Store<Draft>({ text: savedText() });
+draft.subscribe(() => saveText(draft.get()));
+
+let owner = readSaved('token');
+token.subscribe(() => {
+  if (token.get() !== owner) draft.set({ text: '' });
+  owner = token.get();
+});
 
 // The writes of an undo have the undone revision in their request ID.
 subscribe({
