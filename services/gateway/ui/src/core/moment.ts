@@ -39,9 +39,19 @@ export function rangeOf(from: number, at: number | undefined): [number, number |
   return at !== undefined && at < from ? [at, from] : [from, at];
 }
 
+/** Returns the end of the latest second that the page prints as `23:47:25`. Other points are returned unchanged. */
+export function fromClock(point: string, now: number): string {
+  const match = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(point);
+  if (!match) return point;
+  const date = new Date(now);
+  date.setHours(Number(match[1]), Number(match[2]), Number(match[3] ?? 0), 0);
+  if (date.getTime() > now) date.setDate(date.getDate() - 1);
+  return new Date(Math.min(date.getTime() + 999, now)).toISOString();
+}
+
 /** Returns the revision at a point (a revision, a time or an age), with the time of that revision. */
 async function resolvePoint(point: string): Promise<Point> {
-  const revision = revisionOf(point) ?? (await getHistory<Range>('', { at: point })).revision;
+  const revision = revisionOf(point) ?? (await getHistory<Range>('', { at: fromClock(point, serverNow()) })).revision;
   let time = knownTimes.get(revision);
   if (time === undefined) {
     time = Date.parse((await getHistory<Range>('', { at: revision })).time);
