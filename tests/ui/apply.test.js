@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { get, kubus } from './cluster.js';
+import { apply, createUser, get, kubus, object } from './cluster.js';
 import { uiTest } from './tab.js';
 
 const manifest = (replicas) => `apiVersion: v1
@@ -45,4 +45,19 @@ uiTest('Apply reports errors by line, applies, and undoes it all', async (ui) =>
   await tab.find('button', 'Undo', result).click();
   await tab.confirmUndo('Delete ConfigMap wishlist', 'Delete Deployment wishlist');
   await assert.rejects(get('configmap/wishlist', '-n', 'shop'), /not found/);
+});
+
+uiTest('the undo of one change of a command says that it deletes the namespace too', async (ui) => {
+  await createUser('fay', '--role', 'cluster-admin');
+  await apply('fresh', [object('Namespace', 'fresh'), object('ConfigMap', 'settings')], 'fay');
+  const tab = await ui.open('fay', '/ui/?ns=fresh');
+  const row = tab.find('region', 'Recent changes').getByRole('listitem').filter({ hasText: 'configmap/settings' });
+  await tab.shows(row, 'part of a larger command');
+  await tab.find('button', 'Undo all', row).click();
+  await tab.confirmUndo(
+    "Undo fay's command with 4 changes", // a namespace comes with a ServiceAccount and a ConfigMap
+    'including the entire namespace fresh',
+    'Delete Namespace fresh',
+    'Delete ConfigMap settings',
+  );
 });

@@ -120,7 +120,7 @@ uiTest("keys step through people's changes, compare, search and return to live",
   await tab.shows(tab.main.getByRole('heading', { level: 1 }), 'ledger');
 
   await tab.visit('/ui/?ns=payments');
-  const undo = tab.find('button', 'Undo', tab.find('region', 'Recent changes')).first();
+  const undo = tab.find('button', /^Undo/, tab.find('region', 'Recent changes')).first();
   const focused = () => undo.evaluate((button) => button === document.activeElement);
   for (let presses = 0; !(await focused()); presses++) {
     assert.ok(presses < 100, "Tab doesn't reach the undo button");

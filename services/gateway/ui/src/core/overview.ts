@@ -53,3 +53,8 @@ export interface Overview {
 export function keyOf({ group, resource, namespace, name }: Omit<Subject, 'kind'>): string {
   return `${resourceOf(group, resource)}/${namespace}/${name}`;
 }
+
+/** Returns whether an overview is empty because its reader lacks rights. */
+export function seesNoWorkloads({ counts, hidden }: Overview): boolean {
+  return counts.workloads.total === 0 && hidden.some((resource) => resource.startsWith('deployments'));
+}

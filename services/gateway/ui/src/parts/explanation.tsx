@@ -120,6 +120,7 @@ function WayBack({ way, resolved }: { way: Diagnosis['wayBack']; resolved?: stri
       )}
       {way.advice && (
         <p className={way.undo ? 'muted' : undefined}>
+          {file && /(kubus|kubectl|helm) /.test(way.advice) && 'In the cluster: '}
           <Prose
             text={way.advice.replace(
               /^(?!kubus|kubectl|helm)[a-z]+ /,
@@ -129,6 +130,27 @@ function WayBack({ way, resolved }: { way: Diagnosis['wayBack']; resolved?: stri
         </p>
       )}
     </Fact>
+  );
+}
+
+/** A missing right to read limits the diagnosis, and one to write the way back. */
+function MissingRights({ rights }: { rights: string[] }) {
+  const reads = rights.filter((right) => /^(get|list|watch) /.test(right));
+  const writes = rights.filter((right) => !reads.includes(right));
+  const unread = new Set(reads.map((right) => right.replace(/^\w+ /, '')));
+  return (
+    <>
+      {writes.length > 0 && (
+        <Fact label="You may not">
+          <p className="muted">{safe(writes.join('; '))}</p>
+        </Fact>
+      )}
+      {reads.length > 0 && (
+        <Fact label="Not checked">
+          <p className="muted">{safe([...unread].join('; '))}, which you may not read</p>
+        </Fact>
+      )}
+    </>
   );
 }
 
@@ -168,6 +190,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
   // An exit code says little beside the program's own words.
   const reported = lastOutput.length > 0 && message?.startsWith('exit code') ? '' : message;
   const home = diagnosis.subject.namespace;
+  const file = useSession().mode === 'file';
   return (
     <section className="explanation" aria-label="Explanation">
       <div>
@@ -196,6 +219,11 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
             <pre>{withoutColours(safe(lastOutput.join('\n')))}</pre>
           </Fact>
         )}
+        {file && reported?.startsWith('exit code') && (
+          <Fact label="Last output">
+            <p className="muted">An exported file has no output of containers.</p>
+          </Fact>
+        )}
         <Cause diagnosis={diagnosis} />
         {reversal && (
           <Fact label="Reverted">
@@ -215,11 +243,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
           </Fact>
         )}
         <WayBack way={diagnosis.wayBack} resolved={resolved} />
-        {missingRights.length > 0 && (
-          <Fact label="You may not">
-            <p className="muted">{safe(missingRights.join('; '))}</p>
-          </Fact>
-        )}
+        <MissingRights rights={missingRights} />
       </dl>
     </section>
   );

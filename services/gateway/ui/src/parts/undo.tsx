@@ -4,12 +4,13 @@ import { type ApiError, getEvents, postJson, toApiError } from '../core/api';
 import { count, safe, shortPath } from '../core/format';
 import { connection } from '../core/live';
 import { useMoment } from '../core/moment';
-import { useRead } from '../core/query';
+import { useQuery, useRead } from '../core/query';
 import { setParams } from '../core/router';
 import { useSession } from '../core/session';
 import { useStore } from '../core/store';
 import type { FieldChange, HistoryEvent, ObjectName } from '../core/types';
 import { FieldChanges } from './changes';
+import { fieldLabel } from './changes_text';
 import { Dialog } from './dialog';
 import { Icon } from './icon';
 import { Loading, Note } from './states';
@@ -26,6 +27,8 @@ interface Step extends ObjectName {
 interface Plan {
   author: string;
   time: string;
+  /** The changes of the command, oldest first. */
+  revisions: number[];
   steps: Step[];
   unchecked?: string[];
   conflicts: boolean;
@@ -38,7 +41,17 @@ const MAX_FIELDS = 12;
 const ACTIONS = { patch: 'Change', create: 'Restore', delete: 'Delete', none: 'Leave' };
 
 /** Opens the undo dialog. The frame draws it for `undo=REVISION`, so it outlives the problem that it solves. */
-export function UndoButton({ revision, primary, what }: { revision: number; primary?: boolean; what?: string }) {
+export function UndoButton({
+  revision,
+  primary,
+  what,
+  all,
+}: {
+  revision: number;
+  primary?: boolean;
+  what?: string;
+  all?: boolean;
+}) {
   const cut = useStore(connection) === 'cut';
   if (useSession().mode === 'file') return <span className="faint">No undo in a file</span>;
   return (
@@ -50,7 +63,7 @@ export function UndoButton({ revision, primary, what }: { revision: number; prim
       onClick={() => setParams({ undo: revision })}
     >
       <Icon name="undo" size={14} />
-      Undo
+      {all ? 'Undo all' : 'Undo'}
     </button>
   );
 }
@@ -64,16 +77,68 @@ function Notice({ done, children }: { done?: boolean; children: ReactNode }) {
   );
 }
 
-function StepOf({ step }: { step: Step }) {
-  const { action, changes = [], conflicts = [] } = step;
+/** The server needs no write for an object that goes with its namespace, but the object is deleted all the same. */
+function deletes({ action, note }: Step): boolean {
+  return action === 'delete' || (action === 'none' && note === 'it is deleted with its namespace');
+}
+
+/** Returns the number of the command's changes, if the undo covers several objects. Otherwise 0. */
+function commandSize({ revisions, steps }: Plan): number {
+  return revisions.length > 1 && steps.length > 1 ? revisions.length : 0;
+}
+
+/** A plan has only the paths of a Secret's keys. The command's difference tells what reverting it does to each. */
+function SecretKeys({ step, revisions }: { step: Step; revisions: number[] }) {
+  const { namespace, name, changes = [] } = step;
+  const range = { from: (revisions[0] ?? 1) - 1, to: revisions.at(-1) };
+  const { data } = useQuery<{ items: { fields?: FieldChange[] }[] }>(
+    '/diff',
+    { kind: 'secrets', namespace, name, ...range },
+    { timeless: true, concerns: () => false },
+  );
+  const keys =
+    data?.items[0]?.fields?.filter(
+      ({ path }) => path.startsWith('data') && changes.some((change) => change.path === path),
+    ) ?? [];
+  const others = changes.filter((change) => !keys.some(({ path }) => path === change.path));
+  const effectOf = ({ path, before, after }: FieldChange) =>
+    `${before === undefined ? 'removes' : after === undefined ? 'restores' : 'restores the value of'} key ${fieldLabel(path)}`;
+  return (
+    <>
+      {keys.length > 0 && <p>It {keys.map(effectOf).join(', ')}.</p>}
+      {others.length > 0 && <FieldChanges changes={others} max={MAX_FIELDS} />}
+    </>
+  );
+}
+
+function StepOf({ step, revisions }: { step: Step; revisions: number[] }) {
+  const { conflicts = [] } = step;
+  const action = deletes(step) ? 'delete' : step.action;
+  // An empty mapping in place of none changes nothing for the user.
+  const telling = step.changes?.filter(
+    ({ before, after }) => JSON.stringify(before ?? after) !== '{}' || (before && after),
+  );
+  const changes = (telling?.length ? telling : step.changes) ?? [];
+  const secret = step.kind === 'Secret' && step.apiVersion === 'v1';
   return (
     <li>
       <p>
-        {step.lost && action === 'none' ? <span className="badge problem">Can't be undone</span> : ACTIONS[action]}{' '}
+        {step.lost && action === 'none' ? (
+          <span className="badge problem">Can't be undone</span>
+        ) : action === 'delete' ? (
+          <span className="badge problem">Delete</span>
+        ) : (
+          ACTIONS[action]
+        )}{' '}
         <span className="muted">{safe(step.kind)}</span> <strong>{safe(step.name)}</strong>
         {step.namespace && <span className="muted"> in {safe(step.namespace)}</span>}
       </p>
-      {action === 'patch' && <FieldChanges changes={changes} max={MAX_FIELDS} />}
+      {action === 'patch' &&
+        (secret ? (
+          <SecretKeys step={step} revisions={revisions} />
+        ) : (
+          <FieldChanges changes={changes} max={MAX_FIELDS} />
+        ))}
       {conflicts.length > 0 && (
         <p>
           <span className="badge problem">Changed since</span> <code>{safe(conflicts.map(shortPath).join(', '))}</code>
@@ -97,6 +162,29 @@ function obstacleOf(plan: Plan): string {
   return writes(plan) ? 'Only a part of this change can be undone.' : "This change can't be undone.";
 }
 
+/** Warns that the undo does more than the change that the user has clicked suggests. */
+function Scope({ plan }: { plan: Plan }) {
+  const size = commandSize(plan);
+  const deleted = plan.steps.filter(deletes);
+  const namespaces = deleted
+    .filter(({ kind, apiVersion }) => kind === 'Namespace' && apiVersion === 'v1')
+    .map(({ name }) => name);
+  if (size === 0 && namespaces.length === 0) return null;
+  return (
+    <Notice>
+      {size > 0 && `One command made ${count(size, 'change')}, and the undo covers all of them. `}
+      {deleted.length > 0 && (
+        <strong>
+          It deletes {count(deleted.length, 'object')}
+          {namespaces.length > 0 &&
+            `, including the entire namespace${namespaces.length > 1 ? 's' : ''} ${safe(namespaces.join(', '))}`}
+          .
+        </strong>
+      )}
+    </Notice>
+  );
+}
+
 function Preview({ plan, done }: { plan: Plan; done: boolean }) {
   const { live } = useMoment();
   const { name } = useSession();
@@ -104,19 +192,27 @@ function Preview({ plan, done }: { plan: Plan; done: boolean }) {
     return <Notice done>There is nothing to undo: everything is already as it was before.</Notice>;
   }
   const obstacle = done ? '' : obstacleOf(plan);
-  // What can't return must be seen, also in a long plan.
+  // What can't return and what is deleted must be seen, also in a long plan.
   const troubled = (step: Step) => Number(step.lost || Boolean(step.conflicts?.length));
   const steps = [...plan.steps].sort((a, b) => troubled(b) - troubled(a));
+  const listed = steps.filter((step, index) => index < MAX_STEPS || deletes(step));
   return (
     <>
       {obstacle && <Notice>{obstacle}</Notice>}
+      {!done && writes(plan) && <Scope plan={plan} />}
       {!done && writes(plan) && !plan.conflicts && <h3>The undo will:</h3>}
       {steps.length > 0 && (
         <ul className="undo-steps" aria-label="Steps">
-          {steps.slice(0, MAX_STEPS).map((step) => (
-            <StepOf key={`${step.action} ${step.apiVersion} ${step.kind} ${step.namespace} ${step.name}`} step={step} />
+          {listed.map((step) => (
+            <StepOf
+              key={`${step.action} ${step.apiVersion} ${step.kind} ${step.namespace} ${step.name}`}
+              step={step}
+              revisions={plan.revisions}
+            />
           ))}
-          {steps.length > MAX_STEPS && <li className="faint">and {count(steps.length - MAX_STEPS, 'more object')}</li>}
+          {steps.length > listed.length && (
+            <li className="faint">and {count(steps.length - listed.length, 'more object')}</li>
+          )}
         </ul>
       )}
       {!done && writes(plan) && Boolean(plan.unchecked?.length) && (
@@ -177,6 +273,7 @@ async function readPreview(revision: number, signal: AbortSignal): Promise<{ pla
 
 function titleOf(revision: number, plan?: Plan, event?: HistoryEvent): string {
   if (!plan) return `Undo revision ${revision}`;
+  if (commandSize(plan)) return safe(`Undo ${plan.author}'s command with ${count(commandSize(plan), 'change')}`);
   const what = event && { added: 'creation of', modified: 'change to', deleted: 'deletion of' }[event.type];
   // One command may have changed several objects.
   const object = event && plan.steps.length === 1 ? `${what} ${event.name}` : 'change';
@@ -216,7 +313,13 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
       </button>
       {possible && (
         <button type="button" className="button primary" disabled={running} onClick={() => run(plan)}>
-          {running ? 'Undoing…' : plan.complete ? 'Undo this change' : 'Undo what is possible'}
+          {running
+            ? 'Undoing…'
+            : !plan.complete
+              ? 'Undo what is possible'
+              : commandSize(plan)
+                ? 'Undo the entire command'
+                : 'Undo this change'}
         </button>
       )}
     </>

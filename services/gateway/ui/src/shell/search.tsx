@@ -21,10 +21,20 @@ interface Match {
 }
 
 /** The overview doesn't have these kinds, so each costs a request. */
-const SEARCHED = { configmaps: 'ConfigMap', secrets: 'Secret', services: 'Service', 'ingresses.networking.k8s.io': 'Ingress' };
+const SEARCHED = {
+  configmaps: 'ConfigMap',
+  secrets: 'Secret',
+  services: 'Service',
+  'ingresses.networking.k8s.io': 'Ingress',
+};
 const SEARCH_PAUSE_MS = 250;
 
-async function findOthers(search: string, namespace: string, at: number | undefined, signal: AbortSignal): Promise<Match[]> {
+async function findOthers(
+  search: string,
+  namespace: string,
+  at: number | undefined,
+  signal: AbortSignal,
+): Promise<Match[]> {
   await new Promise((resolve) => setTimeout(resolve, SEARCH_PAUSE_MS));
   type Table = { rows: { namespace: string; name: string }[] };
   const found = Object.entries(SEARCHED).map(async ([resource, kind]) => {
@@ -33,7 +43,11 @@ async function findOthers(search: string, namespace: string, at: number | undefi
       if (error.code !== 403 && error.code !== 404) throw error;
       return { rows: [] };
     });
-    return rows.map((row) => ({ path: pathOf('object', { ...row, resource }), name: row.name, detail: `${kind} in ${row.namespace}` }));
+    return rows.map((row) => ({
+      path: pathOf('object', { ...row, resource }),
+      name: row.name,
+      detail: `${kind} in ${row.namespace}`,
+    }));
   });
   return (await Promise.all(found)).flat();
 }
@@ -64,7 +78,11 @@ export function SearchDialog() {
   const picked = useNamespace();
   const params = { search, namespace: reach.get().everywhere ? '' : picked, limit: 10 };
   const query = useQuery<Overview>(search ? '/overview' : null, params, { keep: true, concerns: () => false });
-  const others = useRead(search ? `${params.namespace}/${search}` : null, (at, signal) => findOthers(search, params.namespace, at, signal), { concerns: () => false });
+  const others = useRead(
+    search ? `${params.namespace}/${search}` : null,
+    (at, signal) => findOthers(search, params.namespace, at, signal),
+    { concerns: () => false },
+  );
   const error = query.error ?? others.error;
   const matches = matchesOf(search, query.data, others.data ?? [], useKinds());
   const press = (event: KeyboardEvent) => {
@@ -102,7 +120,12 @@ export function SearchDialog() {
         ))}
       </ul>
       {error && <Failure error={error} />}
-      {query.data && others.data && matches.length === 0 && <p className="muted">No workload, node, ConfigMap, Secret, Service, Ingress or kind has this in its name. For other objects, search for their kind.</p>}
+      {query.data && others.data && matches.length === 0 && (
+        <p className="muted">
+          No workload, node, ConfigMap, Secret, Service, Ingress or kind has this in its name. For other objects, search
+          for their kind.
+        </p>
+      )}
     </Dialog>
   );
 }

@@ -204,7 +204,11 @@ export function EventDetail({ revision, trace, onSelect, children }: DetailProps
             <ObjectLink object={event} withNamespace params={event.type === 'deleted' ? { at: revision - 1 } : {}} /> ·{' '}
             <Time time={event.time} /> · revision {revision}
           </p>
-          {event.byPerson && event.source && <p className="faint" title={safe(event.source)}>from {safe(event.source.replace(/ Mozilla\/5\.0 .*/s, ' in a browser'))}</p>}
+          {event.byPerson && event.source && (
+            <p className="faint" title={safe(event.source)}>
+              from {safe(event.source.replace(/ Mozilla\/5\.0 .*/s, ' in a browser'))}
+            </p>
+          )}
           <div className="toolbar">
             {(event.byPerson || event.user) && <UndoButton revision={revision} />}
             <button type="button" className="button" onClick={() => goTo(revision)}>

@@ -191,11 +191,16 @@ function End({ feed, state }: { feed: Feed; state: FeedState }) {
   const { everywhere, namespaces } = useStore(reach);
   if (!older && events.length === 0) {
     if (!everywhere && namespaces.length === 0) {
-      return <Empty icon="lock" title="You don't have permission to see events">Ask an administrator for a role in a namespace.</Empty>;
+      return (
+        <Empty icon="lock" title="You don't have permission to see events">
+          Ask an administrator for a role in a namespace.
+        </Empty>
+      );
     }
     return (
       <Empty icon="search" title="No events match">
-        Lease renewals and changes of status are shown only with “Everything”. Kinds that you may not watch are left out.
+        Lease renewals and changes of status are shown only with “Everything”. Kinds that you may not watch are left
+        out.
       </Empty>
     );
   }

@@ -5,11 +5,11 @@ import { count, formatNumber, safe } from '../core/format';
 import { paramsOf, refOf } from '../core/kinds';
 import { describe, forgetEvents, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
-import { keyOf, type Overview, type Problem } from '../core/overview';
+import { keyOf, type Overview, type Problem, seesNoWorkloads } from '../core/overview';
 import { isDown, outagesFirst, reasonWords } from '../core/problem';
 import { isProblem, type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
-import type { Diagnosis, HistoryEvent } from '../core/types';
+import type { Diagnosis, HistoryEvent, State } from '../core/types';
 import { FieldChanges, SecretChanges } from '../parts/changes';
 import { ExplanationOf } from '../parts/explanation';
 import { type Health, HealthMark } from '../parts/health';
@@ -19,6 +19,7 @@ import { Sentence } from '../parts/sentence';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Age } from '../parts/text';
 import { UndoButton } from '../parts/undo';
+import { useHasSiblings } from '../parts/undo_scope';
 import { Nodes, useNames, Workloads } from './overview_health';
 import type { Timeline } from './timeline_model';
 
@@ -49,7 +50,20 @@ function useOverview(namespace: string): Query<Overview> {
   return useRead(JSON.stringify([namespace, opened, allNodes]), read, { keep: true, concerns });
 }
 
+/** Returns whether the namespace of an empty overview is known not to exist at the moment. */
+function useAbsent(overview: Overview, namespace: string): boolean {
+  const wanted = namespace && overview.counts.workloads.total === 0;
+  const { data, error } = useQuery<State>(
+    wanted ? '/state' : null,
+    { kind: 'namespaces', name: namespace },
+    { concerns: (event) => event.resource === 'namespaces' },
+  );
+  return error?.code === 404 || data?.items.length === 0;
+}
+
 function Headline({ overview, namespace }: { overview: Overview; namespace: string }) {
+  const absent = useAbsent(overview, namespace);
+  const blind = seesNoWorkloads(overview);
   const { problems, workloads, nodes, pods } = overview.counts;
   const { live } = useMoment();
   const [is, are] = live ? ['is', 'are'] : ['was', 'were'];
@@ -64,6 +78,8 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
     const others = alsoDown.length > 0 ? ` and ${count(alsoDown.length, 'other workload')} ${are}` : ` ${is}`;
     [health, title] = ['problem', `${safe(down.subject.name)}${others} down`];
   } else if (problems + failing > 0) [health, title] = ['problem', `${open}${where}`];
+  else if (blind) [health, title] = ['stopped', `You don't have permission to see workloads${where}`];
+  else if (absent) [health, title] = ['stopped', `Namespace ${safe(namespace)} ${live ? "doesn't" : "didn't"} exist`];
   else if (workloads.total === 0) [health, title] = ['stopped', `Nothing ${is} running${where}`];
   else if (workloads.progressing > 0) {
     [health, title] = ['progressing', `No problems${where}, ${count(workloads.progressing, 'workload')} in progress`];
@@ -84,7 +100,9 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
       </span>
       <div>
         <h1>{title}</h1>
-        <p className="muted number">{facts.filter(Boolean).join(' · ')}</p>
+        <p className="muted number">
+          {blind ? 'Ask an administrator for a role, or pick another namespace.' : facts.filter(Boolean).join(' · ')}
+        </p>
       </div>
     </div>
   );
@@ -167,6 +185,7 @@ function Problems({ overview }: { overview: Overview }) {
 function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: boolean }) {
   const { revision, author, object, time } = change;
   const event = knownEvent(revision);
+  const several = useHasSiblings(event);
   const secret = object.resource === 'secrets' && change.type === 'modified';
   // Other verbs, such as "scaled", say it all.
   const fields = event?.sentence?.startsWith(`${author} changed `) ? event.changes : undefined;
@@ -189,14 +208,19 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
             <Age time={time} ago />
           </Link>
           {withNamespace && object.namespace && ` · ${safe(object.namespace)}`}
+          {several && ' · part of a larger command'}
         </p>
       </div>
-      <UndoButton revision={revision} what={`${author}'s change to ${object.name}`} />
+      <UndoButton
+        revision={revision}
+        all={several}
+        what={several ? `${author}'s entire command` : `${author}'s change to ${object.name}`}
+      />
     </li>
   );
 }
 
-function RecentChanges({ changes, namespace }: { changes: Marker[]; namespace: string }) {
+function RecentChanges({ changes, namespace, blind }: { changes: Marker[]; namespace: string; blind: boolean }) {
   const revisions = changes.map((change) => change.revision);
   useLayoutEffect(() => forgetEvents, []);
   useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
@@ -213,7 +237,7 @@ function RecentChanges({ changes, namespace }: { changes: Marker[]; namespace: s
         </Link>
       </header>
       {changes.length === 0 && (
-        <Empty icon="person" title="No changes by people">
+        <Empty icon="person" title={blind ? 'No changes that you may see' : 'No changes by people'}>
           Each change that someone makes appears here, with a way to undo it.
         </Empty>
       )}
@@ -240,7 +264,7 @@ export function OverviewView() {
               <div className="overview-columns">
                 <div className="overview-column">
                   <Problems overview={data} />
-                  <Workloads overview={data} />
+                  {!seesNoWorkloads(data) && <Workloads overview={data} />}
                   {hidden.length > 0 && (
                     <Note icon="lock">Left out, because you may not list them: {safe(hidden.join(', '))}.</Note>
                   )}
@@ -249,7 +273,7 @@ export function OverviewView() {
                   ))}
                 </div>
                 <div className="overview-column">
-                  <RecentChanges changes={data.changes} namespace={namespace} />
+                  <RecentChanges changes={data.changes} namespace={namespace} blind={seesNoWorkloads(data)} />
                   <Nodes overview={data} />
                 </div>
               </div>

@@ -49,7 +49,10 @@ export function placeOf({ x, width }: Scale, { from, to }: { from?: Point; to?: 
   return { left: Math.max(left, 0), width: Math.max(Math.min(right, width) - Math.max(left, 0), least) };
 }
 
-function isChosen(marker: Marker, highlight: Highlight | undefined): boolean {
+function isChosen(marker: Marker, highlight: Highlight | undefined, row?: Row): boolean {
+  // A group of markers spans revisions of other namespaces too.
+  const namespace = highlight?.origin?.namespace;
+  if (namespace && row && row.namespace !== namespace) return false;
   const revision = highlight?.origin?.revision ?? highlight?.range?.[1];
   return revision !== undefined && (marker.first ?? marker).revision <= revision && revision <= marker.revision;
 }
@@ -63,7 +66,7 @@ export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Ro
   const { scale, highlight } = drawing;
   const draw = (marker: Marker) => {
     const label = `${safe(describeMarker(marker))} at ${formatTime(marker.time)}`;
-    const small = row && marker.type === 'added' && !isChosen(marker, highlight);
+    const small = row && marker.type === 'added' && !isChosen(marker, highlight, row);
     return (
       <button
         key={marker.revision}
@@ -72,7 +75,7 @@ export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Ro
         style={{ left: scale.x(msOf(marker.first ?? marker)) }}
         aria-label={label}
         title={label}
-        aria-pressed={isChosen(marker, highlight)}
+        aria-pressed={isChosen(marker, highlight, row)}
         onClick={() => selectMarker(marker, row)}
       >
         {marker.count > 1 ? (
@@ -160,7 +163,9 @@ export function isInvolved(row: Row, highlight: Highlight): boolean {
   return (
     highlight.effects.has(keyOf(row)) ||
     highlight.incidents.some((incident) => keyOf(incident.row) === keyOf(row)) ||
-    row.markers.some((marker) => isChosen(marker, highlight) || (first <= marker.revision && marker.revision <= last))
+    row.markers.some(
+      (marker) => isChosen(marker, highlight, row) || (first <= marker.revision && marker.revision <= last),
+    )
   );
 }
 

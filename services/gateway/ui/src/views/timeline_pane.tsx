@@ -92,7 +92,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
     <>
       <section>
         <p className="event-headline">
-          <ObjectLink object={row} params={diagnosedAt ? { at: diagnosedAt } : {}} />
+          <ObjectLink object={row} withNamespace params={diagnosedAt ? { at: diagnosedAt } : {}} />
         </p>
         <p className="muted">
           <span className="badge problem">{reasonWords(span.reason ?? 'Problem')}</span>{' '}

@@ -19,7 +19,7 @@ export interface Incident {
 /** What the chart emphasizes. */
 export interface Highlight {
   /** The revision and time of the selected change, or of the selected problem's cause. */
-  origin?: { revision: number; time: number; caption: string };
+  origin?: { revision: number; time: number; caption: string; namespace: string };
   /** The revisions of a selected group of markers. */
   range?: [number, number];
   incidents: Incident[];
@@ -86,12 +86,23 @@ function originOf(
   event: HistoryEvent | undefined,
   markers: Marker[] = [],
 ): Highlight['origin'] {
-  if (event) return { revision: event.revision, time: msOf(event), caption: sentenceOf(event).replace(/: .*/s, '') };
+  if (event)
+    return {
+      revision: event.revision,
+      time: msOf(event),
+      namespace: event.namespace,
+      caption: sentenceOf(event).replace(/: .*/s, ''),
+    };
   if (!cause) return undefined;
   const { revision, author, type, object } = cause;
   // A diagnosis has only whole seconds.
   const time = msOf(markers.find((marker) => marker.revision === revision) ?? cause);
-  return { revision, time, caption: `${author} ${type} ${object.kind.toLowerCase()}/${object.name}` };
+  return {
+    revision,
+    time,
+    namespace: object.namespace,
+    caption: `${author} ${type} ${object.kind.toLowerCase()}/${object.name}`,
+  };
 }
 
 export interface Selection {

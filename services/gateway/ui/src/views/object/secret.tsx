@@ -51,14 +51,14 @@ function Values({ object, at }: { object: Ref; at: number }) {
 export function SecretValues({ object, at }: { object: Ref; at: number }) {
   const [shown, setShown] = useState(false);
   const file = useSession().mode === 'file';
-  const hint = file ? 'A file has the values only if it was exported with --with-secrets.' : 'The values are read only on request.';
+  const hint = file
+    ? 'A file has the values only if it was exported with --with-secrets.'
+    : 'The values are read only on request.';
   return (
     <>
       <div className="object-bar row">
         <div className="grow">
-          <Note icon="lock">
-            {shown ? 'The values are hidden again when you leave.' : hint}
-          </Note>
+          <Note icon="lock">{shown ? 'The values are hidden again when you leave.' : hint}</Note>
         </div>
         <button type="button" className="button" onClick={() => setShown(!shown)}>
           {shown ? 'Hide values' : 'Show values'}
