@@ -120,13 +120,13 @@ function WayBack({ way, resolved }: { way: Diagnosis['wayBack']; resolved?: stri
       )}
       {way.advice && (
         <p className={way.undo ? 'muted' : undefined}>
-          {file && /(kubus|kubectl|helm) /.test(way.advice) && 'In the cluster: '}
           <Prose
             text={way.advice.replace(
               /^(?!kubus|kubectl|helm)[a-z]+ /,
               (word) => word.charAt(0).toUpperCase() + word.slice(1),
             )}
           />
+          {file && /(kubus|kubectl|helm) /.test(way.advice) && ' (in the cluster)'}
         </p>
       )}
     </Fact>
