@@ -55,7 +55,7 @@ function NamespacePicker() {
 
 function Navigation() {
   const view = useSelection(route, (now) => now.path[0] ?? '');
-  const current = view === 'object' ? 'objects' : view;
+  const current = view === 'object' || view === 'workload' ? 'objects' : view;
   const comparing = useMoment().from !== undefined || view === 'diff';
   const file = useSession().mode === 'file';
   return (
@@ -76,6 +76,13 @@ export function Header() {
   const username = useStore(user)?.username.replace(/^system:serviceaccount:/, '');
   return (
     <header className="header">
+      <button
+        type="button"
+        className="button header-skip"
+        onClick={() => document.querySelector<HTMLElement>('main :is(a, button, input, textarea)')?.focus()}
+      >
+        Skip to content
+      </button>
       <Link to={[]} className="header-name" aria-label="Kubus">
         <span className="logo">
           <Icon name="cube" size={20} />

@@ -41,11 +41,11 @@ export function useTrace(revision: number | undefined): Query<Trace> {
   return query;
 }
 
-/** The initial of a person. */
+/** The start of a person's name: one letter would confuse ann and admin. */
 export function Avatar({ name }: { name: string }) {
   return (
     <span className="event-avatar" aria-hidden="true">
-      {safe([...name][0] ?? '?')}
+      {safe([...name].slice(0, 2).join('') || '?')}
     </span>
   );
 }

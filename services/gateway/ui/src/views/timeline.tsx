@@ -56,7 +56,6 @@ function Tool({
 }
 
 function Toolbar() {
-  const [range] = useParam('range');
   const [search, setSearch] = useParam('search');
   const { start, following } = useSpan();
   const oldest = extent.get().oldestTime;
@@ -74,8 +73,6 @@ function Toolbar() {
       />
       <div className="timeline-tools">
         <Tool icon="left" label="Earlier" disabled={start <= oldest} onClick={() => move({ shift: -0.5 })} />
-        <Tool icon="minus" label="Zoom out" disabled={!range} onClick={() => move({ scale: 2 })} />
-        <Tool icon="plus" label="Zoom in" onClick={() => move({ scale: 0.5 })} />
         <Tool icon="right" label="Later" disabled={following} onClick={() => move({ shift: 0.5 })} />
       </div>
     </div>
@@ -101,7 +98,15 @@ function Legend() {
         <i className="event-avatar" />
         Change by a person
       </span>
-      <span className="grow clip timeline-hint">Click a change or a problem · drag to pan · Ctrl + wheel to zoom</span>
+      <span>
+        <i className="timeline-several" />
+        Several
+      </span>
+      <span>
+        <i className="timeline-created" />
+        Created
+      </span>
+      <span className="grow clip timeline-hint">Drag to pan · Ctrl + wheel to zoom</span>
     </footer>
   );
 }

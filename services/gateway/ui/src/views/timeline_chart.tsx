@@ -1,12 +1,12 @@
-import { type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
-import { formatDay, formatTime, safe } from '../core/format';
+import { type KeyboardEvent, type PointerEvent, type ReactNode, type RefObject, useEffect, useRef } from 'react';
+import { formatDay, formatTime } from '../core/format';
 import { fromHandle, goTo, useMoment, useNow } from '../core/moment';
 import { clamp, type Span as Period, ticksOf } from '../core/scale';
 import { useStore } from '../core/store';
 import { Icon } from '../parts/icon';
 import { useWidth, VirtualList } from '../parts/virtual_list';
 import { type Drawing, isInvolved, LineOf, Markers, placeOf, type Scale } from './timeline_lines';
-import { keyOf, type Line, type Marker, msOf } from './timeline_model';
+import { keyOf, type Line, type Marker } from './timeline_model';
 import type { Highlight } from './timeline_selection';
 
 export type Move = (change: { scale?: number; anchor?: number; shift?: number }) => void;
@@ -50,7 +50,7 @@ function Axis({ period, scale }: { period: Period; scale: Scale }) {
   );
 }
 
-/** A stem from the selected change down to the rows that it affected, an arrow to each problem, and a caption. */
+/** A stem from the selected change down to the rows that it affected, and an arrow to each problem. */
 function Links({ lines, highlight, scale }: { lines: Line[]; highlight: Highlight; scale: Scale }) {
   if (!highlight.origin) return null;
   const x = scale.x(highlight.origin.time);
@@ -65,29 +65,12 @@ function Links({ lines, highlight, scale }: { lines: Line[]; highlight: Highligh
     return `M${Math.max(x, 0)} ${middle(index)}H${end - 5}m-5 -4.5l5 4.5l-5 4.5`;
   });
   const inside = x >= 0 && x <= scale.width;
-  const top = middle(involved[0] ?? 0);
-  // The caption goes before the marker, or above it where it wouldn't fit.
-  const start = x - highlight.origin.caption.length * 6.5 - 36;
-  const first = lines[involved[0] ?? -1];
-  const marks =
-    first?.type === 'row' ? [...first.row.markers, ...first.row.spans.map((span) => span.to ?? span.from)] : [];
-  const before = start > 0 && !marks.some((mark) => scale.x(msOf(mark)) > start && scale.x(msOf(mark)) < x - 12);
-  const place = before
-    ? { right: scale.width - x + 18, top: top - 11 }
-    : x < scale.width / 2
-      ? { left: x + 8, top: top - 36 }
-      : { right: scale.width - x + 8, top: top - 36 };
   return (
     <div className="timeline-links" style={{ width: scale.width }} aria-hidden="true">
       <svg width={scale.width} height={lines.length * LINE_HEIGHT} aria-hidden="true">
         {inside && <path className="stem" d={`M${x} 0V${middle(involved.at(-1) ?? -0.5)}`} />}
         <path d={arrows.join('')} />
       </svg>
-      {inside && involved.length > 0 && (
-        <span className="clip" style={place}>
-          {safe(highlight.origin.caption)}
-        </span>
-      )}
     </div>
   );
 }
@@ -102,7 +85,10 @@ function useReveal(ref: RefObject<HTMLElement>, lines: Line[], highlight: Highli
     const element = ref.current;
     if (!element || !key || index.current < 0) return;
     const top = index.current * LINE_HEIGHT - element.scrollTop;
-    if (top < 0 || top > element.clientHeight - 3 * LINE_HEIGHT) element.scrollBy(0, top - element.clientHeight / 3);
+    // On a narrow screen the pane grows from below, and leaves only the first lines.
+    if (innerWidth <= 1000) element.scrollBy(0, top - LINE_HEIGHT);
+    else if (top < 0 || top > element.clientHeight - 3 * LINE_HEIGHT)
+      element.scrollBy(0, top - element.clientHeight / 3);
   }, [ref, key]);
 }
 
@@ -163,6 +149,23 @@ function useGestures(ref: RefObject<HTMLElement>, left: number, width: number, o
   };
 }
 
+/** Moves the focus to the nearest marker or problem of the next line that has any. */
+function stepLine(event: KeyboardEvent): void {
+  const direction = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  if (!direction) return;
+  event.preventDefault();
+  const here = (event.target as Element).getBoundingClientRect();
+  const line = (event.target as Element).closest('.timeline-line');
+  const lines = [...event.currentTarget.querySelectorAll('.timeline-line')];
+  if (direction < 0) lines.reverse();
+  const buttonsOf = (one?: Element) => [...(one?.querySelectorAll<HTMLElement>('button:not([tabindex])') ?? [])];
+  const next = lines.slice(lines.indexOf(line as Element) + 1).find((one) => buttonsOf(one).length > 0);
+  const distance = (button: Element) => Math.abs(button.getBoundingClientRect().left - here.left);
+  buttonsOf(next)
+    .sort((a, b) => distance(a) - distance(b))[0]
+    ?.focus();
+}
+
 export function Chart({ lines, markers, period, highlight, onMove, onFold, children }: ChartProps) {
   const ref = useRef<HTMLDivElement>(null);
   const whole = useWidth(ref);
@@ -175,11 +178,13 @@ export function Chart({ lines, markers, period, highlight, onMove, onFold, child
   const drawing: Drawing = { scale, at, highlight, onFold };
   const sizes: Record<string, string> = { '--label': `${label}px`, '--margin': `${MARGIN}px` };
   return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: the keys come from the buttons inside
     <div
       ref={ref}
       className={`timeline-scroll${highlight ? ' selecting' : ''}${label < 200 ? ' narrow' : ''}`}
       style={sizes}
       {...gestures}
+      onKeyDown={stepLine}
     >
       <div className="timeline-head">
         <div className="timeline-line">

@@ -1,5 +1,6 @@
 // The lines of the timeline's chart: a label, and a track with bands and markers.
 import { count, formatTime, safe } from '../core/format';
+import { isWorkload, refOf } from '../core/kinds';
 import { reasonWords } from '../core/problem';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
@@ -64,6 +65,8 @@ function drawnMarkers(markers: Marker[], scale: Scale): Marker[] {
 
 export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Row; drawing: Drawing }) {
   const { scale, highlight } = drawing;
+  // A merged marker also spans the revisions of other rows.
+  const involved = markers.some((marker) => isChosen(marker, highlight, row));
   const draw = (marker: Marker) => {
     const label = `${safe(describeMarker(marker))} at ${formatTime(marker.time)}`;
     const small = row && marker.type === 'added' && !isChosen(marker, highlight, row);
@@ -75,7 +78,7 @@ export function Markers({ markers, row, drawing }: { markers: Marker[]; row?: Ro
         style={{ left: scale.x(msOf(marker.first ?? marker)) }}
         aria-label={label}
         title={label}
-        aria-pressed={isChosen(marker, highlight, row)}
+        aria-pressed={involved && isChosen(marker, highlight, row)}
         onClick={() => selectMarker(marker, row)}
       >
         {marker.count > 1 ? (
@@ -134,6 +137,9 @@ function Band({ row, drawing }: { row: Row; drawing: Drawing }) {
   const { scale, highlight } = drawing;
   const effects = new Set(highlight?.effects.get(keyOf(row))?.map((time) => Math.round(scale.x(time) / 4) * 4));
   const last = row.lives.at(-1)?.to;
+  // Of other kinds only the problems are known, and of a Job not when it ended.
+  const known = row.resource === 'nodes' || isWorkload(refOf(row).resource);
+  const band = row.resource === 'jobs' && row.health === 'stopped' ? 'timeline-life ended' : 'timeline-life';
   const after = last && placeOf(scale, { from: last });
   return (
     <>
@@ -142,10 +148,11 @@ function Band({ row, drawing }: { row: Row; drawing: Drawing }) {
           {after.width > 90 && <span>deleted</span>}
         </span>
       )}
-      {row.lives.map((life) => {
-        const place = placeOf(scale, life);
-        return place && <span key={life.from?.revision ?? 0} className="timeline-life" style={place} />;
-      })}
+      {known &&
+        row.lives.map((life) => {
+          const place = placeOf(scale, life);
+          return place && <span key={life.from?.revision ?? 0} className={band} style={place} />;
+        })}
       {row.spans.map((span) => (
         <SpanOf key={`${span.health} ${span.from.revision}`} row={row} span={span} drawing={drawing} />
       ))}

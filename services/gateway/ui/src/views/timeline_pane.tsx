@@ -3,8 +3,8 @@ import { count, formatDuration, safe } from '../core/format';
 import { goTo } from '../core/moment';
 import { reasonWords } from '../core/problem';
 import { useRead } from '../core/query';
-import { useNamespace } from '../core/router';
-import { setSpan } from '../core/span';
+import { useNamespace, useRoute } from '../core/router';
+import { currentSpan, setSpan } from '../core/span';
 import { ExplanationOf } from '../parts/explanation';
 import { HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
@@ -88,6 +88,11 @@ function Changes({ range, row }: { range: [number, number]; row?: Row }) {
 function Problem({ incident: { row, span }, selection }: { incident: Incident; selection: Selection }) {
   const { diagnosis, diagnosedAt } = selection;
   const cause = diagnosis.data?.cause;
+  const zoom = () => {
+    const [start, end] = [msOf(span.from), span.to ? msOf(span.to) : currentSpan().end];
+    const margin = Math.max((end - start) / 2, 5000);
+    setSpan(start - margin, end + margin);
+  };
   return (
     <>
       <section>
@@ -98,11 +103,12 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
           <span className="badge problem">{reasonWords(span.reason ?? 'Problem')}</span>{' '}
           {span.to ? (
             <>
-              from <Time time={span.from.time} />, resolved after {formatDuration(msOf(span.to) - msOf(span.from))}
+              reported at <Time time={span.from.time} />, resolved after{' '}
+              {formatDuration(msOf(span.to) - msOf(span.from))}
             </>
           ) : (
             <>
-              since <Time time={span.from.time} />
+              reported at <Time time={span.from.time} />
             </>
           )}
         </p>
@@ -117,7 +123,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
         </Loaded>
       </section>
       <section>
-        <div className="row">
+        <div className="toolbar">
           {cause && (
             <button type="button" className="button" onClick={() => selectChange(cause.revision)}>
               Show the change
@@ -126,6 +132,10 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
           <button type="button" className="button" onClick={() => goTo(span.from.revision)}>
             <Icon name="clock" size={14} />
             Go to this moment
+          </button>
+          <button type="button" className="button" onClick={zoom}>
+            <Icon name="search" size={14} />
+            Zoom to this problem
           </button>
         </div>
       </section>
@@ -136,9 +146,14 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
 /** The details of the selected change, group of changes or problem. */
 export function TimelinePane({ selection }: { selection: Selection }) {
   const { change, range, incident, highlight } = selection;
+  const { marker, problem } = useRoute().params;
   if (!highlight) return null;
   return (
-    <Pane title={incident ? 'Problem' : range ? 'Changes' : 'Change'} onClose={clearSelection}>
+    <Pane
+      title={incident ? 'Problem' : range ? 'Changes' : 'Change'}
+      subject={problem ?? marker}
+      onClose={clearSelection}
+    >
       {incident && <Problem incident={incident} selection={selection} />}
       {range && <Changes range={range} row={selection.row} />}
       {change && (

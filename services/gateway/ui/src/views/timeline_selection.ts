@@ -7,7 +7,6 @@ import { type Query, useQuery, useRead } from '../core/query';
 import { setParams, useRoute } from '../core/router';
 import { currentSpan } from '../core/span';
 import type { Change, Diagnosis, HistoryEvent } from '../core/types';
-import { sentenceOf } from '../parts/sentence';
 import { type Trace, useTrace } from './event_detail';
 import { effectsByRow, keyOf, type Marker, msOf, type Row, type Span, spanKey, type Timeline } from './timeline_model';
 
@@ -19,7 +18,7 @@ export interface Incident {
 /** What the chart emphasizes. */
 export interface Highlight {
   /** The revision and time of the selected change, or of the selected problem's cause. */
-  origin?: { revision: number; time: number; caption: string; namespace: string };
+  origin?: { revision: number; time: number; namespace: string };
   /** The revisions of a selected group of markers. */
   range?: [number, number];
   incidents: Incident[];
@@ -91,17 +90,15 @@ function originOf(
       revision: event.revision,
       time: msOf(event),
       namespace: event.namespace,
-      caption: sentenceOf(event).replace(/: .*/s, ''),
     };
   if (!cause) return undefined;
-  const { revision, author, type, object } = cause;
+  const { revision, object } = cause;
   // A diagnosis has only whole seconds.
   const time = msOf(markers.find((marker) => marker.revision === revision) ?? cause);
   return {
     revision,
     time,
     namespace: object.namespace,
-    caption: `${author} ${type} ${object.kind.toLowerCase()}/${object.name}`,
   };
 }
 
