@@ -91,8 +91,8 @@ void answer_page(http::Exchange& exchange, const PageSession& session) {
     return exchange.respond(kNotAllowed, "text/plain", "method not allowed\n", std::move(headers));
   }
   if (r.segments.empty() || r.target == "/ui" || r.target.starts_with("/ui?")) {
-    size_t query = std::min(r.target.find('?'), r.target.size());
-    headers.emplace_back("Location", fmt::format("/ui/{}", r.target.substr(query)));
+    std::string_view query(std::ranges::find(r.target, '?'), r.target.end());
+    headers.emplace_back("Location", fmt::format("/ui/{}", query));
     return exchange.respond(kFound, "", "", std::move(headers));
   }
   if (r.path == kSessionPath) {
