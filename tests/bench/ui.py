@@ -83,6 +83,6 @@ def measure(bench: ModuleType, state: str, share: int, minutes: float, out: busy
         if not pathlib.Path(f"{state}/ann.yaml").exists():
             company.grow(share)
         company.wait_for_pods((DEPLOYMENTS // share - INCIDENTS) * REPLICAS)
-        # The script starts the load itself, so that it covers all measurements.
+        # The script starts the load itself, after the measurements that need none.
         argv = ["node", tests / "bench.js", f"{state}/ann.yaml", f"{state}/kubeconfig", *company.load("touch", RATE, round(60 * minutes))]
         out.update(json.loads(subprocess.run(argv, stdout=subprocess.PIPE, check=True).stdout))

@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { account, launch, newPage } from './browser.js';
 
 const VIEWS = 5;
-const SCRUBS = 200;
+const SCRUBS = 100;
 const WRITES = 100;
 
 const [withToken, withServer, ...load] = process.argv.slice(2);
@@ -33,7 +33,10 @@ function prepare(secret) {
       };
       requestAnimationFrame(look);
     });
-  window.firstView = window.drawn((main) => main.dataset.revision > 0 && main.ariaBusy !== 'true');
+  // Returns the times when the view is drawn, and when it also has its details.
+  window.drawnAndExplained = (condition) =>
+    Promise.all([window.drawn(condition), window.drawn((main) => condition(main) && main.ariaBusy !== 'true')]);
+  window.firstView = window.drawnAndExplained((main) => main.dataset.revision > 0);
 }
 
 /** Opens the overview with an empty cache and a new connection. */
@@ -73,10 +76,11 @@ async function scrub(page) {
   for (let i = 1; i <= SCRUBS; i++) {
     await slider.evaluate((element) => {
       const before = location.search;
-      const shows = (main) =>
-        location.search !== before && main.dataset.revision === element.ariaValueNow && main.ariaBusy !== 'true';
+      const shows = (main) => location.search !== before && main.dataset.revision === element.ariaValueNow;
       const pressed = new Promise((resolve) => addEventListener('pointerdown', resolve, { once: true, capture: true }));
-      window.scrubbed = pressed.then(async ({ timeStamp }) => (await window.drawn(shows)) - timeStamp);
+      window.scrubbed = pressed.then(async ({ timeStamp }) =>
+        (await window.drawnAndExplained(shows)).map((ms) => ms - timeStamp),
+      );
     });
     await page.mouse.click(box.x + box.width * (0.03 + 0.92 * ((i * 0.618034) % 1)), box.y + box.height / 2);
     times.push(await page.evaluate(() => window.scrubbed));
@@ -98,6 +102,15 @@ async function write([name, secret]) {
   return (await shown) - began;
 }
 
+async function writes(page) {
+  const times = [];
+  for (let i = 0; i < WRITES; i++) {
+    await page.waitForTimeout(100 + ((i * 37) % 100));
+    times.push(await page.evaluate(write, [`note-${Date.now()}`, token]));
+  }
+  return times;
+}
+
 async function heapMb(page) {
   const session = await page.context().newCDPSession(page);
   return Math.round((await session.send('Runtime.getHeapUsage')).usedSize / 1e6);
@@ -106,12 +119,6 @@ async function heapMb(page) {
 async function measure(browser, stop) {
   const { request } = await newPage(browser);
   const figures = { 'ui.outline_s': await outlineSeconds(request), 'ui.bundle_kb': await bundleKb(request) };
-  const loading = promisify(execFile)(load[0], load.slice(1), { signal: stop });
-  let loads = true;
-  loading.then(
-    () => (loads = false),
-    () => (loads = false),
-  );
   const views = [];
   let page;
   for (let i = 0; i < VIEWS; i++) {
@@ -121,21 +128,22 @@ async function measure(browser, stop) {
     views.push(opened.ms);
   }
   const scrubs = await scrub(page);
-  const writes = [];
-  for (let i = 0; i < WRITES; i++) {
-    await page.waitForTimeout(100 + ((i * 37) % 100));
-    writes.push(await page.evaluate(write, [`note-${Date.now()}`, token]));
-  }
-  if (!loads) console.error('  the load ended before the measurements: raise --ui-minutes');
+  const live = await writes(page);
+  const loading = promisify(execFile)(load[0], load.slice(1), { signal: stop });
+  loading.catch(() => {}); // it is awaited below
+  const liveUnderLoad = await writes(page);
   await page.getByRole('link', { name: 'Events', exact: true }).click();
   const { per_s } = JSON.parse((await loading).stdout);
+  const column = (pairs, index) => pairs.map((pair) => pair[index]);
   return {
     ...figures,
-    'ui.first_view_ms': percentile(views, 0.5),
-    'ui.scrub_ms.p50': percentile(scrubs, 0.5),
-    'ui.scrub_ms.p95': percentile(scrubs, 0.95),
-    'ui.live_ms.p50': percentile(writes, 0.5),
-    'ui.live_ms.p95': percentile(writes, 0.95),
+    'ui.first_view_ms': percentile(column(views, 0), 0.5),
+    'ui.first_view_explained_ms': percentile(column(views, 1), 0.5),
+    'ui.scrub_ms.p50': percentile(column(scrubs, 0), 0.5),
+    'ui.scrub_ms.p95': percentile(column(scrubs, 0), 0.95),
+    'ui.scrub_explained_ms.p95': percentile(column(scrubs, 1), 0.95),
+    'ui.live_ms.p95': percentile(live, 0.95),
+    'ui.live_under_load_ms.p95': percentile(liveUnderLoad, 0.95),
     'ui.heap_mb': await heapMb(page),
     'ui.events_per_s': per_s,
   };

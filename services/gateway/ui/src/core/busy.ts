@@ -1,16 +1,20 @@
 import { Store } from './store';
 
-const blocking = new Set<object>();
+/** The pending reads, and whether each is a detail. */
+const blocking = new Map<object, boolean>();
 const lagging = new Map<object, number>();
 
 /** Whether the view waits for its first answer, or for the answer at another moment. */
 export const busy = new Store(false);
+/** Whether it waits for more than details. */
+export const undrawn = new Store(false);
 /** The oldest revision that a live read shows while it is being repeated. Infinity if all are current. */
 export const laggingAt = new Store(Infinity);
 
-export function markBusy(read: object, pending: boolean): void {
-  if (pending) blocking.add(read);
+export function markBusy(read: object, pending: boolean, detail = false): void {
+  if (pending) blocking.set(read, detail);
   else blocking.delete(read);
+  undrawn.set([...blocking.values()].includes(false));
   busy.set(blocking.size > 0);
 }
 

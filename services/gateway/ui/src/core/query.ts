@@ -1,7 +1,7 @@
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
 import { type ApiError, getHistory, type Params, queryString, toApiError } from './api';
-import { markBusy, markLagging } from './busy';
+import { markBusy, markLagging, undrawn } from './busy';
 import { extent, subscribe } from './live';
 import { currentAt } from './moment';
 import { route } from './router';
@@ -32,6 +32,8 @@ export interface QueryOptions {
   pauseMs?: number;
   /** The view doesn't count as busy during this read. */
   background?: boolean;
+  /** The read waits until the view is drawn and the slider rests, so that it delays neither. */
+  detail?: boolean;
 }
 
 type Read<T> = (at: number | undefined, signal: AbortSignal) => Promise<T>;
@@ -39,6 +41,9 @@ type Answer<T> = { key?: string; data?: T; at?: number; error?: ApiError };
 type Request<T> = { key: string; read: Read<T>; options: QueryOptions };
 
 const MAX_RETRIES = 3;
+const DETAIL_REST_MS = 50;
+/** Details follow a slider that keeps moving at this interval. */
+const DETAIL_MAX_WAIT_MS = 600;
 /** After a 400 or 403, events start no read for this long, unless they change permissions. */
 const REFUSAL_PAUSE_MS = 10_000;
 
@@ -62,6 +67,8 @@ class Reading<T> {
   private moves = 0;
   private changes = 0;
   private lagging = false;
+  private waitingSince: number | undefined;
+  private timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly latest: () => Request<T>,
@@ -82,16 +89,30 @@ class Reading<T> {
   now(): void {
     this.at = this.wantedAt();
     this.moves++;
-    if (!this.latest().options.background) markBusy(this, true);
-    this.serial.now();
+    const { background, detail } = this.latest().options;
+    if (!background) markBusy(this, true, detail);
+    if (detail) this.whenAtRest(false);
+    else this.serial.now();
   }
 
   end(): void {
     for (const leave of this.leave) leave();
+    clearTimeout(this.timer);
     this.stop.abort();
     this.serial.stop();
     markBusy(this, false);
     markLagging(this);
+  }
+
+  private whenAtRest(rests: boolean): void {
+    clearTimeout(this.timer);
+    this.waitingSince ??= performance.now();
+    if (!rests && performance.now() - this.waitingSince < DETAIL_MAX_WAIT_MS) {
+      this.timer = setTimeout(() => this.whenAtRest(!undrawn.get()), DETAIL_REST_MS);
+      return;
+    }
+    this.waitingSince = undefined;
+    this.serial.now();
   }
 
   private wantedAt(): number | undefined {

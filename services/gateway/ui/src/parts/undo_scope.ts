@@ -29,6 +29,6 @@ export function useHasSiblings(event: HistoryEvent | undefined): boolean {
     };
     return (await getEvents({ ...range, people: true, changes: false }, signal)).some(isSibling);
   };
-  const options = { timeless: true, background: true, concerns: isSibling };
+  const options = { timeless: true, background: true, detail: true, concerns: isSibling };
   return useRead(possible ? String(revision) : null, read, options).data ?? false;
 }

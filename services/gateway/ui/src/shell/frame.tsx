@@ -1,6 +1,6 @@
 import './frame.css';
 import { type ReactNode, useEffect, useLayoutEffect, useMemo, useRef } from 'react';
-import { busy, laggingAt } from '../core/busy';
+import { busy, laggingAt, undrawn } from '../core/busy';
 import { formatTime, safe } from '../core/format';
 import { discover, resolveResource } from '../core/kinds';
 import { connection, extent, startLive, subscribe } from '../core/live';
@@ -57,12 +57,13 @@ function startServices(): () => void {
 function Main({ children }: { children: ReactNode }) {
   const { at } = useMoment();
   const pending = useStore(busy);
+  useStore(undrawn);
   const current = Math.min(useStore(extent).newest, useStore(laggingAt));
   const ref = useRef<HTMLElement>(null);
   // Runs after the views' effects, in which they start to read.
   useLayoutEffect(() => {
     ref.current?.setAttribute('aria-busy', String(pending || busy.get()));
-    if (!busy.get()) ref.current?.setAttribute('data-revision', String(at ?? current));
+    if (!undrawn.get()) ref.current?.setAttribute('data-revision', String(at ?? current));
   });
   return <main ref={ref}>{children}</main>;
 }

@@ -114,7 +114,7 @@ function useResolution({ subject, revision }: Problem, wanted: boolean): string 
   const { data } = useQuery<Timeline>(
     wanted && at ? '/timeline' : null,
     { namespace: subject.namespace, search: subject.name, since: revision },
-    { timeless: true, background: true, concerns: isProblem, pauseMs: EXPLANATION_PAUSE_MS },
+    { timeless: true, background: true, detail: true, concerns: isProblem, pauseMs: EXPLANATION_PAUSE_MS },
   );
   const spans = data?.rows
     .find((row) => keyOf(row) === keyOf(subject))
@@ -127,14 +127,16 @@ function useResolution({ subject, revision }: Problem, wanted: boolean): string 
 /** Shows a problem on one line until its explanation is wanted and has arrived. */
 function ProblemCard({ problem, open, explain }: { problem: Problem; open: boolean; explain(): void }) {
   const { namespace } = problem.subject;
-  const { data, error } = useQuery<Diagnosis>(open ? '/diagnosis' : null, paramsOf(refOf(problem.subject)), {
+  const moment = useMoment();
+  const { data, at, error } = useQuery<Diagnosis>(open ? '/diagnosis' : null, paramsOf(refOf(problem.subject)), {
     concerns: (event) => !namespace || event.namespace === namespace || event.resource === 'nodes',
     pauseMs: EXPLANATION_PAUSE_MS,
+    detail: true,
   });
   const resolved = useResolution(problem, open);
   if (data) {
     return (
-      <article className="card card-body overview-problem">
+      <article className="card card-body overview-problem" aria-busy={at !== moment.at}>
         <ExplanationOf diagnosis={data} resolved={resolved} />
       </article>
     );
@@ -226,6 +228,7 @@ function RecentChanges({ changes, namespace, blind }: { changes: Marker[]; names
   useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
     timeless: true,
     keep: true,
+    detail: true,
     concerns: () => false,
   });
   return (
