@@ -69,7 +69,7 @@ uiTest("a page of another origin can't use `kubus ui`", async (ui) => {
   const { origin } = new URL(link);
   const tab = await ui.blank();
   await tab.page.goto(link);
-  await tab.shows(tab.main, 'storefront');
+  await tab.shows(tab.main, 'fraud-check');
 
   const other = await tab.page.context().newPage();
   await other.goto(
@@ -103,7 +103,7 @@ uiTest('`kubus ui --file` explains an incident of an export', async (ui) => {
   const [opened] = await events('problems', '-n', 'payments');
   const tab = await ui.blank();
   await tab.page.goto(await ui.kubusUi('--file', scratch('incident.kubus'), '--state', scratch('no-cluster')));
-  await tab.shows(tab.main, 'storefront');
+  await tab.shows(tab.main, 'fraud-check');
   await tab.shows(tab.connection, 'End of export');
   await tab.visit(`/ui/?ns=payments&at=${opened.revision}`);
   await tab.shows(tab.find('region', 'Problems'), 'carol changed Secret bank');
