@@ -55,7 +55,7 @@ uiTest('the undo of one change of a command says that it deletes the namespace t
   await tab.shows(row, 'part of a larger command');
   await tab.find('button', 'Undo all', row).click();
   await tab.confirmUndo(
-    "Undo fay's command with 4 changes", // a namespace comes with a ServiceAccount and a ConfigMap
+    "Undo fay's entire command",
     'including the entire namespace fresh',
     'Delete Namespace fresh',
     'Delete ConfigMap settings',

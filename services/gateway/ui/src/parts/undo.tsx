@@ -82,9 +82,8 @@ function deletes({ action, note }: Step): boolean {
   return action === 'delete' || (action === 'none' && note === 'it is deleted with its namespace');
 }
 
-/** Returns the number of the command's changes, if the undo covers several objects. Otherwise 0. */
-function commandSize({ revisions, steps }: Plan): number {
-  return revisions.length > 1 && steps.length > 1 ? revisions.length : 0;
+function coversSeveral({ revisions, steps }: Plan): boolean {
+  return revisions.length > 1 && steps.length > 1;
 }
 
 /** A plan has only the paths of a Secret's keys. The command's difference tells what reverting it does to each. */
@@ -124,7 +123,7 @@ function StepOf({ step, revisions }: { step: Step; revisions: number[] }) {
     <li>
       <p>
         {step.lost && action === 'none' ? (
-          <span className="badge problem">Can't be undone</span>
+          <span className="badge">Not undone</span>
         ) : action === 'delete' ? (
           <span className="badge problem">Delete</span>
         ) : (
@@ -164,15 +163,15 @@ function obstacleOf(plan: Plan): string {
 
 /** Warns that the undo does more than the change that the user has clicked suggests. */
 function Scope({ plan }: { plan: Plan }) {
-  const size = commandSize(plan);
+  const several = coversSeveral(plan);
   const deleted = plan.steps.filter(deletes);
   const namespaces = deleted
     .filter(({ kind, apiVersion }) => kind === 'Namespace' && apiVersion === 'v1')
     .map(({ name }) => name);
-  if (size === 0 && namespaces.length === 0) return null;
+  if (!several && namespaces.length === 0) return null;
   return (
     <Notice>
-      {size > 0 && `One command made ${count(size, 'change')}, and the undo covers all of them. `}
+      {several && 'One command changed several objects, and the undo applies to the entire command. '}
       {deleted.length > 0 && (
         <strong>
           It deletes {count(deleted.length, 'object')}
@@ -273,7 +272,7 @@ async function readPreview(revision: number, signal: AbortSignal): Promise<{ pla
 
 function titleOf(revision: number, plan?: Plan, event?: HistoryEvent): string {
   if (!plan) return `Undo revision ${revision}`;
-  if (commandSize(plan)) return safe(`Undo ${plan.author}'s command with ${count(commandSize(plan), 'change')}`);
+  if (coversSeveral(plan)) return safe(`Undo ${plan.author}'s entire command`);
   const what = event && { added: 'creation of', modified: 'change to', deleted: 'deletion of' }[event.type];
   // One command may have changed several objects.
   const object = event && plan.steps.length === 1 ? `${what} ${event.name}` : 'change';
@@ -317,7 +316,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
             ? 'Undoing…'
             : !plan.complete
               ? 'Undo what is possible'
-              : commandSize(plan)
+              : coversSeveral(plan)
                 ? 'Undo the entire command'
                 : 'Undo this change'}
         </button>

@@ -88,9 +88,9 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
   const facts = [
     down && open,
     workloads.problem > 0 ? `${formatNumber(workloads.problem)} of ${allWorkloads} failing` : allWorkloads,
-    pods.ready < pods.desired && `${formatNumber(pods.ready)} of ${count(pods.desired, 'Pod')} ready`,
-    // The failing Pods of a rollout come on top of the desired ones, so "31 of 31" would hide them.
-    pods.ready >= Math.max(pods.desired, 1) && `${readyPods} ready`,
+    // Not "27 of 29": the failing Pods of a rollout come on top of the desired ones.
+    pods.ready + pods.desired > 0 && `${readyPods} ready`,
+    pods.ready < pods.desired && `${formatNumber(pods.desired)} wanted`,
     nodes.total > 0 && count(nodes.total, 'node'),
   ];
   return (

@@ -125,6 +125,7 @@ function useOrder(rows: Row[], frozen: boolean): Row[] {
 function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?: Highlight; onMore?: () => void }) {
   const { params } = useRoute();
   const { total, hidden } = timeline;
+  const blind = total === 0 && !params.search && hidden.some((resource) => resource.startsWith('deployments'));
   const rows = useOrder(timeline.rows, Boolean(highlight));
   // A range that begins with the history gets a remark about `since`, which the axis makes needless.
   const notes = timeline.notes?.filter((note) => !note.startsWith('since ')) ?? [];
@@ -141,7 +142,12 @@ function Bands({ timeline, highlight, onMore }: { timeline: Timeline; highlight?
     <>
       <Chart lines={lines} markers={timeline.markers} period={period} highlight={highlight} onMove={move} onFold={fold}>
         <div className="timeline-remarks">
-          {rows.length === 0 && (
+          {blind && (
+            <Empty icon="lock" title="You don't have permission to see workloads">
+              Ask an administrator for a role, or pick another namespace.
+            </Empty>
+          )}
+          {rows.length === 0 && !blind && (
             <Empty icon="clock" title={params.search ? 'No workload matches' : 'No workloads in this range'}>
               {params.search
                 ? 'The search looks for a part of a name.'

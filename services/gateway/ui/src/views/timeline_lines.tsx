@@ -124,9 +124,6 @@ function SpanOf({ row, span, drawing }: { row: Row; span: Span; drawing: Drawing
       {place.width > 60 && !low && (
         <span className="clip" style={{ marginLeft: covered ? 22 : 7 }}>
           {reason}
-          {span.impact && place.width > 7 * (reason.length + span.impact.length) + 40 && (
-            <span className="timeline-impact">{safe(span.impact)}</span>
-          )}
         </span>
       )}
     </button>

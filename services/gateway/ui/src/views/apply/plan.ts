@@ -182,7 +182,10 @@ async function checkStep(send: Send, step: Step, steps: Step[]): Promise<void> {
   if (step.needs) reply = isNamespace(step.needs) ? await checkInNewNamespace(send, step, kind) : undefined;
   if (!reply) return;
   step.warnings = warningsIn(reply.warning).map((text) => remarkOf(manifest, text));
-  if (!succeeded(reply)) step.errors.push(...objectionsOf(manifest, reply.code, reply.body).errors);
+  if (reply.code === 403 && textAt(reply.body, 'message').includes(' cannot patch resource ')) {
+    const where = step.namespace && ` in namespace ${step.namespace}`;
+    step.errors.push({ line: manifest.line, message: `You may not apply ${kind.plural}${where}.` });
+  } else if (!succeeded(reply)) step.errors.push(...objectionsOf(manifest, reply.code, reply.body).errors);
   else if (reply.code !== 201) await compare(send, step, kind, reply);
 }
 
