@@ -104,6 +104,9 @@ struct TypeInfo {
     bool always = false;
   };
   std::vector<Place> places;
+  // Only in the types that patches use for custom kinds: describes the members that `fields`
+  // doesn't list. In such a type, null is a value.
+  const FieldInfo* others = nullptr;
 };
 
 struct Column {
