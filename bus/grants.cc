@@ -38,9 +38,9 @@ Status take_kind(std::string_view text, std::string_view resource, const schema:
   }
   grant->kind = kinds.by_user_word(resource);
   if (grant->kind == nullptr) return wrong(text, "there is no kind " + std::string(resource));
-  if (grant->kind->group == "kubus.io" && grant->kind->resource == "users")
+  if (grant->kind->group == "kubus.io" && grant->kind->builtin_resource() == "users")
     return wrong(text, "users can be read and written by administrators only");
-  if (grant->right == Right::kWrite && grant->kind->resource == "serviceaccounts")
+  if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "serviceaccounts")
     return wrong(text, "service accounts can be written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->group == "rbac.authorization.k8s.io")
     return wrong(text, "roles and bindings can be written by administrators only");

@@ -119,7 +119,7 @@ Object GatewayWatch::find(const std::string& key) const {
 
 std::string GatewayWatch::status_of(const Object& object) const {
   int64_t now = ports_.clock.wall_seconds();
-  const std::string& resource = object.kind().resource;
+  std::string_view resource = object.kind().builtin_resource();
   if (resource == "gatewayclasses") {
     std::string_view controller =
         text_of(object.as<gateway::v1::GatewayClass>()->spec()->controller_name());

@@ -30,6 +30,8 @@ class EventView {
   Revision previous(const bus::LaneId& lane) const;
   // The kind of the object that it is about; null: unknown to the registry.
   const schema::KindInfo* kind() const { return kind_; }
+  // See KindInfo::builtin_resource().
+  std::string_view builtin_resource() const { return kind_ ? kind_->builtin_resource() : ""; }
   // The object that it carries (Added, Modified, Deleted of kinds that are not confidential).
   std::optional<Object> object() const;
 

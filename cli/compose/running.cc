@@ -60,7 +60,7 @@ struct State {
 State state_of(const Object& object, Condition wanted) {
   json::value whole = codec::to_value(object.kind(), object.bytes());
   const json::object& o = whole.as_object();
-  if (object.kind().resource == "jobs") {
+  if (object.kind().builtin_resource() == "jobs") {
     if (has_condition(o, "Failed")) return {false, "its command failed"};
     bool complete = has_condition(o, "Complete");
     return {complete || (wanted != Condition::kCompleted && number_at(o, "status", "ready") > 0)};
@@ -190,7 +190,8 @@ bool was_taken_over(const Object& claim) {
 }
 
 bool is_ours(const Object& object, const Place& place) {
-  if (object.kind().kind == "PersistentVolumeClaim" && was_taken_over(object)) return false;
+  if (object.kind().builtin_name() == "PersistentVolumeClaim" && was_taken_over(object))
+    return false;
   return object.label(kProjectLabel) == place.project &&
          place.external.count({object.kind().kind, std::string(object.name())}) == 0;
 }
@@ -264,7 +265,7 @@ Status remove_services(Session& session, const Place& place,
 
 // Whether the cluster created the object by itself, for the namespace or for the project's objects.
 bool is_derived(const Object& object, const Place& place) {
-  const std::string& kind = object.kind().kind;
+  std::string_view kind = object.kind().builtin_name();
   if (kind == "ServiceAccount") return object.name() == "default";
   if (kind == "ConfigMap") return object.name() == "kube-root-ca.crt";
   if (kind == "Event" || kind == "AddressSet" || kind == "Problem") return true;
@@ -320,7 +321,7 @@ class Starter {
     }
     if (!there || is_ours(*there, place_)) return try_out(object);
     std::string name = display_name(*key.kind, key.name);
-    if (key.kind->kind != "PersistentVolumeClaim")
+    if (key.kind->builtin_name() != "PersistentVolumeClaim")
       return Error(Code::kConflict, name + " exists in the namespace " + place_.ns +
                                         " and isn't part of this project; delete it, or choose "
                                         "another namespace with -n");
@@ -335,7 +336,7 @@ class Starter {
     if (borrowed_.count(key) != 0) return {};
     auto done = send(object, false);
     // The command of a Job can't change: another Job replaces it.
-    if (!done && done.error().code == Code::kInvalid && key.kind->resource == "jobs") {
+    if (!done && done.error().code == Code::kInvalid && key.kind->builtin_resource() == "jobs") {
       auto old = session_.get(key);
       if (Status s = old ? retire(*old) : Status(); !s) return s;
       done = send(object, false);
@@ -462,7 +463,7 @@ class Starter {
     ObjectKey key = key_of(object);
     auto done = send(object, true);
     // A changed Job will be a new one.
-    if (!done && done.error().code == Code::kInvalid && key.kind->resource == "jobs") {
+    if (!done && done.error().code == Code::kInvalid && key.kind->builtin_resource() == "jobs") {
       Service::part(object, "metadata")["name"] = object_name("new-" + key.name);
       done = send(object, true);
     }
@@ -472,7 +473,7 @@ class Starter {
   }
 
   bool has_ended(const Object& workload) {
-    if (workload.kind().resource == "jobs") {
+    if (workload.kind().builtin_resource() == "jobs") {
       State state = state_of(workload, Condition::kCompleted);
       return state.reached || !state.failure.empty();
     }

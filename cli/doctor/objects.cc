@@ -122,7 +122,7 @@ std::vector<Check> check_objects(Session& session) {
   Check nodes{"nodes", {}, "all work"};
   Check applications{"applications", {}, "workloads, Services, claims and certificates work"};
   for (const explanation::Explanation& problem : all->problems)
-    (problem.subject.kind->resource == "nodes" ? nodes : applications)
+    (problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications)
         .problems.push_back(finding_of(problem));
   std::vector<Check> out{check_components(components->items), nodes, applications,
                          check_deletions(all->deletions)};

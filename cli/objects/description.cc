@@ -257,7 +257,7 @@ std::string description_of(const Object& object) {
   }
   erase_members(&whole, {"apiVersion", "kind", "metadata"});
   if (kind.confidential) replace_values_by_sizes(mutable_member(&whole, "data"));
-  if (kind.group.empty() && kind.resource == "pods")
+  if (kind.group.empty() && kind.builtin_resource() == "pods")
     shorten_pod_status(mutable_member(&whole, "status"));
   add_fields(*kind.type, whole, &lines);
   std::string out;

@@ -60,7 +60,7 @@ struct PodNumbers {
 };
 
 PodNumbers pod_numbers(const schema::KindInfo& kind, const json::object& o) {
-  if (kind.resource == "daemonsets") {
+  if (kind.builtin_resource() == "daemonsets") {
     int64_t wanted = number(o, {"status", "desiredNumberScheduled"});
     return {.wanted = wanted,
             .to_update = wanted,
@@ -104,7 +104,7 @@ Progress progress_of(const schema::KindInfo& kind, const json::object& o) {
 }
 
 Result<Rollouts> rollouts_of(Session& session, const Object& workload) {
-  bool by_sets = workload.kind().resource == "deployments";
+  bool by_sets = workload.kind().builtin_resource() == "deployments";
   const auto& kind = schema::builtin_kind("apps", by_sets ? "replicasets" : "controllerrevisions");
   auto page = session.list_all(kind, std::string(workload.ns()), "", "");
   if (!page) return page.error();

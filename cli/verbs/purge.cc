@@ -46,12 +46,12 @@ Result<uint64_t> purge(Session& session, const ObjectKey& key, const Invocation&
 }
 
 bool can_have_files(const schema::KindInfo& kind) {
-  return kind.resource == "persistentvolumeclaims" || kind.resource == "persistentvolumes" ||
-         kind.resource == "namespaces";
+  return kind.builtin_resource() == "persistentvolumeclaims" ||
+         kind.builtin_resource() == "persistentvolumes" || kind.builtin_resource() == "namespaces";
 }
 
 bool belongs_to(const Object& volume, const ObjectKey& key) {
-  if (key.kind->resource == "persistentvolumes") return volume.name() == key.name;
+  if (key.kind->builtin_resource() == "persistentvolumes") return volume.name() == key.name;
   std::string claim = storage::claim_key_of(volume);
   return key.ns.empty() ? claim.starts_with(key.name + "/") : claim == key.ns + "/" + key.name;
 }

@@ -39,7 +39,7 @@ Status patch(Session& session, const ObjectKey& key, const std::string& text, co
 
 // Only Deployments can be paused.
 Status check_pausable(const ObjectKey& key) {
-  if (key.kind->resource == "deployments") return {};
+  if (key.kind->builtin_resource() == "deployments") return {};
   return Error(Code::kBadRequest, "the rollout of a " + key.kind->kind + " can't be paused");
 }
 
@@ -214,8 +214,9 @@ constexpr Subcommand kSubcommands[] = {{"status", status}, {"history", history},
                                        {"resume", resume}, {"restart", restart}};
 
 bool has_rollouts(const schema::KindInfo& kind) {
-  return kind.group == "apps" && (kind.resource == "deployments" ||
-                                  kind.resource == "statefulsets" || kind.resource == "daemonsets");
+  return kind.group == "apps" &&
+         (kind.builtin_resource() == "deployments" || kind.builtin_resource() == "statefulsets" ||
+          kind.builtin_resource() == "daemonsets");
 }
 
 Status run(const Invocation& call) {

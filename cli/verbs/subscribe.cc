@@ -95,7 +95,7 @@ Result<json::object> filter_of(const Invocation& call) {
     const schema::KindInfo& kind = *s.kind;
     bool is_own = kind.group.empty() || kind.group == "kubus.io";
     add("kinds", is_own ? kind.resource : fmt::format("{}.{}", kind.resource, kind.group));
-    if (kind.resource == "problems" && options.flag("all-namespaces"))
+    if (kind.builtin_resource() == "problems" && options.flag("all-namespaces"))
       add("kinds", "clusterproblems");
     for (const std::string& name : s.names) add("names", name);
   }

@@ -125,8 +125,9 @@ Status run(const Invocation& call) {
   auto selections = selections_of(call);
   if (!selections) return selections.error();
   const Selection& s = selections->front();
-  bool of_pods = s.kind->resource == "pods";
-  if (selections->size() > 1 || !s.kind->group.empty() || (!of_pods && s.kind->resource != "nodes"))
+  bool of_pods = s.kind->builtin_resource() == "pods";
+  if (selections->size() > 1 || !s.kind->group.empty() ||
+      (!of_pods && s.kind->builtin_resource() != "nodes"))
     return Error(Code::kBadRequest, "`kubus top` shows nodes or pods");
   auto session = open_session(call);
   if (!session) return session.error();

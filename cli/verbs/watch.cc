@@ -33,8 +33,8 @@ void declare(Options* options) {
   options->text("namespace,n", "NAME", "Only this namespace (default: all)");
 }
 
-bool is_noise(const wire::Event& e) {
-  std::string_view resource = e.resource() ? e.resource()->string_view() : "";
+bool is_noise(const kit::EventView& e) {
+  std::string_view resource = e.builtin_resource();
   return resource == "leases" || resource == "events";
 }
 
@@ -159,7 +159,7 @@ class View {
 
   void on_event(const kit::EventView& event) {
     std::string_view in = event->namespace_() ? event->namespace_()->string_view() : "";
-    if (is_noise(event.event()) || (!ns_.empty() && !in.empty() && in != ns_)) return;
+    if (is_noise(event) || (!ns_.empty() && !in.empty() && in != ns_)) return;
     std::string line =
         fmt::format("{:>6}  {}  {}", event->revision(),
                     short_time(event->time(), session_.now_ns()), sentence_of(event, ns_));

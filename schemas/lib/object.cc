@@ -139,7 +139,7 @@ std::optional<std::string> Object::field(std::string_view path) const {
   // Selectors have their own name for the successful Pods of a Job.
   if (path == "status.successful") path = "status.succeeded";
   // An Event's source is its component, which events.k8s.io has in another field.
-  if (path == "source" && kind_->kind == "Event") {
+  if (path == "source" && kind_->builtin_name() == "Event") {
     auto component = field("source.component");
     return component && !component->empty() ? component : field("reportingComponent");
   }

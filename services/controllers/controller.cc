@@ -35,7 +35,7 @@ kit::Informer& Informers::metadata(std::string_view group, std::string_view reso
 std::vector<kit::Informer*> Informers::all_kinds() {
   std::vector<kit::Informer*> out;
   for (const schema::KindInfo* kind : ports_.kinds.kinds()) {
-    bool events = kind->resource == "events";
+    bool events = kind->builtin_resource() == "events";
     if (kind->stored && !events) out.push_back(entry_of(*kind).informer.get());
   }
   return out;

@@ -23,7 +23,7 @@ bool is_same_member(const Object& before, const Object& now) {
 Result<selectors::LabelSelector> selector_in(const schema::KindInfo& kind,
                                              const json::object& spec) {
   const json::object& selector = object_in(spec, "selector");
-  if (kind.resource != "replicationcontrollers")
+  if (kind.builtin_resource() != "replicationcontrollers")
     return selectors::LabelSelector::from_value(selector);
   const json::object& labels =
       object_in(object_in(object_in(spec, "template"), "metadata"), "labels");

@@ -139,8 +139,9 @@ void Metrics::on_page(std::shared_ptr<Query> query, const Result<kit::Answer>& a
 void Metrics::measure(std::shared_ptr<Query> query) {
   std::set<std::string> nodes;
   for (const Object& o : query->objects) {
-    std::string node = o.kind().resource == "nodes" ? std::string(o.name())
-                                                    : o.field("spec.nodeName").value_or("");
+    std::string node = o.kind().builtin_resource() == "nodes"
+                           ? std::string(o.name())
+                           : o.field("spec.nodeName").value_or("");
     if (!node.empty()) nodes.insert(std::move(node));
   }
   usage_.read(

@@ -45,6 +45,8 @@ BANS = [
     ("ZeroMQ", r'#include [<"]zmq', ["services/common/bytestream"]),
     ("randomness", r"std::(random_device|mt19937)|\brand\(\)|\bsrand\(", ["bus/host", "tests", "schemas/lib/codec/random_value.h"]),
     ("a subject written by hand", r'"kubus\.[^".]*\.(event|node|head|api|reply|admission|stats|heartbeat|store)\b', ["bus/subjects", "tests"]),
+    ("a kind's name without its group (see builtin_resource())",
+     r'([kK]ind_?|kind\(\))(\.|->)(resource|kind) *[!=]= *"|string(&|_view) \w+ = [\w.>()-]*kind(\(\))?(\.|->)(resource|kind);|text_of\(\w+->resource\(\)\) *[!=]= *"', ["tests", "schemas/lib/schema"]),
     ("an open end without an owner", r"\b(TODO|FIXME|XXX|HACK)\b", ["tests/tidy"]),
 ]
 
@@ -123,6 +125,8 @@ def check_bans(name, text, findings):
         if any(name.startswith(room) for room in rooms):
             continue
         if is_test(name) and what in ("randomness", "a subject written by hand", "a clock", "a thread", "a socket"):
+            continue
+        if is_test(name) and what.startswith("a kind's name"):
             continue
         for number, line in enumerate(text.splitlines(), 1):
             if re.search(pattern, line.split("//")[0] if what != "an open end without an owner" else line):
@@ -235,6 +239,7 @@ def self_test():
         "services/a/lmdb.cc": "#include <lmdb.h>\n",
         "services/a/open.cc": "// TO" + "DO later\n",
         "services/a/subject.cc": 'auto s = "kubus.default.event";\n',
+        "services/a/kind.cc": 'bool node = object.kind().resource == "nodes";\n',
         "services/a/long.cc": "// x\n" * (MOST_FILE_LINES + 1),
         "services/a/function.cc": f"void g() {{\n{long_body}}}\n",
         "docs/file.md": "# A\n\n[itself](#a), [nothing](missing.md), `[code](missing.md)`\n",

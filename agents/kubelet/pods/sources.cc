@@ -97,7 +97,7 @@ std::optional<Quantity> amount(const List* list, const std::string& resource) {
 
 std::map<std::string, std::string> contents_of(const Object& source) {
   std::map<std::string, std::string> out;
-  if (source.kind().resource == "secrets") {
+  if (source.kind().builtin_resource() == "secrets") {
     add_bytes(source.as<core::v1::Secret>()->data(), &out);
   } else {
     add_texts(source.as<core::v1::ConfigMap>()->data(), &out);

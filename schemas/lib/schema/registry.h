@@ -118,6 +118,9 @@ struct Column {
   std::string absent;  // shown for an empty field
 };
 
+// Built-in kinds have lower numbers.
+inline constexpr uint16_t kFirstCustomNumber = 1024;
+
 // A version of a kind. Objects are stored and travel on the bus in one version of their kind, the
 // storage version. The others exist at the edge only: schemas/lib/versions converts.
 struct KindInfo {
@@ -156,6 +159,13 @@ struct KindInfo {
   std::string qualified_resource() const {
     return group.empty() ? resource : resource + "." + group;
   }
+  // What code compares with names that it knows: "pods" and "Pod". Both are empty for a kind that
+  // only shares its name with such a one, as nodes.longhorn.io or the Pods of the metrics API.
+  std::string_view builtin_resource() const {
+    return owns_name() ? std::string_view(resource) : "";
+  }
+  std::string_view builtin_name() const { return owns_name() ? std::string_view(kind) : ""; }
+  bool owns_name() const { return number < kFirstCustomNumber && group != "metrics.k8s.io"; }
   const Subresource* subresource(std::string_view name) const;
   // The kind of the objects that requests to a subresource send and receive: this one for "",
   // "status" and unknown ones.

@@ -16,7 +16,7 @@ namespace {
 
 // `kubus subscribe` can name the owner of its Secret only after the Subscription has started.
 bool adopts_own_secret(const kit::EventView& event) {
-  if (event->type() != wire::EventType::Modified || text_of(event->resource()) != "secrets" ||
+  if (event->type() != wire::EventType::Modified || event.builtin_resource() != "secrets" ||
       !text_of(event->name()).starts_with("subscription-"))
     return false;
   auto paths = strings_of(event->changed());

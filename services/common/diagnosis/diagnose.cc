@@ -10,7 +10,7 @@ namespace kubus::diagnosis {
 namespace {
 
 Verdict check_kind(View& view, const Object& subject, bool consequences) {
-  const std::string& kind = subject.kind().kind;
+  std::string_view kind = subject.kind().builtin_name();
   if (kind == "Pod") return check_workload(view, subject);
   if (subject.terminating()) return check_deletion(view, subject);
   if (is_workload(subject.kind())) return check_workload(view, subject);
@@ -50,10 +50,10 @@ const schema::KindInfo* whole_kind(const Object& object) {
   const auto* kind = schema::builtin_registry().by_api_version(text_of(owner->api_version()),
                                                                text_of(owner->kind()));
   if (!kind || !is_workload(*kind)) return nullptr;
-  std::string_view part = kind->kind == "Deployment" ? "ReplicaSet"
-                          : kind->kind == "CronJob"  ? "Job"
-                          : kind->kind == "Pod"      ? ""
-                                                     : "Pod";
+  std::string_view part = kind->builtin_name() == "Deployment" ? "ReplicaSet"
+                          : kind->builtin_name() == "CronJob"  ? "Job"
+                          : kind->builtin_name() == "Pod"      ? ""
+                                                               : "Pod";
   return object.kind().kind == part ? kind : nullptr;
 }
 

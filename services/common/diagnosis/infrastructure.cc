@@ -32,11 +32,11 @@ std::optional<ObjectKey> missing_class(View& view, const Object& claim) {
 
 // Returns the certificate that the object holds, and how long before its end it is reported.
 std::pair<std::string, int64_t> certificate_in(const Object& holder) {
-  if (holder.kind().kind == "NodeCredential") {
+  if (holder.kind().builtin_name() == "NodeCredential") {
     const auto* status = holder.as<access::v1::NodeCredential>()->status();
     return {status ? string_of(status->certificate()) : "", 28 * kDay};
   }
-  if (holder.kind().kind == "ConfigMap") {
+  if (holder.kind().builtin_name() == "ConfigMap") {
     // Every namespace has a copy of the cluster's CA.
     if (holder.ns() != "kube-system" || holder.name() != "kube-root-ca.crt") return {};
     for (const auto* entry : Elements(holder.as<core::v1::ConfigMap>()->data())) {
@@ -152,7 +152,8 @@ Verdict check_certificate(View& view, const Object& holder) {
   int64_t end = pem.empty() ? 0 : pki::end_of(pem);
   if (end == 0 || !view.moment().reached(end - notice)) return {};
   bool expired = view.moment().reached(end);
-  const char* whose = holder.kind().kind == "ConfigMap" ? "The cluster's CA" : "Its certificate";
+  const char* whose =
+      holder.kind().builtin_name() == "ConfigMap" ? "The cluster's CA" : "Its certificate";
   Finding out =
       finding_of(holder, expired ? Reason::kCertificateExpired : Reason::kCertificateExpiring,
                  fmt::format("{} {}", whose, expired ? "has expired" : "expires soon"),
@@ -172,7 +173,7 @@ Verdict check_deletion(View& view, const Object& object) {
   Finding out = finding_of(object, Reason::kDeletionStuck, "Its deletion is stuck", *since);
   out.message = fmt::format("it waits for the finalizer {}",
                             fmt::join(strings_of(object.meta().finalizers()), ", "));
-  if (object.kind().kind != "Namespace") return out;
+  if (object.kind().builtin_name() != "Namespace") return out;
   if (!view.moment().lasted(last_deadline(view, object), kDeletionSeconds)) return {};
   const auto* ns = object.as<core::v1::Namespace>();
   std::vector<std::string> parts;

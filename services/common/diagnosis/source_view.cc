@@ -29,14 +29,15 @@ struct SourceView::Impl {
 
   // Returns what the object belongs to in its namespace: a uid, or the name of a Service.
   static std::string group_of(const Object& object) {
-    if (object.kind().kind == "Event") return object.field("involvedObject.uid").value_or("");
-    if (object.kind().kind != "EndpointSlice") return std::string(controller_uid(object));
+    if (object.kind().builtin_name() == "Event")
+      return object.field("involvedObject.uid").value_or("");
+    if (object.kind().builtin_name() != "EndpointSlice") return std::string(controller_uid(object));
     return std::string(object.label("kubernetes.io/service-name").value_or(""));
   }
 
   void note(const schema::KindInfo& kind, const Error& error) {
     // Problems only make a start more exact, and older clusters have none.
-    if (kind.kind == "Problem" || kind.kind == "ClusterProblem") return;
+    if (kind.builtin_name() == "Problem" || kind.builtin_name() == "ClusterProblem") return;
     if (error.code != Code::kForbidden) {
       if (status) status = error;
     } else if (std::ranges::find(denied, &kind) == denied.end()) {
@@ -59,9 +60,9 @@ struct SourceView::Impl {
     if (const auto* known = whole(kind, ns)) return *known ? &**known : nullptr;
     auto [at, added] = listings.try_emplace({kind.number, std::string(ns), labels});
     if (!added || !status) return at->second ? &*at->second : nullptr;
-    const char* fields = kind.kind == "Secret"  ? "type=kubernetes.io/tls"
-                         : kind.kind == "Event" ? "type=Warning"
-                                                : "";
+    const char* fields = kind.builtin_name() == "Secret"  ? "type=kubernetes.io/tls"
+                         : kind.builtin_name() == "Event" ? "type=Warning"
+                                                          : "";
     auto objects =
         inquiry::read_objects(source, {&kind, std::string(ns), {}}, labels, fields, revision);
     if (!objects) {
@@ -122,7 +123,7 @@ std::optional<Object> SourceView::find(const ObjectKey& key) {
   if (known && *known) {
     auto at = (*known)->objects.find({key.ns, key.name});
     if (at != (*known)->objects.end()) return at->second;
-    if (key.kind->kind != "Secret") return Object();  // their list has only one type
+    if (key.kind->builtin_name() != "Secret") return Object();  // their list has only one type
   }
   auto [at, added] = impl_->found.try_emplace(key);
   if (!added || !impl_->status) return at->second;

@@ -54,7 +54,7 @@ std::string times(int count) {
 // Returns how many Pods an owner should have now.
 int wanted_by(const Object& owner) {
   auto replicas = [](const auto* spec) { return spec ? spec->replicas().value_or(1) : 1; };
-  const std::string& kind = owner.kind().kind;
+  std::string_view kind = owner.kind().builtin_name();
   if (kind == "Deployment") return replicas(owner.as<apps::v1::Deployment>()->spec());
   if (kind == "ReplicaSet") return replicas(owner.as<apps::v1::ReplicaSet>()->spec());
   if (kind == "StatefulSet") return replicas(owner.as<apps::v1::StatefulSet>()->spec());
@@ -250,7 +250,7 @@ class WorkloadReader {
   }
 
   std::optional<Warning> refusal_of(const Part& part) {
-    const std::string& kind = part.owner.kind().kind;
+    std::string_view kind = part.owner.kind().builtin_name();
     if (kind == "Pod" || (part.pods && part.pods->live >= wanted_by(part.owner))) return {};
     if (kind == "ReplicaSet")
       return replica_failure(part.owner.as<apps::v1::ReplicaSet>()->status());
@@ -363,13 +363,14 @@ Verdict check_cron_job(View& view, const Object& cron_job) {
 }  // namespace
 
 bool is_workload(const schema::KindInfo& kind) {
-  if (kind.group == "apps") return kind.stored && kind.kind != "ControllerRevision";
+  if (kind.group == "apps") return kind.stored && kind.builtin_name() != "ControllerRevision";
   if (kind.group == "batch") return kind.stored;
-  return kind.group.empty() && (kind.kind == "Pod" || kind.kind == "ReplicationController");
+  return kind.group.empty() &&
+         (kind.builtin_name() == "Pod" || kind.builtin_name() == "ReplicationController");
 }
 
 Verdict check_workload(View& view, const Object& workload) {
-  if (workload.kind().kind == "CronJob") return check_cron_job(view, workload);
+  if (workload.kind().builtin_name() == "CronJob") return check_cron_job(view, workload);
   return WorkloadReader(view, workload).read();
 }
 

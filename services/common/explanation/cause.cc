@@ -128,9 +128,10 @@ class Investigation {
   // Looks at the present Pods, then at those before the problem and before each suspect.
   void find_witness() {
     const Object& workload = problem_.workload;
-    if (workload.kind().resource == "services") witness_ = last_backend_of(reader_, workload.key());
+    if (workload.kind().builtin_resource() == "services")
+      witness_ = last_backend_of(reader_, workload.key());
     if (references::pod_spec_of(workload.kind(), json_of(workload)).empty()) return;
-    if (lacks_room_ || workload.kind().resource == "cronjobs")
+    if (lacks_room_ || workload.kind().builtin_resource() == "cronjobs")
       try_pods(some_pods_of(reader_, workload, {}));
     if (!witness_) try_pods({problem_.finding.working_pod, problem_.finding.pod});
     if (!witness_ && failing_since_ > 1)

@@ -67,7 +67,7 @@ inquiry::Fields content_of(const kit::EventView& event) {
   whole.erase("status");
   inquiry::Fields out;
   // The index of a taint changes when another one is removed.
-  if (object->kind().resource == "nodes") {
+  if (object->kind().builtin_resource() == "nodes") {
     for (const auto& taint : array_in(object_in(whole, "spec"), "taints")) {
       std::string_view value = text_in(taint, "value");
       out[fmt::format("spec.taints[{}]", text_in(taint, "key"))] =

@@ -93,8 +93,8 @@ std::optional<Finding> problem_of(Reader& reader, const ObjectKey& key) {
   finding = reader.diagnose(key, false);
   if (finding) return is_passing(*finding, reader.now_ns()) ? std::nullopt : finding;
   Object object = reader.get(key);
-  return object && key.kind->resource == "services" ? without_backends(reader, object)
-                                                    : std::nullopt;
+  return object && key.kind->builtin_resource() == "services" ? without_backends(reader, object)
+                                                              : std::nullopt;
 }
 
 // Returns the last lines of the finding's container.
@@ -133,7 +133,7 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
 // Returns the problem of another object that the finding follows from.
 std::optional<Finding> root_of(Reader& reader, const Finding& finding) {
   if (!finding.related) return std::nullopt;
-  const std::string& resource = finding.related->kind->resource;
+  std::string_view resource = finding.related->kind->builtin_resource();
   bool leads = finding.consequence || resource == "persistentvolumeclaims" || resource == "nodes";
   return leads ? reader.diagnose(*finding.related, false) : std::nullopt;
 }
@@ -168,7 +168,8 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
   }
   // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
   // a person has changed in it.
-  bool of_node = out->cause && out->cause->object.kind->resource == "nodes" && depth < kMaxRoots;
+  bool of_node =
+      out->cause && out->cause->object.kind->builtin_resource() == "nodes" && depth < kMaxRoots;
   auto node = of_node ? reader.diagnose(out->cause->object, false) : std::nullopt;
   if (node && (out->cause->by_cluster || node->reason == diagnosis::Reason::kNodeLost)) {
     out->cause = out->trigger = out->reversal = std::nullopt;
@@ -260,7 +261,7 @@ void add_wrong_ports(Reader& reader, const std::string& ns, std::vector<Explanat
 }
 
 Explanation of_healthy(Reader& reader, const Object& object) {
-  if (object.kind().resource == "services") {
+  if (object.kind().builtin_resource() == "services") {
     if (auto suspicion = of_wrong_port(reader, object)) return *std::move(suspicion);
   }
   Explanation out;
@@ -338,7 +339,7 @@ Result<std::vector<Finding>> all_findings(Reader& reader, const std::string& ns)
     }
     if (!view.status()) return view.status().error();
     for (const schema::KindInfo* kind : view.denied()) {
-      if (kind->resource == "pods") {
+      if (kind->builtin_resource() == "pods") {
         if (ns.empty())
           return Error(Code::kForbidden, "you lack the right to list pods in all namespaces");
         return Error(Code::kForbidden,
@@ -352,7 +353,7 @@ Result<std::vector<Finding>> all_findings(Reader& reader, const std::string& ns)
   }
   if (!ns.empty()) add_lost_nodes(reader, ns, &out);
   std::ranges::stable_sort(out, std::greater<>(), [](const Finding& finding) {
-    return std::pair(finding.subject.kind->resource == "nodes", finding.start);
+    return std::pair(finding.subject.kind->builtin_resource() == "nodes", finding.start);
   });
   return out;
 }
@@ -388,7 +389,7 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
   size_t explained = 0;
   for (const Finding& finding : *findings) {
     // What only follows from a listed node costs no search.
-    bool of_node = finding.related && finding.related->kind->resource == "nodes" &&
+    bool of_node = finding.related && finding.related->kind->builtin_resource() == "nodes" &&
                    std::ranges::count(out.problems, *finding.related, &Explanation::subject) > 0;
     bool explains = of_node || explained++ < options.max_explained;
     out.problems.push_back(explains ? of_problem(reader, finding) : headline_of(reader, finding));

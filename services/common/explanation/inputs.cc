@@ -55,7 +55,7 @@ void add_surroundings(Reader& reader, const Case& problem, Revision at, std::vec
     if (weight_of(kind, problem.aspect) == 0) continue;
     if (one.clue != nullptr && !mentions(to_lower(problem.clues), one.clue)) continue;
     for (const Object& object : reader.list(kind, ns, "", kMaxOfKind, at))
-      add_input({object.key(), false, kind.resource == "limitranges", {}}, out);
+      add_input({object.key(), false, kind.builtin_resource() == "limitranges", {}}, out);
   }
   for (const ObjectKey& service : services_named(reader, problem, at))
     add_input({service, true, false, {}}, out);
@@ -88,7 +88,7 @@ std::string configuration_of(Reader& reader, const Case& problem) {
     }
   }
   for (const references::Reference& one : references_in(problem)) {
-    if (one.target.kind->resource != "configmaps") continue;
+    if (one.target.kind->builtin_resource() != "configmaps") continue;
     boost::json::object map = json_of(reader.get(one.target));
     for (const auto& entry : object_in(map, "data")) add(entry.value());
   }
@@ -128,7 +128,8 @@ std::vector<Input> inputs_of(Reader& reader, const Case& problem, const Witness*
     add_input({*missing, true, false, {}}, &out);
   if (!has_pods(problem)) {
     if (witness != nullptr) add_owner(reader, witness->pod, &out);
-    if (problem.workload.kind().resource == "services") add_surroundings(reader, problem, {}, &out);
+    if (problem.workload.kind().builtin_resource() == "services")
+      add_surroundings(reader, problem, {}, &out);
     return out;
   }
   if (problem.aspect == kAdmission) {

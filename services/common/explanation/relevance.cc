@@ -84,7 +84,8 @@ constexpr Effect kEffects[] = {
 };
 
 bool runs_pods(const schema::KindInfo& kind) {
-  return kind.group == "apps" || kind.group == "batch" || kind.resource == "replicationcontrollers";
+  return kind.group == "apps" || kind.group == "batch" ||
+         kind.builtin_resource() == "replicationcontrollers";
 }
 
 std::string without_keys(std::string_view path) {
@@ -196,7 +197,7 @@ int weight_of(const schema::KindInfo& kind, const inquiry::FieldChange& field, A
 int weight_of(const schema::KindInfo& kind, Aspects aspect) {
   int out = 0;
   for (const Effect& effect : kEffects) {
-    if (effect.resource == (runs_pods(kind) ? "pods" : std::string_view(kind.resource)))
+    if (effect.resource == (runs_pods(kind) ? "pods" : kind.builtin_resource()))
       out = std::max(out, weight_in(effect, aspect));
   }
   return out;

@@ -43,7 +43,7 @@ int score_of(const Case& problem, const Input& input, const FieldChange& field) 
   int score = is_read(input, field.path) ? weight_of(*input.key.kind, field, problem.aspect) : 0;
   if (score == 0) return 0;
   std::string_view name = last_name_of(field.path);
-  if (input.key.kind->resource == "nodes" && field.path.starts_with("metadata."))
+  if (input.key.kind->builtin_resource() == "nodes" && field.path.starts_with("metadata."))
     return asks_for_label(problem, name) ? score + kNameClue : 0;
   if (has_value(problem.clues, field.after)) {
     score += kValueClue;
@@ -61,7 +61,7 @@ int score_of_object(const Case& problem, const ObjectKey& key) {
 // Components fill in objects all the time: a Pod's node, a claim's volume.
 bool is_upkeep(const Change& change) {
   if (!change.by_cluster || change.type == Change::Type::kDeleted) return false;
-  return change.object.kind->resource != "nodes" &&
+  return change.object.kind->builtin_resource() != "nodes" &&
          std::ranges::count(change.fields, "spec.replicas", &FieldChange::path) == 0;
 }
 
@@ -145,15 +145,16 @@ int score_of_change(const Case& problem, const Input& input, Suspect* suspect) {
   Change& change = suspect->change;
   const schema::KindInfo& kind = *input.key.kind;
   if (change.type == Change::Type::kDeleted) {
-    if (kind.resource == "resourcequotas") return 0;
+    if (kind.builtin_resource() == "resourcequotas") return 0;
     return input.key == problem.finding.missing ? kTypical : weight_of(kind, problem.aspect);
   }
   // It does no harm if a node appears, or an object that the workload has waited for.
-  bool welcome = input.named || kind.resource == "nodes";
+  bool welcome = input.named || kind.builtin_resource() == "nodes";
   if (change.type == Change::Type::kCreated && welcome && !suspect->replaces) return 0;
   int score = rank_fields(problem, input, &change);
   // The history doesn't show how a new Secret or the files of a new claim differ.
-  bool opaque = (kind.confidential && !change.by_undo) || kind.resource == "persistentvolumeclaims";
+  bool opaque =
+      (kind.confidential && !change.by_undo) || kind.builtin_resource() == "persistentvolumeclaims";
   return suspect->replaces && opaque ? std::max(score, weight_of(kind, problem.aspect)) : score;
 }
 
@@ -215,7 +216,7 @@ bool bears_on(const Case& problem, const Suspect& one, const Attempt& attempt) {
 }  // namespace
 
 bool becomes_part_of_pods(const Change& change) {
-  return change.object.kind->resource == "limitranges" ||
+  return change.object.kind->builtin_resource() == "limitranges" ||
          (!change.fields.empty() && !path_in_pod(change.fields.front().path).empty());
 }
 

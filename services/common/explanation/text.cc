@@ -319,9 +319,9 @@ std::string to_text(const Overview& overview, const std::string& ns) {
     for (const Explanation& other : problems) {
       if (other.root == one.subject) affected.push_back(name_in(other.subject, ns));
     }
-    bool follows_node = one.root && one.root->kind->resource == "nodes" &&
+    bool follows_node = one.root && one.root->kind->builtin_resource() == "nodes" &&
                         std::ranges::count(problems, *one.root, &Explanation::subject) > 0;
-    const std::string& resource = one.subject.kind->resource;
+    std::string_view resource = one.subject.kind->builtin_resource();
     if (follows_node || (resource == "persistentvolumeclaims" && !affected.empty())) continue;
     blocks.push_back(to_text(one, ns));
     if (resource != "nodes") continue;

@@ -78,7 +78,7 @@ std::string advice_for(const Case& problem) {
 
 // Returns the command that replaces the failing Pods; "" if nothing would create new ones.
 std::string restart_of(const Case& problem) {
-  const std::string& resource = problem.workload.kind().resource;
+  std::string_view resource = problem.workload.kind().builtin_resource();
   if (resource == "deployments" || resource == "daemonsets")
     return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
   if (resource == "pods" || !problem.finding.pod) return "";
@@ -88,21 +88,21 @@ std::string restart_of(const Case& problem) {
 // Returns the command without which the failing Pods would stay as they are after the undo.
 std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
   const Object& pod = problem.finding.pod;
-  const std::string& resource = problem.workload.kind().resource;
+  std::string_view resource = problem.workload.kind().builtin_resource();
   if (!pod) return "";
   // An ordered StatefulSet waits for its failing Pod before it replaces any.
   if (resource == "statefulsets" && cause.object == problem.workload.key() &&
       !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
     return fmt::format("kubus delete {}", name_in(pod.key(), ""));
   // A container that crashes reads its inputs again at each start. Limits are part of the Pod.
-  bool in_pod = cause.object.kind->resource == "limitranges";
+  bool in_pod = cause.object.kind->builtin_resource() == "limitranges";
   if (!in_pod && !(repair.read_once && problem.aspect == kProbe)) return "";
   return restart_of(problem);
 }
 
 // Returns what remains to be said about the Pods after the undo.
 std::string after_undo(const Case& problem, const Repair& repair) {
-  const std::string& resource = problem.workload.kind().resource;
+  std::string_view resource = problem.workload.kind().builtin_resource();
   if (problem.finding.reason == Reason::kJobFailed && resource == "jobs")
     return "Then create the Job again.";
   // The kubelet waits for up to five minutes between the starts of a crashing container.
@@ -117,7 +117,7 @@ std::string after_undo(const Case& problem, const Repair& repair) {
 // Returns what remains to be done about a cause that has been taken back.
 std::string after_reversal(Reader& reader, const Case& problem, const Repair& repair,
                            const Explanation& e) {
-  const std::string& resource = problem.workload.kind().resource;
+  std::string_view resource = problem.workload.kind().builtin_resource();
   Attempt last = last_attempt_of(problem.finding, reader.now_ns() / kSecond);
   bool in_pod = problem.finding.pod && becomes_part_of_pods(*e.cause);
   if (!in_pod && last.retried >= e.reversal->time_ns / kSecond)

@@ -236,7 +236,7 @@ Readiness readiness_of(const Object& workload) {
 }
 
 std::vector<Object> some_pods_of(Reader& reader, const Object& workload, Revision at) {
-  const std::string& resource = workload.kind().resource;
+  std::string_view resource = workload.kind().builtin_resource();
   std::string ns(workload.ns()), labels;
   if (resource == "pods") return {workload};
   if (at && readiness_of(reader.get(workload.key(), at)).none) return {};

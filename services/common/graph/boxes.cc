@@ -31,7 +31,7 @@ std::vector<Reference> references_in(const Object& object) {
 
 // Whether an input is worth a box even if nothing is wrong with it.
 bool is_own_input(const ObjectKey& key) {
-  const std::string& kind = key.kind->kind;
+  std::string_view kind = key.kind->builtin_name();
   return kind == "Secret" || kind == "PersistentVolumeClaim" ||
          (kind == "ConfigMap" && key.name != "kube-root-ca.crt");
 }
@@ -47,7 +47,7 @@ class Drawing {
   std::vector<ObjectKey> draw(json::object* out) && {
     box("workload", key_, standing_of(view_, family_.workload));
     add_inputs();
-    if (key_.kind->kind == "Pod") {
+    if (key_.kind->builtin_name() == "Pod") {
       add_places(family_.workload);
     } else {
       add_sets();
@@ -152,7 +152,7 @@ class Drawing {
     std::map<std::string_view, std::vector<const Member*>> owned;
     for (const Member& one : family_.pods) owned[one.owner].push_back(&one);
     add_pods(key_.str(), owned[family_.workload.uid()]);
-    bool is_job = key_.kind->kind == "CronJob";
+    bool is_job = key_.kind->builtin_name() == "CronJob";
     size_t drawn = 0, most = is_job ? kMaxJobs : kMaxOfRole;
     for (const Object& set : family_.sets) {
       // Earlier ReplicaSets without Pods are only part of the rollout.
@@ -231,7 +231,7 @@ class Drawing {
     for (const Object& route : view_.list(kind, key_.ns).value_or(diagnosis::View::Objects())) {
       std::vector<Reference> all = references_in(route);
       auto leads_here = [&](const Reference& one) {
-        if (one.target.kind->kind != "Service") return false;
+        if (one.target.kind->builtin_name() != "Service") return false;
         return joined_.contains({one.target.str(), key_.str()}) ||
                (one.target.name == key_.name && is_missing(one.target));
       };

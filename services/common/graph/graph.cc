@@ -58,7 +58,7 @@ void add_members(diagnosis::View& view, const Object& workload,
                         labels ? *labels : selectors::LabelSelector());
   if (!pods) family->pods_known = false;
   if (!pods) return;
-  bool numbered = workload.kind().kind == "StatefulSet";
+  bool numbered = workload.kind().builtin_name() == "StatefulSet";
   family->pods.reserve(family->pods.size() + pods->size());
   for (const Object& pod : *pods) {
     std::string_view owner = diagnosis::controller_uid(pod);
@@ -73,7 +73,7 @@ void add_members(diagnosis::View& view, const Object& workload,
 
 Family family_of(diagnosis::SourceView& view, const Object& workload) {
   Family out{workload, explanation::json_of(workload), {}, {}};
-  const std::string& kind = workload.kind().kind;
+  std::string_view kind = workload.kind().builtin_name();
   if (kind == "Pod") {
     out.pods.push_back({workload, pod_standing(workload, view.moment()), ""});
   } else if (kind == "CronJob") {
@@ -148,7 +148,7 @@ json::object pod_list_of(const Family& family, const Query& query) {
 
 json::array outputs_of(explanation::Reader& reader, const Family& family) {
   const Object& workload = family.workload;
-  const std::string& kind = workload.kind().kind;
+  std::string_view kind = workload.kind().builtin_name();
   // A part of a workload shares its record, and has only the runs of its own Pods.
   bool part = !diagnosis::controller_uid(workload).empty();
   Revision at = reader.options().at;

@@ -90,7 +90,7 @@ Starts starts_of(Reader& reader, const Object& workload, const std::vector<Objec
 std::pair<size_t, size_t> pods_of(const Family& family, const Object& version) {
   std::pair<size_t, size_t> out;
   std::string_view uid = version.uid();
-  bool owns = version.kind().kind == "ReplicaSet";
+  bool owns = version.kind().builtin_name() == "ReplicaSet";
   for (const Member& one : family.pods) {
     // The label has the revision's name or, for a DaemonSet, the end of it.
     if (owns ? one.owner != uid
@@ -124,7 +124,7 @@ json::object version_json(const Family& family, const Object& version, const Sta
 
 json::object rollout_of(const Context& context, const Family& family, Headers* own) {
   std::vector<Object> versions = family.sets;
-  if (family.workload.kind().kind != "Deployment") {
+  if (family.workload.kind().builtin_name() != "Deployment") {
     auto labels = selectors::LabelSelector::parse(diagnosis::selector_of(family.workload));
     versions = context.view
                    .list(schema::builtin_kind("apps", "ControllerRevision"), family.workload.ns(),
@@ -140,8 +140,9 @@ json::object rollout_of(const Context& context, const Family& family, Headers* o
   json::array items;
   for (const Object& version : versions) items.push_back(version_json(family, version, starts));
   outline::Condition r = outline::condition_of(family.workload);
-  const char* updated =
-      family.workload.kind().kind == "DaemonSet" ? "updatedNumberScheduled" : "updatedReplicas";
+  const char* updated = family.workload.kind().builtin_name() == "DaemonSet"
+                            ? "updatedNumberScheduled"
+                            : "updatedReplicas";
   return {{"desired", r.desired},
           {"updated", number_in(object_in(family.value, "status"), updated)},
           {"ready", r.ready},
@@ -172,7 +173,7 @@ std::vector<Change> changes_in(Reader& reader, const Headers& all) {
 }  // namespace
 
 int64_t rollout_number(const Object& version) {
-  if (version.kind().kind == "ControllerRevision")
+  if (version.kind().builtin_name() == "ControllerRevision")
     return number_in(explanation::json_of(version), "revision");
   std::string text(version.annotation("deployment.kubernetes.io/revision").value_or(""));
   return std::strtoll(text.c_str(), nullptr, 10);
@@ -182,7 +183,7 @@ void add_past(const Context& context, const Family& family, const std::vector<Ob
               Graph* out) {
   Headers headers;
   collect(context.reader.versions(family.workload.key(), kOwnVersions, false), &headers);
-  const std::string& kind = family.workload.kind().kind;
+  std::string_view kind = family.workload.kind().builtin_name();
   if (kind == "Deployment" || kind == "StatefulSet" || kind == "DaemonSet")
     out->json["rollout"] = rollout_of(context, family, &headers);
   for (const ObjectKey& key : around)

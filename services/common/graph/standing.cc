@@ -49,9 +49,9 @@ Standing reported_standing(const Object& object) {
   outline::Condition condition = outline::condition_of(object);
   Standing out{kOfOutline[static_cast<size_t>(condition.health())], std::string(condition.state()),
                ""};
-  if (object.kind().kind == "CronJob") {
+  if (object.kind().builtin_name() == "CronJob") {
     out.detail = string_in(object_in(explanation::json_of(object), "spec"), "schedule");
-  } else if (object.kind().kind == "Job") {
+  } else if (object.kind().builtin_name() == "Job") {
     out.detail = fmt::format("{} of {} succeeded", condition.ready, condition.desired);
   } else if (condition.desired > 0) {
     bool plain =
@@ -129,7 +129,7 @@ Standing pod_standing(const Object& pod, diagnosis::Moment& moment) {
 Standing standing_of(diagnosis::View& view, const Object& object) {
   if (auto finding = diagnosis::diagnose(view, object)) return standing_of(*finding);
   if (object.terminating()) return {kProgressing, "Terminating", ""};
-  const std::string& kind = object.kind().kind;
+  std::string_view kind = object.kind().builtin_name();
   if (kind == "Pod") return pod_standing(object, view.moment());
   if (kind == "Node" || diagnosis::is_workload(object.kind())) return reported_standing(object);
   json::object value = explanation::json_of(object);

@@ -43,7 +43,7 @@ bool has_explanations(const kit::EventView& e) {
   const schema::KindInfo* kind = e.kind();
   if (kind == nullptr) return false;
   for (const char* resource : {"pods", "events", "deployments", "nodes"}) {
-    if (kind->resource == resource) return true;
+    if (kind->builtin_resource() == resource) return true;
   }
   return false;
 }

@@ -15,7 +15,8 @@ std::vector<Selection> all_compared_kinds(const schema::Registry& kinds, const s
   std::vector<Selection> out;
   for (const schema::KindInfo* kind : kinds.kinds()) {
     if (!kind->stored || (!ns.empty() && !kind->namespaced)) continue;
-    if (kind->resource != "events" && kind->resource != "leases") out.push_back({kind, ns, {}});
+    if (kind->builtin_resource() != "events" && kind->builtin_resource() != "leases")
+      out.push_back({kind, ns, {}});
   }
   return out;
 }

@@ -60,7 +60,7 @@ class SentenceWriter {
  public:
   SentenceWriter(const kit::EventView& event, const std::vector<FieldChange>& changes,
                  SentenceStyle style)
-      : event_(event), style_(style), resource_(text_of(event->resource())) {
+      : event_(event), style_(style), resource_(event.builtin_resource()) {
     bool only_fillers = std::ranges::all_of(changes, is_filler);
     for (const FieldChange& change : changes) {
       bool asked = std::ranges::find(style.preferred, change.path) != style.preferred.end();
@@ -326,7 +326,7 @@ class SentenceWriter {
 }  // namespace
 
 bool is_event_kind(const schema::KindInfo* kind) {
-  return kind != nullptr && kind->kind == "Event" &&
+  return kind != nullptr && kind->builtin_name() == "Event" &&
          (kind->group.empty() || kind->group == "events.k8s.io");
 }
 

@@ -39,7 +39,7 @@ std::vector<std::string_view> Reading::namespaces() {
   std::vector<std::string_view> out;
   for (const auto& [key, track] : outline.tracks()) {
     if (!key.ns.empty()) break;
-    if (key.kind->kind != "Namespace") continue;
+    if (key.kind->builtin_name() != "Namespace") continue;
     if (!question.ns.empty() && key.name != question.ns) continue;
     auto exists_at = [&steps = track.steps](Moment at) {
       const Track::Step* step = step_at(steps, at.revision);

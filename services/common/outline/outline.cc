@@ -19,13 +19,15 @@ namespace {
 using schema::builtin_kind;
 
 bool has_tracks(const schema::KindInfo& kind) {
-  if (kind.group.empty() && (kind.kind == "Node" || kind.kind == "Namespace")) return true;
+  if (kind.group.empty() && (kind.builtin_name() == "Node" || kind.builtin_name() == "Namespace"))
+    return true;
   return diagnosis::is_workload(kind);
 }
 
 // Objects of these kinds are often parts of a workload.
 bool may_be_part(const schema::KindInfo& kind) {
-  return kind.kind == "Pod" || kind.kind == "ReplicaSet" || kind.kind == "Job";
+  return kind.builtin_name() == "Pod" || kind.builtin_name() == "ReplicaSet" ||
+         kind.builtin_name() == "Job";
 }
 
 // Users can write Problems too, with texts of any length.
@@ -62,7 +64,7 @@ std::optional<ObjectKey> whole_of(const Object& part) {
     if (kind == nullptr || text_of(owner->uid()) != uid) continue;
     ObjectKey key{kind, std::string(part.ns()), string_of(owner->name())};
     auto hash = part.label("pod-template-hash");
-    if (kind->kind != "ReplicaSet" || !hash || !key.name.ends_with(*hash)) return key;
+    if (kind->builtin_name() != "ReplicaSet" || !hash || !key.name.ends_with(*hash)) return key;
     key.name.resize(key.name.size() - std::min(key.name.size(), hash->size() + 1));
     key.kind = &builtin_kind("apps", "deployments");
     return key;
@@ -104,8 +106,8 @@ const std::vector<const schema::KindInfo*>& workload_kinds() {
 }
 
 bool Outline::needs(const schema::KindInfo& kind) {
-  if (kind.kind == "Lease") return kind.group != "coordination.k8s.io";
-  return kind.kind != "Event" || !kind.group.empty();
+  if (kind.builtin_name() == "Lease") return kind.group != "coordination.k8s.io";
+  return kind.builtin_name() != "Event" || !kind.group.empty();
 }
 
 void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
@@ -160,7 +162,7 @@ void Outline::add_step(const ObjectKey& key, Moment at, const Object& object, bo
   }
   if (!exists || track.steps.back().condition != step.condition) track.steps.push_back(step);
   // Reading references is slow, and there can be very many Pods.
-  if (!object || !key.kind->namespaced || key.kind->kind == "Pod") return;
+  if (!object || !key.kind->namespaced || key.kind->builtin_name() == "Pod") return;
   if (std::exchange(track.generation, object.generation()) != object.generation())
     set_uses(&*found, uses_of(object));
 }
@@ -191,7 +193,7 @@ void Outline::add_change(Change change, const Object& object) {
   // A track that ended earlier could be forgotten before the change is.
   auto mark = [&](const ObjectKey& key) {
     auto found = tracks_.find(key);
-    if (found == tracks_.end() || key.kind->kind == "Namespace") return;
+    if (found == tracks_.end() || key.kind->builtin_name() == "Namespace") return;
     Track& track = found->second;
     if (!track.steps.back().condition && track.steps.back().at.revision != change.at.revision)
       return;

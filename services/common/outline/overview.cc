@@ -150,7 +150,7 @@ class Overview {
   void find_items() {
     for (const auto& [key, track] : r_.outline.tracks()) {
       bool workload = key.kind->namespaced;
-      if (workload ? !r_.in_scope(key) : key.kind->kind != "Node") continue;
+      if (workload ? !r_.in_scope(key) : key.kind->builtin_name() != "Node") continue;
       const Track::Step* step = step_at(track.steps, r_.until.revision);
       if (step == nullptr || !step->condition || !r_.found_by_search(key) || !r_.lists.covers(key))
         continue;

@@ -86,7 +86,7 @@ struct Walk {
 };
 
 bool is_pod(const schema::KindInfo& kind) {
-  return kind.group.empty() && kind.resource == "pods";
+  return kind.group.empty() && kind.builtin_resource() == "pods";
 }
 
 }  // namespace
@@ -101,9 +101,10 @@ const json::object& pod_spec_of(const schema::KindInfo& kind, const json::object
 std::vector<Reference> references_of(const schema::KindInfo& kind, const json::object& object) {
   const json::object& meta = object_in(object, "metadata");
   Walk walk{text_in(meta, "namespace"), {}};
-  if (kind.resource == "persistentvolumeclaims") walk.rows(kOfClaim, object_in(object, "spec"));
-  if (kind.resource == "ingresses") walk.rows(kOfIngress, object_in(object, "spec"));
-  if (kind.resource == "httproutes") walk.rows(kOfRoute, object_in(object, "spec"));
+  if (kind.builtin_resource() == "persistentvolumeclaims")
+    walk.rows(kOfClaim, object_in(object, "spec"));
+  if (kind.builtin_resource() == "ingresses") walk.rows(kOfIngress, object_in(object, "spec"));
+  if (kind.builtin_resource() == "httproutes") walk.rows(kOfRoute, object_in(object, "spec"));
   const json::object& spec = pod_spec_of(kind, object);
   walk.rows(kOfPod, spec);
   for (const char* list : {"initContainers", "containers", "ephemeralContainers"}) {

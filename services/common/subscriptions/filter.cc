@@ -145,7 +145,7 @@ const schema::KindInfo& kind() {
 
 bool is_problem(const schema::KindInfo* kind) {
   return kind != nullptr && kind->group == "kubus.io" &&
-         (kind->resource == "problems" || kind->resource == "clusterproblems");
+         (kind->builtin_resource() == "problems" || kind->builtin_resource() == "clusterproblems");
 }
 
 bool Condition::holds(const json::value& object) const {

@@ -22,9 +22,9 @@ using codec::member;
 
 // Controllers derive Endpoints from the Service of the same name if that has a selector.
 bool is_derived(const Object& object, const std::vector<Object>& all) {
-  return object.kind().resource == "endpoints" &&
+  return object.kind().builtin_resource() == "endpoints" &&
          std::any_of(all.begin(), all.end(), [&](const Object& o) {
-           if (o.kind().resource != "services" || o.name() != object.name()) return false;
+           if (o.kind().builtin_resource() != "services" || o.name() != object.name()) return false;
            json::value spec = codec::part_to_value(o.kind(), o.bytes(), "spec");
            return member(&spec, "selector") != nullptr;
          });
@@ -34,8 +34,9 @@ bool is_derived(const Object& object, const std::vector<Object>& all) {
 std::string_view rollout_resource(const UndoStep& step) {
   const schema::KindInfo& kind = *step.key.kind;
   if (step.action != UndoStep::Action::kCreate || kind.group != "apps") return "";
-  if (kind.resource == "deployments") return "replicasets";
-  bool revisions = kind.resource == "statefulsets" || kind.resource == "daemonsets";
+  if (kind.builtin_resource() == "deployments") return "replicasets";
+  bool revisions =
+      kind.builtin_resource() == "statefulsets" || kind.builtin_resource() == "daemonsets";
   return revisions ? "controllerrevisions" : "";
 }
 
@@ -62,7 +63,8 @@ Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Re
                                        std::vector<UndoStep>* unreadable) {
   std::vector<Object> all, wanted;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
-    if (!kind->stored || !kind->served() || !kind->namespaced || is_record(kind->resource))
+    if (!kind->stored || !kind->served() || !kind->namespaced ||
+        is_record(kind->builtin_resource()))
       continue;
     auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
     if (objects) {
@@ -97,7 +99,7 @@ Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
     if (step.action == UndoStep::Action::kDelete) deleted.insert(step.key);
   }
   for (UndoStep& ns : *steps) {
-    if (ns.key.kind->resource != "namespaces" || !deleted.contains(ns.key)) continue;
+    if (ns.key.kind->builtin_resource() != "namespaces" || !deleted.contains(ns.key)) continue;
     std::vector<UndoStep> unreadable;
     auto content = content_of(source, ns.key.name, Revision(), &unreadable);
     if (!content) return content.error();

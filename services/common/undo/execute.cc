@@ -63,7 +63,8 @@ size_t take_failed_operation(Error* error) {
 
 // Another Service may have taken the addresses. Returns false if the step asks for none.
 bool drop_addresses(UndoStep* step) {
-  if (step->key.kind->resource != "services" || step->action != StepAction::kCreate) return false;
+  if (step->key.kind->builtin_resource() != "services" || step->action != StepAction::kCreate)
+    return false;
   json::object& spec = make_object(step->body.as_object(), "spec");
   if (text_in(spec, "clusterIP") == "None") return false;
   spec.erase("clusterIPs");
@@ -178,7 +179,7 @@ class Sender {
     }
     Part front;
     for (UndoStep& step : earlier) {
-      const std::string& resource = step.key.kind->resource;
+      std::string_view resource = step.key.kind->builtin_resource();
       bool needed = (resource == "namespaces" && namespaces.contains(step.key.name)) ||
                     (resource == "serviceaccounts" && namespaces.contains(step.key.ns) &&
                      accounts.contains(step.key.name)) ||
@@ -207,7 +208,7 @@ class Sender {
       return true;
     }
     bool restores = step->action != StepAction::kDelete;
-    bool of_namespace = creates && step->key.kind->resource == "namespaces";
+    bool of_namespace = creates && step->key.kind->builtin_resource() == "namespaces";
     *step = lost_step(step->key, error.message);
     for (UndoStep& other : *steps) {
       if (of_namespace && other.key.ns == step->key.name && other.action != StepAction::kNothing)

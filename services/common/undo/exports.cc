@@ -60,7 +60,8 @@ Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* m
                              typed_name(*key.kind, key.name)));
   }
   *manifest = same_object ? user_part_of(*manifest) : recreated(*manifest, *key.kind);
-  if (!same_object && key.kind->resource == "persistentvolumeclaims") drop_binding(manifest);
+  if (!same_object && key.kind->builtin_resource() == "persistentvolumeclaims")
+    drop_binding(manifest);
   return unedited;
 }
 

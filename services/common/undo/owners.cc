@@ -29,10 +29,10 @@ Result<std::vector<Object>> owned_objects(Source& source, const std::set<std::st
                                           Revision at, std::vector<std::string>* unchecked) {
   std::vector<Object> out;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
-    if (!kind->stored || !kind->served() || is_record(kind->resource)) continue;
+    if (!kind->stored || !kind->served() || is_record(kind->builtin_resource())) continue;
     for (const std::string& ns : namespaces) {
       // All Pods of a cluster are too many to read, and their controllers replace them.
-      if (ns.empty() ? kind->resource == "pods" : !kind->namespaced) continue;
+      if (ns.empty() ? kind->builtin_resource() == "pods" : !kind->namespaced) continue;
       auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
       if (objects) {
         std::ranges::copy_if(*objects, std::back_inserter(out), [](const Object& o) {

@@ -26,7 +26,7 @@ ObjectKey changed_key(const kit::EventView& e) {
 }
 
 bool changes_owners_of_claim(const kit::EventView& e) {
-  return text_of(e->resource()) == "persistentvolumeclaims" &&
+  return e.builtin_resource() == "persistentvolumeclaims" &&
          e->type() == wire::EventType::Modified && e->changed() != nullptr &&
          std::any_of(e->changed()->begin(), e->changed()->end(), [](const auto* path) {
            return text_of(path).starts_with("metadata.ownerReferences");
@@ -57,7 +57,7 @@ class Planner {
  private:
   Status find_namespaces() {
     for (const kit::EventView& e : plan_.request) {
-      if (text_of(e->resource()) != "namespaces" || !deletes(e)) continue;
+      if (e.builtin_resource() != "namespaces" || !deletes(e)) continue;
       auto at = before_deletion(source_, changed_key(e), e.revision());
       if (!at) return at.error();
       namespaces_.emplace(string_of(e->name()), *at);
@@ -73,7 +73,7 @@ class Planner {
     std::vector<std::vector<uint64_t>> starts(1);
     for (const kit::EventView& e : plan_.request) {
       own.push_back(e.revision().value());
-      (text_of(e->resource()) == "nodes" ? starts.emplace_back() : starts.front())
+      (e.builtin_resource() == "nodes" ? starts.emplace_back() : starts.front())
           .push_back(own.back());
     }
     std::set<uint64_t> seen(own.begin(), own.end());
@@ -99,7 +99,7 @@ class Planner {
     // Owners matter only where an object comes or goes.
     std::vector<uint64_t> wanted;
     for (const kit::EventView& e : events) {
-      if ((e->type() == wire::EventType::Added || deletes(e)) && !is_record(text_of(e->resource())))
+      if ((e->type() == wire::EventType::Added || deletes(e)) && !is_record(e.builtin_resource()))
         wanted.push_back(e.revision().value());
     }
     auto full = events_with_objects(source_, wanted);

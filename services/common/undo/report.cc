@@ -42,7 +42,7 @@ std::string headline(const UndoPlan& plan, int64_t now_ns) {
   }
   // The deletion of a Namespace outweighs the rest of a command.
   auto widest = std::ranges::find_if(plan.request, [](const kit::EventView& other) {
-    return text_of(other->resource()) == "namespaces" && deletes(other);
+    return other.builtin_resource() == "namespaces" && deletes(other);
   });
   const kit::EventView& e = widest == plan.request.end() ? asked : *widest;
   const char* did = e->type() == wire::EventType::Added ? "created" : "changed";

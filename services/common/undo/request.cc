@@ -122,7 +122,7 @@ class Siblings {
 };
 
 bool is_change_by_person(const kit::EventView& e) {
-  return by_person(e) && !is_record(text_of(e->resource()));
+  return by_person(e) && !is_record(e.builtin_resource());
 }
 
 // Each command of Helm ends with a write of its record. Undoing only that blocks the release.
@@ -199,7 +199,7 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
   uint64_t newest = range->newest.value();
   uint64_t end = std::max(newest - std::min(newest, kMaxSearched), range->oldest.value()) + 1;
   auto wanted = [&](const kit::EventView& e) {
-    bool is_namespace = text_of(e->resource()) == "namespaces";
+    bool is_namespace = e.builtin_resource() == "namespaces";
     return is_change_by_person(e) &&
            (ns.empty() || text_of(is_namespace ? e->name() : e->namespace_()) == ns);
   };

@@ -122,9 +122,10 @@ UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
 
 // Returns what was deleted together with the object and isn't part of it, or "".
 std::string lost_with(const schema::KindInfo& kind, const json::value& object) {
-  if (kind.resource == "queues" && !text_in(member(&object, "status"), "secretName").empty())
+  if (kind.builtin_resource() == "queues" &&
+      !text_in(member(&object, "status"), "secretName").empty())
     return "its messages don't return";
-  if (kind.resource == "images" && member(member(&object, "spec"), "nodes") != nullptr)
+  if (kind.builtin_resource() == "images" && member(member(&object, "spec"), "nodes") != nullptr)
     return "the nodes have removed its files; import it again";
   return "";
 }
@@ -135,7 +136,7 @@ UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
   if (!returns_with_owner(kind, t.before))
     step.owners = array_in(value_in(t.before, "metadata"), "ownerReferences");
   std::string loss = lost_with(kind, t.before);
-  if (!loss.empty() && (kind.resource == "images" || !t.now.is_null()))
+  if (!loss.empty() && (kind.builtin_resource() == "images" || !t.now.is_null()))
     return as_lost(std::move(step), std::move(loss));
   if (t.now.is_null()) {
     std::vector<patch::Manager> managers = managers_in(t.before);
@@ -145,7 +146,8 @@ UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
     step.lost = !loss.empty();
     step.note = std::move(loss);
     if (has_finished(kind, t.before)) step.note = "it had finished, and runs again";
-    if (kind.resource == "services" && text_in(member(&t.before, "spec"), "type") == "LoadBalancer")
+    if (kind.builtin_resource() == "services" &&
+        text_in(member(&t.before, "spec"), "type") == "LoadBalancer")
       step.note = "its external address may change";
     return step;
   }
@@ -173,7 +175,7 @@ UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
   if (reverted.value == t.now && step.conflicts.empty())
     return nothing(std::move(step), "it is in its earlier state already");
   std::string loss = lost_with(*t.key.kind, t.before);
-  if (t.key.kind->resource == "images" && !loss.empty() &&
+  if (t.key.kind->builtin_resource() == "images" && !loss.empty() &&
       text_in(member(&t.before, "spec"), "digest") != text_in(member(&t.now, "spec"), "digest")) {
     step.conflicts.clear();
     return as_lost(std::move(step), std::move(loss));
@@ -185,7 +187,7 @@ UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
 
 // What an object needs comes before it, also if the undo takes several requests.
 int rank_of(const UndoStep& s) {
-  const std::string& resource = s.key.kind->resource;
+  std::string_view resource = s.key.kind->builtin_resource();
   auto is = [&](std::initializer_list<std::string_view> names) {
     return std::ranges::find(names, resource) != names.end();
   };
@@ -245,9 +247,10 @@ Revision revision_in(const json::value& object) {
 json::value recreated(const json::value& before, const schema::KindInfo& kind) {
   json::value out = user_part_of(before);
   erase_members(&out, {"metadata"}, {"ownerReferences"});
-  if (kind.resource == "pods") erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
+  if (kind.builtin_resource() == "pods")
+    erase_members(&out, {"spec"}, {"nodeName", "ephemeralContainers"});
   const json::value* manual = member(member(&out, "spec"), "manualSelector");
-  if (kind.resource == "jobs" && (manual == nullptr || *manual == false)) {
+  if (kind.builtin_resource() == "jobs" && (manual == nullptr || *manual == false)) {
     constexpr std::string_view kUid = "batch.kubernetes.io/controller-uid",
                                kOldUid = "controller-uid";
     erase_members(&out, {"spec"}, {"selector"});
@@ -255,7 +258,7 @@ json::value recreated(const json::value& before, const schema::KindInfo& kind) {
     erase_members(&out, {"spec", "template", "metadata", "labels"}, {kUid, kOldUid});
   }
   // Its token named the uid of the account, and gets replaced.
-  if (kind.resource == "secrets" && text_in(out, "type") == token::kSecretType)
+  if (kind.builtin_resource() == "secrets" && text_in(out, "type") == token::kSecretType)
     erase_members(&out, {"metadata", "annotations"}, {token::kAccountUid});
   return out;
 }
@@ -275,7 +278,7 @@ void set_patch(const json::value& now, const json::value& target, UndoStep* step
 }
 
 std::string handled_elsewhere(const kit::EventView& e, bool direct) {
-  std::string_view resource = text_of(e->resource()), subresource = text_of(e->subresource());
+  std::string_view resource = e.builtin_resource(), subresource = text_of(e->subresource());
   bool derived = is_record(resource) || resource == "endpoints" || resource == "endpointslices";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
@@ -317,8 +320,8 @@ UndoStep plan_step(const ChangedObject& t) {
 }
 
 bool comes_with_namespace(const ObjectKey& key) {
-  return (key.kind->resource == "serviceaccounts" && key.name == "default") ||
-         (key.kind->resource == "configmaps" && key.name == "kube-root-ca.crt");
+  return (key.kind->builtin_resource() == "serviceaccounts" && key.name == "default") ||
+         (key.kind->builtin_resource() == "configmaps" && key.name == "kube-root-ca.crt");
 }
 
 bool is_record(std::string_view resource) {
@@ -330,9 +333,9 @@ bool is_record(std::string_view resource) {
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {
   const json::value* status = member(&object, "status");
   std::string phase = string_in(status, "phase");
-  if (kind.resource == "pods") return phase == "Succeeded" || phase == "Failed";
+  if (kind.builtin_resource() == "pods") return phase == "Succeeded" || phase == "Failed";
   const json::value* conditions = member(status, "conditions");
-  if (kind.resource != "jobs" || conditions == nullptr) return false;
+  if (kind.builtin_resource() != "jobs" || conditions == nullptr) return false;
   return std::any_of(
       conditions->as_array().begin(), conditions->as_array().end(), [](const json::value& c) {
         std::string type = string_in(&c, "type");
@@ -343,10 +346,10 @@ bool has_finished(const schema::KindInfo& kind, const json::value& object) {
 bool returns_with_owner(const schema::KindInfo& kind, const json::value& object) {
   for (const char* resource :
        {"pods", "replicasets", "jobs", "controllerrevisions", "endpointslices", "resourceclaims"}) {
-    if (kind.resource == resource) return has_controller(object);
+    if (kind.builtin_resource() == resource) return has_controller(object);
   }
   // The claim of an ephemeral volume.
-  return kind.resource == "persistentvolumeclaims" &&
+  return kind.builtin_resource() == "persistentvolumeclaims" &&
          std::ranges::any_of(array_in(value_in(object, "metadata"), "ownerReferences"),
                              [](const json::value& o) { return text_in(o, "kind") == "Pod"; });
 }
@@ -355,15 +358,16 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   using Action = UndoStep::Action;
   std::set<std::string> deleted, created, machines;
   for (const UndoStep& s : steps) {
-    if (s.key.kind->resource == "nodecredentials" && s.action == Action::kCreate)
+    if (s.key.kind->builtin_resource() == "nodecredentials" && s.action == Action::kCreate)
       machines.insert(s.key.name);
-    if (s.key.kind->resource != "namespaces") continue;
+    if (s.key.kind->builtin_resource() != "namespaces") continue;
     if (s.action == Action::kDelete) deleted.insert(s.key.name);
     if (s.action == Action::kCreate) created.insert(s.key.name);
   }
   for (UndoStep& s : steps) {
     // Its Node would keep it from joining.
-    bool of_machine = s.key.kind->resource == "nodes" || s.key.kind->resource == "nodecredentials";
+    bool of_machine = s.key.kind->builtin_resource() == "nodes" ||
+                      s.key.kind->builtin_resource() == "nodecredentials";
     if (s.action == Action::kCreate && of_machine && machines.contains(s.key.name))
       s = as_lost(std::move(s), "a removed machine must join again");
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))

@@ -81,7 +81,7 @@ Result<UndoStep> plan_volume_of(Source& source, const ObjectKey& key, UndoStep* 
 
 bool creates_deleted_directory(const UndoStep& step) {
   return step.action == UndoStep::Action::kCreate &&
-         step.key.kind->resource == "persistentvolumes" &&
+         step.key.kind->builtin_resource() == "persistentvolumes" &&
          string_in(member(&step.body, "spec"), "persistentVolumeReclaimPolicy") == "Delete" &&
          string_in(member(member(&step.body, "metadata"), "annotations"),
                    storage::kProvisionedBy) == storage::kLocalProvisioner;
@@ -121,7 +121,7 @@ Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
   for (UndoStep& claim : *steps) {
     const json::value* name = member(member(&claim.body, "spec"), "volumeName");
     if (claim.action != UndoStep::Action::kCreate || name == nullptr ||
-        claim.key.kind->resource != "persistentvolumeclaims")
+        claim.key.kind->builtin_resource() != "persistentvolumeclaims")
       continue;
     ObjectKey key{&schema::builtin_kind("", "persistentvolumes"), "",
                   std::string(name->as_string())};
@@ -132,7 +132,7 @@ Status plan_volumes(Source& source, std::vector<UndoStep>* steps) {
   }
   // Creating a deleted volume's object again wouldn't bring back its data.
   std::erase_if(*steps, [&](const UndoStep& s) {
-    return s.key.kind->resource == "persistentvolumes" && names.contains(s.key.name);
+    return s.key.kind->builtin_resource() == "persistentvolumes" && names.contains(s.key.name);
   });
   for (UndoStep& step : *steps) {
     if (!creates_deleted_directory(step)) continue;

@@ -204,9 +204,9 @@ std::vector<Namespaces::Content> Namespaces::content_of(std::string_view ns) con
 // Pods end first: until then, they may need what else is there.
 void Namespaces::empty(kit::Pass& pass, const std::vector<Content>& content) {
   bool pods = std::any_of(content.begin(), content.end(),
-                          [](const Content& c) { return c.kind->kind == "Pod"; });
+                          [](const Content& c) { return c.kind->builtin_name() == "Pod"; });
   for (const Content& content_of_kind : content) {
-    if (pods && content_of_kind.kind->kind != "Pod") continue;
+    if (pods && content_of_kind.kind->builtin_name() != "Pod") continue;
     if (content_of_kind.terminating < content_of_kind.objects)
       remove_all(pass, *content_of_kind.kind, "");
   }

@@ -26,7 +26,8 @@ std::string label_topic(std::string_view ns, std::string_view key, std::string_v
 std::string selection_topic(const schema::KindInfo& kind, std::string_view ns,
                             const selectors::LabelSelector& labels) {
   for (const auto& r : labels.requirements()) {
-    if (kind.kind == "Pod" && r.values.size() == 1 && r.op == selectors::LabelSelector::Op::kIn)
+    if (kind.builtin_name() == "Pod" && r.values.size() == 1 &&
+        r.op == selectors::LabelSelector::Op::kIn)
       return label_topic(ns, r.key, r.values.front());
   }
   return list_topic(kind, ns);
@@ -48,9 +49,9 @@ std::string owner_topic(std::string_view ns, std::string_view uid) {
 // Returns the group that the object belongs to; "" : none.
 std::string group_topic(const Object& object) {
   if (!object) return "";
-  if (object.kind().kind == "Event")
+  if (object.kind().builtin_name() == "Event")
     return warnings_topic(object.ns(), object.field("involvedObject.uid").value_or(""));
-  if (object.kind().kind != "EndpointSlice")
+  if (object.kind().builtin_name() != "EndpointSlice")
     return owner_topic(object.ns(), diagnosis::controller_uid(object));
   return slices_topic(object.ns(), object.label("kubernetes.io/service-name").value_or(""));
 }
@@ -73,7 +74,7 @@ bus::Duration time_until(bus::Clock& clock, int64_t second) {
 CachedView::CachedView(Shared& shared, OnDirty on_dirty)
     : shared_(shared), on_dirty_(std::move(on_dirty)) {
   for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
-    bool partly = kind->confidential || kind->kind == "ConfigMap";
+    bool partly = kind->confidential || kind->builtin_name() == "ConfigMap";
     kit::Informer& informer = partly ? shared.informers.metadata(kind->group, kind->resource)
                                      : shared.informers.of(kind->group, kind->resource);
     follow(informer, !kind->confidential);
@@ -120,7 +121,7 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
   const schema::KindInfo& kind = any.kind();
   Revision revision = revision_of(change);
   if (changes_list(change)) notify(list_topic(kind, any.ns()), revision);
-  if (kind.kind == "Pod") {
+  if (kind.builtin_name() == "Pod") {
     for (const Object* pod : {&change.before, &change.now}) {
       if (!*pod || !changes_list(change) || pod->meta().labels() == nullptr) continue;
       for (const auto* label : *pod->meta().labels())
@@ -140,7 +141,7 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
     notify(topic, revision);
   }
   // The metadata of a ConfigMap shows only a deletion.
-  if (subjects && (kind.kind != "ConfigMap" || any.terminating() ||
+  if (subjects && (kind.builtin_name() != "ConfigMap" || any.terminating() ||
                    (change.before && change.before.terminating())))
     on_dirty_(any.key(), revision);
 }

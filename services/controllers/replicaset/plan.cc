@@ -93,7 +93,7 @@ class Planner {
                            {"availableReplicas", counts_.available},
                            {"observedGeneration", o_.set.generation()}};
     // ReplicationControllers have no such field.
-    if (o_.set.kind().resource == "replicasets")
+    if (o_.set.kind().builtin_resource() == "replicasets")
       status["terminatingReplicas"] = counts_.terminating;
     bool same = std::all_of(status.begin(), status.end(), [&](const auto& f) {
       return int_in(old, f.key()).value_or(0) == f.value().as_int64();

@@ -19,7 +19,7 @@ namespace json = boost::json;
 
 // The Pods of a StatefulSet have the name of their revision in a label.
 size_t max_revision_name(const Object& owner) {
-  return owner.kind().kind == "StatefulSet" ? 63 : 253;
+  return owner.kind().builtin_name() == "StatefulSet" ? 63 : 253;
 }
 
 // Equal objects get equal texts, and kubectl compares the texts.
@@ -131,7 +131,7 @@ std::vector<Object> History::expired(const std::vector<Object>& pods, const Vers
     if (!used) out.push_back(v.object);
     // In a DaemonSet, the old versions that Pods still have count toward the limit.
     bool old = &v != present_ && !v.object.terminating();
-    if (used && old && limit > 0 && owner_.kind().kind == "DaemonSet") --limit;
+    if (used && old && limit > 0 && owner_.kind().builtin_name() == "DaemonSet") --limit;
   }
   out.resize(out.size() > limit ? out.size() - limit : 0);
   return out;

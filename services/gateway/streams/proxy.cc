@@ -97,7 +97,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
   }
 
  private:
-  bool to_node() const { return path_.kind->resource == "nodes"; }
+  bool to_node() const { return path_.kind->builtin_resource() == "nodes"; }
 
   std::function<void()> calling(void (ProxyAnswer::*method)()) {
     return [weak = weak_from_this(), method] {

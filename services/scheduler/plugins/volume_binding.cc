@@ -94,7 +94,7 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
   }
   void on_object(const Object& before, const Object& now) override {
     if (claims_.on_object(before, now)) state_changed();
-    if ((now ? now : before).kind().resource != "persistentvolumeclaims") return;
+    if ((now ? now : before).kind().builtin_resource() != "persistentvolumeclaims") return;
     std::string key = claim_key(now ? now : before);
     for (auto& [uid, waiting] : waiting_) {
       if (waiting.claims.contains(key)) review(uid);

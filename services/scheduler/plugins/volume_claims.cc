@@ -38,7 +38,7 @@ std::string claim_key(const Object& claim) {
 
 bool VolumeClaims::on_object(const Object& before, const Object& now) {
   const Object& any = now ? now : before;
-  const std::string& resource = any.kind().resource;
+  std::string_view resource = any.kind().builtin_resource();
   bool concerns = true;
   if (resource == "pods") {
     concerns = on_pod(before, now);

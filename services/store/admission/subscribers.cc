@@ -24,7 +24,8 @@ bool holds(const std::vector<std::string>& list, std::string_view word) {
 
 // "*" doesn't include these: they change constantly, and waiting for them would stop the cluster.
 bool must_be_named(const Target& t) {
-  return !t.subresource.empty() || t.kind.resource == "leases" || t.kind.resource == "events";
+  return !t.subresource.empty() || t.kind.builtin_resource() == "leases" ||
+         t.kind.builtin_resource() == "events";
 }
 
 bool names_resource(const std::vector<std::string>& list, const Target& t) {

@@ -62,7 +62,8 @@ bool permit_applies(const bus::Permit& permit, const Access& a) {
            (sub == "*" || sub == a.subresource);
   };
   return a.kind != nullptr && (permit.ns.empty() || permit.ns == a.ns) &&
-         (permit.group.empty() || permit.group == a.kind->group) &&
+         (permit.group.empty() ? a.kind->number < schema::kFirstCustomNumber
+                               : permit.group == a.kind->group) &&
          std::ranges::any_of(permit.resources, is_resource) &&
          std::ranges::any_of(permit.verbs, is_verb);
 }
@@ -146,12 +147,13 @@ class FixedRoles final : public Authorizer {
   static bool reads_own_token(const Access& a) {
     if (a.verb != Verb::Get || a.past || a.ns != "kube-system" || a.kind == nullptr) return false;
     std::string id = token::token_of_user(text_of(a.identity->user()));
-    return !id.empty() && a.kind->resource == "secrets" && a.name == token::secret_name_of(id);
+    return !id.empty() && a.kind->builtin_resource() == "secrets" &&
+           a.name == token::secret_name_of(id);
   }
 
   // Gives each Queue a Secret with its credentials.
   static bool may_serve_queues(const Access& a, const View& view) {
-    if (a.kind->resource != "secrets" || !a.subresource.empty()) return false;
+    if (a.kind->builtin_resource() != "secrets" || !a.subresource.empty()) return false;
     if (a.verb == Verb::List) return a.label_selector == queues::kSecretLabel;
     Stored secret = view.find(*a.kind, a.ns, a.name);
     if (!secret) return a.verb == Verb::Get;
@@ -163,24 +165,23 @@ class FixedRoles final : public Authorizer {
   // when it expires.
   static bool may_ingress(const Access& a, const View& view) {
     constexpr std::string_view kPrefix = "ingress-";
-    if (a.kind->resource == "leases") {
+    if (a.kind->builtin_resource() == "leases") {
       return a.ns == "kube-system" && a.name.starts_with(kPrefix) &&
              validation::check_ip(a.name.substr(kPrefix.size())).empty();
     }
-    return a.kind->resource == "secrets" && a.verb == Verb::Get && a.subresource.empty() &&
-           is_certificate(a.ns, a.name, view);
+    return a.kind->builtin_resource() == "secrets" && a.verb == Verb::Get &&
+           a.subresource.empty() && is_certificate(a.ns, a.name, view);
   }
 
   static bool lists_own_node(const Access& a) {
-    return (a.kind->resource == "pods" || a.kind->resource == "nodes") && a.verb == Verb::List &&
-           a.selected_node == bus::node_of_agent(a.actor);
+    return (a.kind->builtin_resource() == "pods" || a.kind->builtin_resource() == "nodes") &&
+           a.verb == Verb::List && a.selected_node == bus::node_of_agent(a.actor);
   }
 
   // Node restriction: a kubelet can access its own Node and Lease, the Pods bound to it, and the
   // objects that these refer to.
   static bool may_kubelet(const Access& a, std::string_view node, const View& view) {
-    if (a.kind->group == "metrics.k8s.io") return false;
-    std::string_view r = a.kind->resource;
+    std::string_view r = a.kind->builtin_resource();
     if (r == "pods") return may_pods(a, node, view);
     if (r == "persistentvolumes") return may_volumes(a, node, view);
     if (r == "nodes") {

@@ -71,16 +71,17 @@ Granted by_annotation(const Object& before, const Object& now, const Roles& role
 Granted granted_by(const Object& before, const Object& now, const Roles& roles, const View& view) {
   const schema::KindInfo& kind = now.kind();
   if (kind.group == "rbac.authorization.k8s.io") {
-    if (kind.kind == "RoleBinding")
+    if (kind.builtin_name() == "RoleBinding")
       return by_binding<rbac::v1::RoleBinding>(before, now, roles, view);
-    if (kind.kind == "ClusterRoleBinding")
+    if (kind.builtin_name() == "ClusterRoleBinding")
       return by_binding<rbac::v1::ClusterRoleBinding>(before, now, roles, view);
     return by_role(before, now);
   }
-  if (kind.group.empty() && kind.kind == "ServiceAccount") return by_annotation(before, now, roles);
+  if (kind.group.empty() && kind.builtin_name() == "ServiceAccount")
+    return by_annotation(before, now, roles);
   // The rights of a user of the bus are no rules, and a token gets all that is bound to its name,
   // now or later.
-  if (kind.group == "kubus.io" && kind.kind == "User") return {all_rules(), ""};
+  if (kind.group == "kubus.io" && kind.builtin_name() == "User") return {all_rules(), ""};
   return {};
 }
 

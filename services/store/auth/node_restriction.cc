@@ -108,7 +108,7 @@ std::string forbidden_on_volume(const NodeWrite& w) {
 }
 
 std::string forbidden_action(const NodeWrite& w) {
-  std::string_view resource = w.kind.resource;
+  std::string_view resource = w.kind.builtin_resource();
   if (resource == "nodes") return forbidden_on_node(w);
   if (resource == "pods") return forbidden_on_pod(w);
   if (resource == "persistentvolumes") return forbidden_on_volume(w);

@@ -25,7 +25,8 @@ const std::vector<std::string>& all_verbs() {
 
 // Whoever writes these could grant any role.
 bool grants_roles(const schema::KindInfo& kind) {
-  return kind.group == kRoleGroup || (kind.group.empty() && kind.resource == "serviceaccounts");
+  return kind.group == kRoleGroup ||
+         (kind.group.empty() && kind.builtin_resource() == "serviceaccounts");
 }
 
 PolicyRule rule_for(const schema::KindInfo& kind, bool writes) {

@@ -113,7 +113,7 @@ bool permits(const PolicyRule& rule, const Attributes& a) {
 }
 
 std::vector<PolicyRule> rules_of(const Object& role) {
-  if (role.kind().kind == "Role") return read_rules(role.as<rbac::v1::Role>()->rules());
+  if (role.kind().builtin_name() == "Role") return read_rules(role.as<rbac::v1::Role>()->rules());
   return read_rules(role.as<rbac::v1::ClusterRole>()->rules());
 }
 

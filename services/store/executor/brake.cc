@@ -89,7 +89,7 @@ Object workload_of(const Object& object, const View& view) {
 // Returns the number of Pods that a workload asks for.
 double pods_of(const Object& workload, const View& view) {
   static const schema::KindInfo& kNodes = schema::builtin_kind("", "nodes");
-  if (workload.kind().resource == "daemonsets")
+  if (workload.kind().builtin_resource() == "daemonsets")
     return static_cast<double>(view.count(kNodes, std::nullopt));
   int64_t most = 0;
   for (const char* path : {"spec.replicas", "spec.completions", "spec.parallelism"}) {
@@ -131,7 +131,8 @@ Brake::Series Brake::rewrites_of(const Write& write, bool by_component) const {
   std::string_view ns = object.ns();
   return {.key = hash_of_parts(
               {by_component ? "c" : "p", kind.group, kind.resource, ns, object.name()}),
-          .limits = by_component && kind.resource != "leases" ? kRewriteLimits : kLenientLimits,
+          .limits =
+              by_component && kind.builtin_resource() != "leases" ? kRewriteLimits : kLenientLimits,
           .changes = ns.empty() ? changes_ : changes_in_namespace_[hash_of_parts({ns}) % kCounters],
           .subject = object};
 }
@@ -140,9 +141,10 @@ Brake::Series Brake::rewrites_of(const Write& write, bool by_component) const {
 Brake::Series Brake::creations_of(const Write& write, const View& view) const {
   const schema::KindInfo& kind = write.object.kind();
   std::string_view ns = write.object.ns();
-  bool pod = kind.resource == "pods";
-  bool of_workloads = pod || kind.resource == "replicasets" || kind.resource == "jobs" ||
-                      kind.resource == "controllerrevisions";
+  bool pod = kind.builtin_resource() == "pods";
+  bool of_workloads = pod || kind.builtin_resource() == "replicasets" ||
+                      kind.builtin_resource() == "jobs" ||
+                      kind.builtin_resource() == "controllerrevisions";
   Object workload = of_workloads ? workload_of(write.object, view) : Object();
   if (!workload) {
     return {.key = hash_of_parts({write.actor, kind.resource, ns}),
@@ -156,7 +158,7 @@ Brake::Series Brake::creations_of(const Write& write, const View& view) const {
                 .subject = workload,
                 .creates = true};
   // Only "@every" can schedule more than one Job a minute; its shortest period is a second.
-  if (workload.kind().resource == "cronjobs" &&
+  if (workload.kind().builtin_resource() == "cronjobs" &&
       workload.field("spec.schedule").value_or("").starts_with("@every "))
     series.limits.per_second += 1;
   if (!pod) return series;
@@ -165,7 +167,8 @@ Brake::Series Brake::creations_of(const Write& write, const View& view) const {
   series.limits.per_second += pods / kSecondsPerPod;
   series.probation_share = 1;  // after a repair, all Pods are needed at once
   // A ReplicaSet's own generation also changes if its Deployment's controller is in a loop.
-  Object above = workload.kind().resource == "replicasets" ? workload_of(workload, view) : Object();
+  Object above =
+      workload.kind().builtin_resource() == "replicasets" ? workload_of(workload, view) : Object();
   series.generation = (above ? above : workload).generation();
   return series;
 }
@@ -244,7 +247,7 @@ Status Brake::charge(Account& account, const Series& series, const Write& write,
 
 void Brake::count_change(const Object& object, bool from_outside) {
   const schema::KindInfo& kind = object.kind();
-  if (kind.resource == "leases" || kind.resource == "events") return;
+  if (kind.builtin_resource() == "leases" || kind.builtin_resource() == "events") return;
   size_t ns = hash_of_parts({object.ns()}) % kCounters;
   ++changes_;
   ++changes_in_namespace_[ns];

@@ -118,7 +118,7 @@ Status run_connect(Scope& s) {
   auto target = connect_target(s);
   if (!target) return target.error();
   const Object& object = target->pod;
-  bool to_node = s.kind->resource == "nodes";
+  bool to_node = s.kind->builtin_resource() == "nodes";
   const core::v1::PodSpec* spec = to_node ? nullptr : object.as<Pod>()->spec();
   std::string_view node = to_node ? object.name() : spec ? text_of(spec->node_name()) : "";
   if (node.empty())

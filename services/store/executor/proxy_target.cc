@@ -139,9 +139,9 @@ Result<PodPort> proxy_target(const Scope& s) {
   if (!wanted) return wanted.error();
   Stored stored = s.find(*s.kind, s.ns, wanted->name);
   if (!stored) return not_found(*s.kind, wanted->name);
-  if (s.kind->resource == "nodes") return port_of_node(s, stored, *wanted);
-  return s.kind->resource == "pods" ? port_of_pod(s, stored, *wanted)
-                                    : port_of_service(s, stored, *wanted);
+  if (s.kind->builtin_resource() == "nodes") return port_of_node(s, stored, *wanted);
+  return s.kind->builtin_resource() == "pods" ? port_of_pod(s, stored, *wanted)
+                                              : port_of_service(s, stored, *wanted);
 }
 
 }  // namespace kubus::store

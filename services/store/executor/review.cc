@@ -71,7 +71,7 @@ Status check_access_review(const Scope& s, const json::object& spec) {
 Result<json::object> answer_access(const Scope& s, const json::object& review) {
   const json::object& spec = object_in(review, "spec");
   if (Status st = check_access_review(s, spec); !st) return st.error();
-  bool self = s.kind->kind == "SelfSubjectAccessReview";
+  bool self = s.kind->builtin_name() == "SelfSubjectAccessReview";
   std::string reason;
   bool allowed = s.env.roles.allows(self ? subject_of_caller(s) : subject_in(spec), access_in(spec),
                                     s.view(), &reason);
@@ -181,9 +181,9 @@ json::object answer_token(const Scope& s, const json::object& review) {
 }
 
 Result<json::object> status_of(const Scope& s, const json::object& review) {
-  if (s.kind->kind == "TokenReview") return answer_token(s, review);
-  if (s.kind->kind == "SelfSubjectReview") return answer_identity(s);
-  if (s.kind->kind == "SelfSubjectRulesReview") return answer_rules(s, review);
+  if (s.kind->builtin_name() == "TokenReview") return answer_token(s, review);
+  if (s.kind->builtin_name() == "SelfSubjectReview") return answer_identity(s);
+  if (s.kind->builtin_name() == "SelfSubjectRulesReview") return answer_rules(s, review);
   return answer_access(s, review);
 }
 

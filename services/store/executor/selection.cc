@@ -54,12 +54,12 @@ std::string_view Selection::equal_to(std::string_view path) const {
 bool Selection::is_narrow(std::string_view ns) const {
   if (!equal_to("metadata.name").empty() && (!kind_->namespaced || !ns.empty())) return true;
   std::string_view node = equal_to("spec.nodeName");
-  return !node.empty() && kind_->resource == "pods" && node.size() <= kMaxName;
+  return !node.empty() && kind_->builtin_resource() == "pods" && node.size() <= kMaxName;
 }
 
 std::string selected_node(const schema::KindInfo& kind, std::string_view field_selector,
                           std::string_view label_selector) {
-  if (kind.group.empty() && kind.resource == "persistentvolumes") {
+  if (kind.group.empty() && kind.builtin_resource() == "persistentvolumes") {
     auto labels = LabelSelector::parse(label_selector);
     if (!labels) return "";
     for (const LabelSelector::Requirement& r : labels->requirements()) {
@@ -72,7 +72,7 @@ std::string selected_node(const schema::KindInfo& kind, std::string_view field_s
   auto fields = FieldSelector::parse(field_selector);
   if (!fields) return "";
   return std::string(
-      value_of(*fields, kind.resource == "nodes" ? "metadata.name" : "spec.nodeName"));
+      value_of(*fields, kind.builtin_resource() == "nodes" ? "metadata.name" : "spec.nodeName"));
 }
 
 std::string selected_name(std::string_view field_selector) {

@@ -66,7 +66,7 @@ Status bind(Context& ctx, const json::object& binding, json::object& pod) {
 }
 
 std::vector<ObjectKey> references(const KindInfo& kind, const json::object& object) {
-  if (!kind.group.empty() || kind.kind != "Pod") return {};
+  if (!kind.group.empty() || kind.builtin_name() != "Pod") return {};
   std::vector<ObjectKey> keys;
   for (kubus::references::Reference& one : kubus::references::references_of(kind, object)) {
     if (one.target.kind->namespaced) keys.push_back(std::move(one.target));  // no classes

@@ -272,13 +272,13 @@ Status admit_finalize(const json::object& before, json::object& after) {
 }
 
 void begin_delete(const KindInfo& kind, json::object& object) {
-  if (kind.group.empty() && kind.kind == "Namespace")
+  if (kind.group.empty() && kind.builtin_name() == "Namespace")
     make_object(object, "status")["phase"] = "Terminating";
 }
 
 bool removable(const KindInfo& kind, const json::object& object) {
   if (!array_in(object_in(object, "metadata"), "finalizers").empty()) return false;
-  bool ns = kind.group.empty() && kind.kind == "Namespace";
+  bool ns = kind.group.empty() && kind.builtin_name() == "Namespace";
   return !ns || array_in(object_in(object, "spec"), "finalizers").empty();
 }
 
@@ -288,7 +288,7 @@ void release(Context& ctx, const json::object& object) {
 
 int64_t grace_period(const KindInfo& kind, const json::object& object,
                      std::optional<int64_t> asked) {
-  if (!kind.group.empty() || kind.kind != "Pod") return 0;
+  if (!kind.group.empty() || kind.builtin_name() != "Pod") return 0;
   const json::object& spec = object_in(object, "spec");
   if (text_in(spec, "nodeName").empty() || finished(object)) return 0;
   int64_t seconds = asked.value_or(number_in(spec, "terminationGracePeriodSeconds", 30));

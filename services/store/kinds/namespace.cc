@@ -57,7 +57,7 @@ KUBUS_KIND("", Namespace, Namespace);
 std::vector<Companion> companions(const KindInfo& kind, const json::object& object,
                                   bool has_authority) {
   std::vector<Companion> out;
-  if (!kind.group.empty() || kind.kind != "Namespace") return out;
+  if (!kind.group.empty() || kind.builtin_name() != "Namespace") return out;
   std::string ns(text_in(object_in(object, "metadata"), "name"));
   out.push_back(
       {&schema::builtin_kind("", "serviceaccounts"), ns, {{"metadata", {{"name", "default"}}}}});

@@ -60,14 +60,15 @@ bool changes_containers(const json::object& before, const json::object& after) {
 
 // Returns the Pod or template in an object; null: it has none.
 const json::object* template_in(const KindInfo& kind, const json::object& object) {
-  if (kind.group.empty() && kind.resource == "pods") return &object;
-  if (kind.group.empty() && kind.resource == "podtemplates") return &object_in(object, "template");
+  if (kind.group.empty() && kind.builtin_resource() == "pods") return &object;
+  if (kind.group.empty() && kind.builtin_resource() == "podtemplates")
+    return &object_in(object, "template");
   const json::object& spec = object_in(object, "spec");
   const json::object& job = object_in(object_in(spec, "jobTemplate"), "spec");
-  bool cron = kind.group == "batch" && kind.resource == "cronjobs";
+  bool cron = kind.group == "batch" && kind.builtin_resource() == "cronjobs";
   const json::value* found = find(cron ? job : spec, "template");
   bool workload = cron || kind.group == "apps" || kind.group == "batch" ||
-                  kind.resource == "replicationcontrollers";
+                  kind.builtin_resource() == "replicationcontrollers";
   return workload && found != nullptr ? found->if_object() : nullptr;
 }
 

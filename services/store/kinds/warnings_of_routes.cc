@@ -90,8 +90,8 @@ std::vector<std::string> http_route_warnings(const Context& ctx, const json::obj
 
 std::vector<std::string> route_warnings(const Context& ctx, const json::object& object) {
   std::vector<std::string> out;
-  if (ctx.kind.resource == "ingresses") out = ingress_warnings(ctx, object);
-  if (ctx.kind.resource == "httproutes") out = http_route_warnings(ctx, object);
+  if (ctx.kind.builtin_resource() == "ingresses") out = ingress_warnings(ctx, object);
+  if (ctx.kind.builtin_resource() == "httproutes") out = http_route_warnings(ctx, object);
   out.resize(std::min(out.size(), kMaxRouteWarnings));
   return out;
 }

@@ -61,8 +61,9 @@ bool has_amounts(const std::vector<std::vector<Quantity>>& added) {
 
 // Objects of these kinds use more than their number.
 bool is_measured(const schema::KindInfo& kind) {
-  return kind.group.empty() && (kind.resource == "pods" || kind.resource == "services" ||
-                                kind.resource == "persistentvolumeclaims");
+  return kind.group.empty() &&
+         (kind.builtin_resource() == "pods" || kind.builtin_resource() == "services" ||
+          kind.builtin_resource() == "persistentvolumeclaims");
 }
 
 }  // namespace
