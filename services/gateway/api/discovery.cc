@@ -1,8 +1,10 @@
 #include "services/gateway/api/discovery.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
-#include <cstdio>
+#include <charconv>
 #include <map>
+#include <tuple>
 #include <vector>
 
 #include "schemas/lib/schema/registry.h"
@@ -33,34 +35,75 @@ json::array strings(const std::vector<std::string>& list) {
   return out;
 }
 
-// Orders the versions of a group as Kubernetes does, and clients use the first one: stable before
-// beta before alpha, then the higher number.
-struct PreferredFirst {
-  struct Parts {
-    int stability = 0, major = 0, minor = 0;
-    friend auto operator<=>(const Parts&, const Parts&) = default;
-  };
-  static Parts parts_of(const std::string& version) {
-    Parts p;
-    char word[6] = "";
-    int read = std::sscanf(version.c_str(), "v%d%5[a-z]%d", &p.major, word, &p.minor);
-    p.stability = read == 1 ? 2 : std::string_view(word) == "beta" ? 1 : 0;
-    return p;
-  }
-  bool operator()(const std::string& a, const std::string& b) const {
-    return std::pair(parts_of(b), b) < std::pair(parts_of(a), a);
-  }
+// Removes a number from the start of the text. Returns -1 if there is none.
+int take_number(std::string_view* text) {
+  int number = -1;
+  auto parsed = std::from_chars(text->data(), text->data() + text->size(), number);
+  text->remove_prefix(static_cast<size_t>(parsed.ptr - text->data()));
+  return number;
+}
+
+// Clients use the first version of a group: stable before beta before alpha, then the higher
+// number. Names of another form come last.
+std::tuple<int, int, int> rank_of(std::string_view version) {
+  if (!version.starts_with('v')) return {};
+  version.remove_prefix(1);
+  int major = take_number(&version);
+  if (major < 0) return {};
+  if (version.empty()) return {3, major, 0};
+  bool beta = version.starts_with("beta");
+  if (!beta && !version.starts_with("alpha")) return {};
+  version.remove_prefix(std::string_view(beta ? "beta" : "alpha").size());
+  int minor = take_number(&version);
+  if (minor < 0 || !version.empty()) return {};
+  return {beta ? 2 : 1, major, minor};
+}
+
+struct ListedVersion {
+  std::string name;
+  int priority = 0;
+  std::vector<const KindInfo*> kinds;
+  const ForeignVersion* foreign = nullptr;
 };
+using Versions = std::vector<ListedVersion>;
+struct ListedGroup {
+  std::string name;
+  Versions versions;
+};
+using Groups = std::vector<ListedGroup>;
 
-// Kinds by group and version; the core group comes first.
-using Versions = std::map<std::string, std::vector<const KindInfo*>, PreferredFirst>;
-using Groups = std::map<std::string, Versions>;
+// Kubernetes' priorities. Clients take an ambiguous resource name from the first group that has it.
+constexpr int kBuiltinGroup = 17000, kCustomGroup = 1000, kLocalVersion = 100;
+constexpr uint16_t kFirstCustomNumber = 1024;
 
-Groups groups_of(const schema::Registry& kinds) {
-  Groups out;
+// The core group comes first.
+Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> foreign) {
+  std::map<std::string, std::map<std::string, ListedVersion>> all;
+  std::map<std::string, int> priorities;
   for (const KindInfo* kind : kinds.kinds()) {
-    if (kind->served()) out[kind->group][kind->version].push_back(kind);
+    if (!kind->served()) continue;
+    ListedVersion& version = all[kind->group][kind->version];
+    version.name = kind->version;
+    version.priority = kLocalVersion;
+    version.kinds.push_back(kind);
+    int& priority = priorities[kind->group];
+    priority =
+        std::max(priority, kind->number >= kFirstCustomNumber ? kCustomGroup : kBuiltinGroup);
   }
+  for (const ForeignVersion& f : foreign) {
+    all[f.group][f.version] = {f.version, f.version_priority, {}, &f};
+    priorities[f.group] = std::max(priorities[f.group], f.group_priority);
+  }
+  Groups out;
+  for (auto& [name, versions] : all) {
+    ListedGroup& group = out.emplace_back(ListedGroup{name, {}});
+    for (auto& entry : versions) group.versions.push_back(std::move(entry.second));
+    std::ranges::stable_sort(group.versions, std::greater(), [](const ListedVersion& v) {
+      return std::pair(v.priority, rank_of(v.name));
+    });
+  }
+  std::ranges::stable_sort(out, std::greater(),
+                           [&](const ListedGroup& g) { return priorities[g.name]; });
   return out;
 }
 
@@ -95,11 +138,14 @@ std::string aggregated_document(const Groups& groups, bool core, const std::stri
     json::object metadata;
     if (!group.empty()) metadata["name"] = group;
     json::array list;
-    for (const auto& [v, kinds] : versions) {
+    for (const ListedVersion& v : versions) {
       json::array resources;
-      for (const KindInfo* k : kinds) resources.push_back(aggregated_resource(*k));
-      list.push_back(json::object{
-          {"version", v}, {"resources", std::move(resources)}, {"freshness", "Current"}});
+      if (v.foreign != nullptr) resources = v.foreign->resources;
+      for (const KindInfo* k : v.kinds) resources.push_back(aggregated_resource(*k));
+      bool stale = v.foreign != nullptr && v.foreign->stale;
+      list.push_back(json::object{{"version", v.name},
+                                  {"resources", std::move(resources)},
+                                  {"freshness", stale ? "Stale" : "Current"}});
     }
     items.push_back(json::object{{"metadata", std::move(metadata)}, {"versions", std::move(list)}});
   }
@@ -111,9 +157,8 @@ std::string aggregated_document(const Groups& groups, bool core, const std::stri
 
 json::object group_object(const std::string& group, const Versions& versions) {
   json::array list;
-  for (const auto& [v, kinds] : versions) {
-    list.push_back(json::object{{"groupVersion", group + "/" + v}, {"version", v}});
-  }
+  for (const ListedVersion& v : versions)
+    list.push_back(json::object{{"groupVersion", group + "/" + v.name}, {"version", v.name}});
   json::value preferred = list[0];
   return {
       {"name", group}, {"versions", std::move(list)}, {"preferredVersion", std::move(preferred)}};
@@ -160,10 +205,12 @@ void add_plain(const KindInfo& kind, json::array* out) {
 // Returns "" if that group and version are not served.
 std::string resource_list(const Groups& groups, const std::string& group,
                           const std::string& version) {
-  auto g = groups.find(group);
-  if (g == groups.end() || !g->second.count(version)) return "";
+  auto g = std::ranges::find(groups, group, &ListedGroup::name);
+  if (g == groups.end()) return "";
+  auto v = std::ranges::find(g->versions, version, &ListedVersion::name);
+  if (v == g->versions.end() || v->foreign != nullptr) return "";
   json::array resources;
-  for (const KindInfo* kind : g->second.at(version)) add_plain(*kind, &resources);
+  for (const KindInfo* kind : v->kinds) add_plain(*kind, &resources);
   return json::serialize(
       json::object{{"kind", "APIResourceList"},
                    {"apiVersion", "v1"},
@@ -189,8 +236,7 @@ std::string root_document(const Groups& groups) {
   for (const auto& [group, versions] : groups) {
     if (group.empty()) continue;
     paths.emplace_back("/apis/" + group);
-    for (const auto& [version, kinds] : versions)
-      paths.emplace_back("/apis/" + group + "/" + version);
+    for (const ListedVersion& v : versions) paths.emplace_back("/apis/" + group + "/" + v.name);
   }
   for (const char* path : {"/healthz", "/livez", "/metrics", "/openapi/v2", "/openapi/v3",
                            "/openid/v1/jwks", "/readyz", "/version"})
@@ -199,9 +245,9 @@ std::string root_document(const Groups& groups) {
 }
 
 std::string one_group(const Groups& groups, const std::string& group) {
-  auto found = groups.find(group);
+  auto found = std::ranges::find(groups, group, &ListedGroup::name);
   if (group.empty() || found == groups.end()) return "";
-  json::object o = group_object(group, found->second);
+  json::object o = group_object(group, found->versions);
   o["kind"] = "APIGroup";
   o["apiVersion"] = "v1";
   return json::serialize(o);
@@ -236,14 +282,19 @@ std::string no_custom_kinds() {
 
 }  // namespace
 
-bool answer_discovery(Exchange& exchange, const schema::Registry& kinds) {
+bool is_discovery(const HttpRequest& request) {
+  return request.path == "/" || lists_kinds(request.segments);
+}
+
+bool answer_discovery(Exchange& exchange, const schema::Registry& kinds,
+                      std::span<const ForeignVersion> foreign) {
   const HttpRequest& r = exchange.request();
   if (r.path == "/version") {
     answer_json(exchange, 200, version_document());
     return true;
   }
   if (r.path == "/") {
-    answer_json(exchange, 200, root_document(groups_of(kinds)));
+    answer_json(exchange, 200, root_document(groups_of(kinds, foreign)));
     return true;
   }
   if (asks_for_custom_kinds(r, kinds)) {
@@ -251,7 +302,7 @@ bool answer_discovery(Exchange& exchange, const schema::Registry& kinds) {
     return true;
   }
   if (!lists_kinds(r.segments)) return false;
-  Groups groups = groups_of(kinds);
+  Groups groups = groups_of(kinds, foreign);
   if (r.segments.size() == 1) {
     std::string type = aggregated_type(r.header("accept"));
     if (!type.empty()) {
