@@ -181,6 +181,7 @@ struct Host::Impl {
   }
 
   std::string component;
+  schema::Registry kinds{schema::builtin_registry()};
   boost::asio::io_context loop{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work;
   boost::asio::signal_set signals;
@@ -200,8 +201,7 @@ Host::Host(HostOptions options) : impl_(std::make_unique<Impl>(std::move(options
 Host::~Host() = default;
 
 Ports Host::ports() {
-  return {*impl_->bus, impl_->clock,   impl_->random,
-          impl_->log,  impl_->workers, schema::builtin_registry()};
+  return {*impl_->bus, impl_->clock, impl_->random, impl_->log, impl_->workers, impl_->kinds};
 }
 std::unique_ptr<NatsBus> Host::connect(const Credentials& credentials) {
   return impl_->connect({.component = impl_->component, .credentials = credentials});

@@ -1,6 +1,7 @@
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::kit {
 
@@ -9,7 +10,16 @@ std::optional<EventView> EventView::from(Payload payload, const schema::Registry
   if (payload.empty() || !verifier.VerifyBuffer<wire::Event>(nullptr)) return std::nullopt;
   EventView view;
   view.event_ = flatbuffers::GetRoot<wire::Event>(payload.data());
-  view.kind_ = kinds.by_resource(text_of(view.event_->group()), text_of(view.event_->resource()));
+  const wire::Event& e = *view.event_;
+  view.kind_ = kinds.ever_by_resource(text_of(e.group()), text_of(e.resource()));
+  // The event may have overtaken that of its definition, or be older than a change of the kind.
+  if (e.kind_number() >= schema::kFirstCustomNumber &&
+      (view.kind_ == nullptr || view.kind_->number != e.kind_number() ||
+       view.kind_->namespaced == text_of(e.namespace_()).empty())) {
+    view.kind_ = &schema::sketched_kind(e.kind_number(), text_of(e.group()),
+                                        text_of(e.kind_version()), text_of(e.resource()),
+                                        text_of(e.kind()), !text_of(e.namespace_()).empty());
+  }
   view.payload_ = std::move(payload);
   return view;
 }

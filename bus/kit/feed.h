@@ -28,7 +28,7 @@ class EventView {
   Revision revision() const;
   // The revision before this one in `lane`.
   Revision previous(const bus::LaneId& lane) const;
-  // The kind of the object that it is about; null: unknown to the registry.
+  // The kind of the object that it is about; null: a built-in kind of a later release.
   const schema::KindInfo* kind() const { return kind_; }
   // See KindInfo::builtin_resource().
   std::string_view builtin_resource() const { return kind_ ? kind_->builtin_resource() : ""; }

@@ -57,7 +57,7 @@ struct Ports {
   Random& random;
   Log& log;
   Workers& workers;
-  const schema::Registry& kinds;  // those that the cluster serves now
+  schema::Registry& kinds;  // the built-in ones, and those that a kit::KindFollower has learned
 };
 
 }  // namespace kubus::bus

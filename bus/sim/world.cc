@@ -87,13 +87,16 @@ struct World::Impl {
 // The ports of one host.
 struct Host::Parts : Bus, Clock, Log, Workers {
   Parts(World& w, std::string n)
-      : world(*w.impl_),
+      : kinds(w.impl_->kinds),
+        world(*w.impl_),
         name(std::move(n)),
         serial(world.next_serial++),
         random(world.random.next()) {
     up = world.server_up && world.faults.connect_most.count() == 0;
     if (!up && world.server_up) join_within(world.faults.connect_most);
   }
+
+  schema::Registry kinds;
 
   // Bus
   bool publish(const Subject& subject, ByteView payload, const Subject* reply) override;
@@ -379,7 +382,7 @@ Host::Host(World& world, std::string name)
 Host::~Host() = default;
 
 Ports Host::ports() {
-  return {*parts_, *parts_, parts_->random, *parts_, *parts_, parts_->world.kinds};
+  return {*parts_, *parts_, parts_->random, *parts_, *parts_, parts_->kinds};
 }
 
 void Host::set_connected(bool connected) {

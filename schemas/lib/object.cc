@@ -93,6 +93,13 @@ const meta::v1::ObjectMeta& Object::meta() const {
       kMetadata);
 }
 
+std::string Object::api_version() const {
+  uint16_t field = kind_->layout().written_version;
+  const auto* table = static_cast<const flatbuffers::Table*>(root());
+  const auto* written = field ? table->GetPointer<const flatbuffers::String*>(field) : nullptr;
+  return written != nullptr ? written->str() : kind_->api_version();
+}
+
 ObjectKey Object::key() const {
   return {kind_, std::string(ns()), std::string(name())};
 }

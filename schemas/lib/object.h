@@ -26,7 +26,9 @@ struct ObjectKey {
 
   // "pods/default/web", "namespaces/default"
   std::string str() const;
-  friend bool operator==(const ObjectKey&, const ObjectKey&) = default;
+  friend bool operator==(const ObjectKey& a, const ObjectKey& b) {
+    return schema::same_kind(a.kind, b.kind) && a.ns == b.ns && a.name == b.name;
+  }
   friend std::strong_ordering operator<=>(const ObjectKey& a,
                                           const ObjectKey& b);  // by kind number, ns, name
 };
@@ -46,6 +48,8 @@ class Object {
   ByteView bytes() const { return bytes_.view(); }
   const meta::v1::ObjectMeta& meta() const;
 
+  // Of a custom object the one in which it was written, such as "example.com/v1"; else its kind's.
+  std::string api_version() const;
   ObjectKey key() const;
   std::string_view name() const;
   std::string_view ns() const;

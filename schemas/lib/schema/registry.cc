@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <mutex>
 #include <shared_mutex>
 
@@ -75,10 +76,12 @@ const KindInfo* find(const KindsByWords& kinds, const Words& words) {
 }
 
 struct Index {
-  std::vector<std::shared_ptr<const Schemas>> owned;
+  std::vector<std::shared_ptr<const void>> owned;
   std::vector<const KindInfo*> all;  // by number, the storage version first
   KindsByWords by_resource;          // without version
   KindsByWords by_path, by_kind;
+  std::map<std::pair<std::string_view, std::string_view>, const KindInfo*>
+      removed;  // as by_resource
   std::unordered_map<uint16_t, const KindInfo*> by_number;
   std::unordered_map<std::string_view, const TypeInfo*> types;
   uint64_t changes = 0;
@@ -93,7 +96,8 @@ struct Index {
       return taken("the resource " + k.qualified_resource() + " is another kind's");
     all.push_back(&k);
     bool main = k.stored || k.transient;
-    if (!main && k.served()) return {};
+    if (!main && !k.resource.empty()) return {};
+    removed.erase({k.group, k.resource});
     if (main && !by_resource.emplace(Words{k.group, "", k.resource}, &k).second)
       return taken("the resource " + k.qualified_resource() + " has a storage version");
     const KindInfo*& numbered = by_number[k.number];
@@ -107,31 +111,69 @@ struct Index {
     return {};
   }
 
-  void sort() {
-    auto order = [](const KindInfo* k) { return std::pair(k->number, !k->stored); };
-    std::stable_sort(all.begin(), all.end(),
-                     [&](const KindInfo* a, const KindInfo* b) { return order(a) < order(b); });
+  // Takes all versions of a kind out of everything but by_number.
+  void erase(uint16_t number) {
+    auto drop = [](KindsByWords& kinds, const Words& words, const KindInfo* k) {
+      if (find(kinds, words) == k) kinds.erase(words);
+    };
+    std::erase_if(all, [&](const KindInfo* k) {
+      if (k->number != number) return false;
+      drop(by_kind, {k->group, k->version, k->kind}, k);
+      drop(by_path, {k->group, k->version, k->resource}, k);
+      drop(by_resource, {k->group, "", k->resource}, k);
+      return true;
+    });
   }
+
+  // Unlike insert(), it doesn't look for conflicts. The store refuses them, but a process may learn
+  // that a name has passed to another kind before it learns that the first gave it up.
+  void overwrite(const KindInfo& k) {
+    auto set = [&](KindsByWords& kinds, const Words& words) {
+      const KindInfo* other = find(kinds, words);
+      if (other == nullptr || other->custom) kinds[words] = &k;
+    };
+    set(by_kind, {k.group, k.version, k.kind});
+    if (k.served()) set(by_path, {k.group, k.version, k.resource});
+    all.insert(std::ranges::upper_bound(all, order(&k), {}, order), &k);
+    if (!k.stored) return;
+    set(by_resource, {k.group, "", k.resource});
+    by_number[k.number] = &k;
+    std::erase_if(removed, [&](const auto& entry) { return *entry.second == k; });
+    removed.erase({k.group, k.resource});
+  }
+
+  static std::pair<uint16_t, bool> order(const KindInfo* k) { return {k->number, !k->stored}; }
+  void sort() { std::ranges::stable_sort(all, {}, order); }
 };
 
 }  // namespace
 
 struct Registry::Tables {
+  // Copies of a registry share the index until they change it.
+  Index& to_change() {
+    if (!exclusive) index = std::make_shared<Index>(*index);
+    exclusive = true;
+    ++index->changes;
+    return *index;
+  }
+
   mutable std::shared_mutex mutex;
-  Index index;
+  std::shared_ptr<Index> index = std::make_shared<Index>();
+  bool exclusive = true;
 };
 
 Registry::Registry() : tables_(std::make_unique<Tables>()) {}
 Registry::~Registry() = default;
 
 Registry::Registry(const Registry& other) : Registry() {
-  std::shared_lock lock(other.tables_->mutex);
+  std::unique_lock lock(other.tables_->mutex);
   tables_->index = other.tables_->index;
+  tables_->exclusive = other.tables_->exclusive = false;
 }
 
 Status Registry::add(Schemas schemas) {
   std::unique_lock lock(tables_->mutex);
-  Index next = tables_->index;
+  Index next = *tables_->index;
   for (const auto& k : schemas.kinds) {
     if (Status s = next.insert(*k); !s) return s;
   }
@@ -143,38 +185,76 @@ Status Registry::add(Schemas schemas) {
   next.sort();
   ++next.changes;
   next.owned.push_back(std::make_shared<const Schemas>(std::move(schemas)));
-  tables_->index = std::move(next);
+  tables_->index = std::make_shared<Index>(std::move(next));
+  tables_->exclusive = true;
   return {};
 }
 
-void Registry::remove(const KindInfo& kind) {
+const KindInfo& Registry::put(std::vector<KindInfo> versions) {
+  KUBUS_CHECK(std::ranges::count(versions, true, &KindInfo::stored) == 1);
+  auto kept = std::make_shared<std::vector<KindInfo>>(std::move(versions));
+  const KindInfo& stored = *std::ranges::find(*kept, true, &KindInfo::stored);
   std::unique_lock lock(tables_->mutex);
-  Index& index = tables_->index;
-  ++index.changes;
-  std::erase_if(index.all, [&](const KindInfo* k) {
-    if (k->number != kind.number) return false;
-    index.by_kind.erase({k->group, k->version, k->kind});
-    index.by_path.erase({k->group, k->version, k->resource});
-    if (k->stored || k->transient) index.by_resource.erase({k->group, "", k->resource});
-    return true;
-  });
+  Index& index = tables_->to_change();
+  index.owned.push_back(kept);
+  index.erase(stored.number);
+  // After a restore the kind may have another number.
+  if (const KindInfo* other = find(index.by_resource, {stored.group, "", stored.resource}))
+    index.erase(other->number);
+  for (KindInfo& k : *kept) {
+    // Null stands for the kind itself, and so also for a copy of it.
+    for (KindInfo::Subresource& s : k.subresources)
+      s.body = s.group == k.group ? nullptr : find(index.by_kind, {s.group, s.version, s.kind});
+    index.overwrite(k);
+  }
+  return stored;
+}
+
+void Registry::remove(const KindInfo& kind) {
+  std::vector<const KindInfo*> builtin;
+  if (kind.custom && kind.number < kFirstCustomNumber) builtin = builtin_registry().kinds();
+  std::unique_lock lock(tables_->mutex);
+  Index& index = tables_->to_change();
+  index.erase(kind.number);
+  if (auto last = index.by_number.find(kind.number); last != index.by_number.end())
+    index.removed[{last->second->group, last->second->resource}] = last->second;
+  for (const KindInfo* k : builtin) {
+    if (*k == kind) index.overwrite(*k);
+  }
+}
+
+const KindInfo* Registry::ever_by_resource(std::string_view group,
+                                           std::string_view resource) const {
+  std::shared_lock lock(tables_->mutex);
+  const Index& index = *tables_->index;
+  if (const KindInfo* found = find(index.by_resource, {group, "", resource})) return found;
+  auto removed = index.removed.find({group, resource});
+  return removed == index.removed.end() ? nullptr : removed->second;
+}
+
+std::vector<const KindInfo*> Registry::removed() const {
+  std::shared_lock lock(tables_->mutex);
+  std::vector<const KindInfo*> out;
+  for (const auto& [names, kind] : tables_->index->removed) out.push_back(kind);
+  std::ranges::sort(out, {}, &KindInfo::number);
+  return out;
 }
 
 const KindInfo* Registry::by_resource(std::string_view group, std::string_view resource) const {
   std::shared_lock lock(tables_->mutex);
-  return find(tables_->index.by_resource, {group, "", resource});
+  return find(tables_->index->by_resource, {group, "", resource});
 }
 
 const KindInfo* Registry::by_path(std::string_view group, std::string_view version,
                                   std::string_view resource) const {
   std::shared_lock lock(tables_->mutex);
-  return find(tables_->index.by_path, {group, version, resource});
+  return find(tables_->index->by_path, {group, version, resource});
 }
 
 const KindInfo* Registry::by_kind(std::string_view group, std::string_view version,
                                   std::string_view kind) const {
   std::shared_lock lock(tables_->mutex);
-  return find(tables_->index.by_kind, {group, version, kind});
+  return find(tables_->index->by_kind, {group, version, kind});
 }
 
 const KindInfo* Registry::by_api_version(std::string_view api_version,
@@ -186,8 +266,8 @@ const KindInfo* Registry::by_api_version(std::string_view api_version,
 
 const KindInfo* Registry::by_number(uint16_t number) const {
   std::shared_lock lock(tables_->mutex);
-  auto found = tables_->index.by_number.find(number);
-  return found == tables_->index.by_number.end() ? nullptr : found->second;
+  auto found = tables_->index->by_number.find(number);
+  return found == tables_->index->by_number.end() ? nullptr : found->second;
 }
 
 const KindInfo* Registry::by_user_word(std::string_view word) const {
@@ -198,16 +278,22 @@ const KindInfo* Registry::by_user_word(std::string_view word) const {
     text.resize(text.find('.'));
   }
   std::shared_lock lock(tables_->mutex);
-  for (const KindInfo* k : tables_->index.all) {
-    if (k->stored && is_called(*k, text) && (!grouped || k->group == group)) return k;
+  auto meant = [&](const KindInfo* k) {
+    return k->stored && (!grouped || k->group == group) && is_called(*k, text);
+  };
+  for (const KindInfo* k : tables_->index->all) {
+    if (meant(k)) return k;
+  }
+  for (const auto& [names, k] : tables_->index->removed) {
+    if (meant(k)) return k;
   }
   return nullptr;
 }
 
 const TypeInfo* Registry::type(std::string_view full_name) const {
   std::shared_lock lock(tables_->mutex);
-  auto found = tables_->index.types.find(full_name);
-  return found == tables_->index.types.end() ? nullptr : found->second;
+  auto found = tables_->index->types.find(full_name);
+  return found == tables_->index->types.end() ? nullptr : found->second;
 }
 
 const KindInfo& Registry::storage_version(const KindInfo& kind) const {
@@ -217,12 +303,12 @@ const KindInfo& Registry::storage_version(const KindInfo& kind) const {
 
 std::vector<const KindInfo*> Registry::kinds() const {
   std::shared_lock lock(tables_->mutex);
-  return tables_->index.all;
+  return tables_->index->all;
 }
 
 uint64_t Registry::changes() const {
   std::shared_lock lock(tables_->mutex);
-  return tables_->index.changes;
+  return tables_->index->changes;
 }
 
 const Registry& builtin_registry() {

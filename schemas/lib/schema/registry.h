@@ -1,7 +1,7 @@
 // The API types that a program knows. Everything generic — codec, validation, defaulting, patches,
 // ownership, tables, OpenAPI — is driven by them.
 //
-// Programs start with builtin_registry(), and components receive a registry with bus::Ports. Code
+// Each process has a registry in bus::Ports, which starts as builtin_registry(). Code
 // finds a kind in it if the kind's name or number comes from outside: a request, an event, a file.
 #pragma once
 
@@ -52,8 +52,8 @@ struct FieldInfo {
       false;  // JSON object of string → kind; FlatBuffer vector of {key, value}, sorted by key
   const TypeInfo* type = nullptr;   // kTable
   const TypeInfo* entry = nullptr;  // is_map: the entry table (field 0 key, field 1 value)
-  uint16_t id = 0;                  // FlatBuffers field id
-  uint16_t voffset = 0;             // 4 + 2 * id
+  uint16_t id = 0;                  // index in TypeInfo::fields
+  uint16_t voffset = 0;             // 4 + 2 * its FlatBuffers id
 
   // Must be present and, for strings and lists, non-empty: a write without it is refused.
   bool required = false;
@@ -104,6 +104,12 @@ struct TypeInfo {
     bool always = false;
   };
   std::vector<Place> places;
+
+  // Of a table that can hold a custom object: the voffsets of its apiVersion, kind and FlexBuffer.
+  // They aren't among `fields`. 0: it has none.
+  uint16_t written_version = 0, written_kind = 0, body = 0;
+  // The type of a custom kind without its schema: metadata, and any other fields.
+  bool generic() const { return body != 0 && fields.size() == 1; }
   // Only in the types that patches use for custom kinds: describes the members that `fields`
   // doesn't list. In such a type, null is a value.
   const FieldInfo* others = nullptr;
@@ -116,13 +122,19 @@ struct Column {
   int priority = 0;
   std::string path;    // of its field, ".spec.type"; "" : computed in schemas/lib/table
   std::string absent;  // shown for an empty field
+  std::string description;
 };
 
 // Built-in kinds have lower numbers.
 inline constexpr uint16_t kFirstCustomNumber = 1024;
 
+struct CustomInfo;  // custom_info.h
+
 // A version of a kind. Objects are stored and travel on the bus in one version of their kind, the
 // storage version. The others exist at the edge only: schemas/lib/versions converts.
+//
+// A KindInfo never changes; a changed definition gives new ones. So a kind is its number, not an
+// address: compare with ==.
 struct KindInfo {
   std::string group;     // "" = core
   std::string version;   // "v1"
@@ -150,7 +162,14 @@ struct KindInfo {
   std::vector<std::string>
       selectable;  // field-selector paths besides metadata.name and metadata.namespace
   std::vector<Column> columns;
+  // Its fields. A custom kind of a registry has only `metadata` here. Who has compiled its schema
+  // may work with a copy of the KindInfo that has another type.
   const TypeInfo* type = nullptr;
+  // Of a custom kind: the table of its FlatBuffers.
+  const TypeInfo* table = nullptr;
+  // Set if a CustomResourceDefinition defines the kind, or has taken over a built-in one.
+  std::shared_ptr<const CustomInfo> custom;
+  bool hidden = false;  // a version that its definition doesn't serve
   // Stable: part of the store's keys; given in the schema. All versions have the same.
   uint16_t number = 0;
 
@@ -170,9 +189,18 @@ struct KindInfo {
   // The kind of the objects that requests to a subresource send and receive: this one for "",
   // "status" and unknown ones.
   const KindInfo& body_of(std::string_view subresource) const;
-  // Has a path in the API; false for bodies of subresources.
-  bool served() const { return !resource.empty(); }
+  // Has a path in the API; false for bodies of subresources and hidden versions.
+  bool served() const { return !resource.empty() && !hidden; }
+  // The table of its FlatBuffers.
+  const TypeInfo& layout() const { return table != nullptr ? *table : *type; }
+  // The same kind, in any version and at any time.
+  friend bool operator==(const KindInfo& a, const KindInfo& b) { return a.number == b.number; }
 };
+
+// As ==; null is the same only as null.
+inline bool same_kind(const KindInfo* a, const KindInfo* b) {
+  return a != nullptr && b != nullptr ? *a == *b : a == b;
+}
 
 // Kinds and the types that they consist of.
 struct Schemas {
@@ -184,23 +212,29 @@ struct Schemas {
 class Registry {
  public:
   Registry();
-  // Starts with the kinds and types of the other one, and shares them.
+  // Starts with the kinds and types of the other one, and shares them. Cheap.
   Registry(const Registry& other);
   Registry& operator=(const Registry&) = delete;
   ~Registry();
 
   // Adds kinds. kConflict, and none is added: the name or number of one is in use.
   Status add(Schemas schemas);
-  // Removes a kind in all its versions. Only by_number() still finds it: history has its objects.
-  // The number is free for the same kind alone.
+  // Adds the versions of a custom kind, in place of whatever has their number or resource. Exactly
+  // one of them is stored, and is returned.
+  const KindInfo& put(std::vector<KindInfo> versions);
+  // Removes a kind in all its versions. by_number(), ever_by_resource() and by_user_word() still
+  // find it: history has its objects. A built-in kind that it had taken over returns.
   void remove(const KindInfo& kind);
 
   // The lookups return nullptr if there is no such kind or type.
   // The storage version.
   const KindInfo* by_resource(std::string_view group, std::string_view resource) const;
+  // The same, also after the kind was removed.
+  const KindInfo* ever_by_resource(std::string_view group, std::string_view resource) const;
   // A resource in one of the versions in which it is served.
   const KindInfo* by_path(std::string_view group, std::string_view version,
                           std::string_view resource) const;
+  // Also finds hidden versions.
   const KindInfo* by_kind(std::string_view group, std::string_view version,
                           std::string_view kind) const;
   // apiVersion "apps/v1" and kind "Deployment".
@@ -208,7 +242,7 @@ class Registry {
   // The storage version, or the body of a subresource.
   const KindInfo* by_number(uint16_t number) const;
   // What a user may type: plural, singular, short name, kind in any case, optionally ".group"
-  // behind. The storage version.
+  // behind. The storage version. Built-in kinds come first, removed ones last.
   const KindInfo* by_user_word(std::string_view word) const;
   // By full name ("kubus.meta.v1.ObjectMeta").
   const TypeInfo* type(std::string_view full_name) const;
@@ -217,6 +251,8 @@ class Registry {
   const KindInfo& storage_version(const KindInfo& kind) const;
   // All versions of all kinds by number, the storage version first.
   std::vector<const KindInfo*> kinds() const;
+  // The storage versions of the kinds that were removed, by number.
+  std::vector<const KindInfo*> removed() const;
   // How often kinds were added or removed: what is derived from them is valid until it changes.
   uint64_t changes() const;
 

@@ -155,8 +155,21 @@ class Builder {
 
   void add_fields(const reflection::Object& o) {
     TypeInfo& type = *types_.at(o.name()->str());
-    type.fields.resize(o.fields()->size());
-    for (const reflection::Field* f : *o.fields()) type.fields[f->id()] = field_of(*f);
+    type.fields.reserve(o.fields()->size());
+    for (const reflection::Field* f : *o.fields()) {
+      if (Attributes(f->attributes()).has("custom")) {
+        std::string_view name = f->name()->string_view();
+        (name == "body"   ? type.body
+         : name == "kind" ? type.written_kind
+                          : type.written_version) = f->offset();
+        continue;
+      }
+      if (type.fields.size() <= f->id()) type.fields.resize(f->id() + 1u);
+      type.fields[f->id()] = field_of(*f);
+    }
+    // Later fields follow the custom ones.
+    std::erase_if(type.fields, [](const FieldInfo& f) { return f.voffset == 0; });
+    for (size_t i = 0; i < type.fields.size(); ++i) type.fields[i].id = static_cast<uint16_t>(i);
     for (const FieldInfo& f : type.fields) {
       type.by_name.emplace(f.name, f.id);
       type.places.push_back({f.voffset, f.always});

@@ -193,7 +193,7 @@ TEST(Registry, KindsCanBeAddedAndRemoved) {
   EXPECT_EQ(r.kinds().size(), builtin_registry().kinds().size() + 2);
 
   r.remove(*v2);
-  EXPECT_EQ(r.by_user_word("gg"), nullptr);
+  EXPECT_EQ(r.by_user_word("gg"), v2) << "users can ask for its history";
   for (const char* version : {"v1", "v2"}) {
     EXPECT_EQ(r.by_path("test.kubus.io", version, v2->resource), nullptr);
     EXPECT_EQ(r.by_kind("test.kubus.io", version, v2->kind), nullptr);

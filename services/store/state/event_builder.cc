@@ -74,7 +74,13 @@ ByteView build_event(FlatBufferBuilder* builder, const Change& c, const Origin& 
   auto old = before(b, c.before);
   auto source = text(b, origin.source);
   auto node = text(b, c.node), subresource = text(b, c.subresource), manager = text(b, c.manager);
+  bool custom = c.kind->custom != nullptr;
+  auto kind = text(b, custom ? c.kind->kind : std::string_view()),
+       version = text(b, custom ? c.kind->version : std::string_view());
   wire::EventBuilder e(b);
+  e.add_kind_number(custom ? c.kind->number : 0);
+  e.add_kind(kind);
+  e.add_kind_version(version);
   e.add_type(static_cast<wire::EventType>(c.type));
   e.add_revision(links.revision);
   e.add_time(links.time_ns);

@@ -29,7 +29,11 @@ class Rebuilder {
     auto changed = e.changed() == nullptr ? 0 : b_.CreateVectorOfStrings(texts(e.changed()));
     auto old = before();
     auto gone = b_.CreateVectorOfStrings(paths());
+    auto kind = copy(e.kind()), version = copy(e.kind_version());
     wire::EventBuilder out(b_);
+    out.add_kind_number(e.kind_number());
+    out.add_kind(kind);
+    out.add_kind_version(version);
     out.add_type(e.type());
     out.add_revision(e.revision());
     out.add_time(e.time());

@@ -111,7 +111,8 @@ struct World {
   TestRandom random;
   TestLog log;
   TestWorkers workers;
-  bus::Ports ports() { return {bus, clock, random, log, workers, schema::builtin_registry()}; }
+  schema::Registry kinds{schema::builtin_registry()};
+  bus::Ports ports() { return {bus, clock, random, log, workers, kinds}; }
 };
 
 inline schema::KindInfo make_kind(uint16_t number, std::string resource,

@@ -1,0 +1,51 @@
+// What only a kind with a CustomResourceDefinition has.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "schemas/lib/schema/registry.h"
+
+namespace kubus::schema {
+
+// Of one version.
+struct CustomInfo {
+  // JSON paths, such as ".spec.replicas".
+  struct Scale {
+    std::string spec_replicas, status_replicas, label_selector;
+  };
+  // Has a URL or a Service.
+  struct Webhook {
+    std::string url;
+    std::string service_namespace, service_name, service_path;
+    int service_port = 443;
+    std::string ca_bundle;  // PEM
+    std::vector<std::string> review_versions;
+  };
+
+  std::string list_kind;
+  // Compiled schemas are valid until one of these two changes.
+  std::string definition_uid;
+  int64_t definition_generation = 0;
+  Revision revision;         // of the CustomKind
+  bool terminating = false;  // the definition is being deleted
+  bool gone = false;         // the definition was deleted: only the history has objects
+  bool deprecated = false;
+  std::string deprecation_warning;  // "": the default text
+  std::optional<Scale> scale;
+  std::optional<Webhook> conversion;  // nullopt: versions differ only in their names
+};
+
+// Returns a kind that has the generic table, the names given here and the verbs of all custom
+// kinds. With the number of a built-in kind, it has that kind's table.
+KindInfo custom_kind(uint16_t number, std::string_view group, std::string_view version,
+                     std::string_view resource, std::string_view kind, bool namespaced);
+
+// The same for a kind that the registry doesn't know yet, from what an event says about it: enough
+// to read its objects. Valid as long as the process. Thread-safe.
+const KindInfo& sketched_kind(uint16_t number, std::string_view group, std::string_view version,
+                              std::string_view resource, std::string_view kind, bool namespaced);
+
+}  // namespace kubus::schema
