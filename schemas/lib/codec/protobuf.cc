@@ -80,11 +80,14 @@ const FieldInfo* field_by_number(const TypeInfo& type, uint32_t number, uint32_t
   return nullptr;
 }
 
+// FieldInfo::proto_inside names message 3 inside of message 2 as 2003.
+constexpr uint32_t kInsideBase = 1000;
+
 // Whether some fields of the type lie in an embedded message of that number (JSON shows them as the
 // type's own).
 bool embeds(const TypeInfo& type, uint32_t number) {
   for (const FieldInfo& f : type.fields) {
-    if (f.proto_inside == number) return true;
+    if (f.proto_inside == number || f.proto_inside / kInsideBase == number) return true;
   }
   return false;
 }
@@ -100,8 +103,9 @@ class Reader {
     Record r;
     while (!scanner.done()) {
       if (!scanner.next(&r)) return false;
-      if (inside == 0 && r.wire == 2 && embeds(type, r.number)) {
-        if (!message(type, r.bytes, out, depth + 1, r.number)) return false;
+      bool nests = r.wire == 2 && inside < kInsideBase && r.number > 0 && r.number < kInsideBase;
+      if (uint32_t place = inside * kInsideBase + r.number; nests && embeds(type, place)) {
+        if (!message(type, r.bytes, out, depth + 1, place)) return false;
         continue;
       }
       const FieldInfo* f = field_by_number(type, r.number, inside);

@@ -176,6 +176,8 @@ TEST(Conformance, EveryFieldOfEveryMessage) {
       {"PersistentVolumeSource", "kubus.core.v1.PersistentVolumeSpec"},
       {"ProbeHandler", "kubus.core.v1.Probe"},
       {"EphemeralContainerCommon", "kubus.core.v1.EphemeralContainer"},
+      {"Rule", "kubus.admissionregistration.v1.RuleWithOperations"},
+      {"Rule", "kubus.admissionregistration.v1.NamedRuleWithOperations"},
       {"IngressRuleValue", "kubus.networking.v1.IngressRule"},
       {"DeviceConfiguration", "kubus.resource.v1.DeviceAllocationConfiguration"},
       {"DeviceConfiguration", "kubus.resource.v1.DeviceClaimConfiguration"},
@@ -188,6 +190,8 @@ TEST(Conformance, EveryFieldOfEveryMessage) {
     auto [first, last] = inlined.equal_range(row.at("message"));
     for (auto it = first; it != last; ++it) expect_field(row, it->second, true, &seen);
     if (first == last) expect_field(row, our_name(row), false, &seen);
+    if (row.at("message") == "RuleWithOperations")  // a type of its own, and also inlined
+      expect_field(row, "kubus.admissionregistration.v1.NamedRuleWithOperations", true, &seen);
   }
   EXPECT_GT(seen.size(), 150u);
   for (const auto& [type, names] : seen) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "schemas/admissionregistration/v1/webhooks_generated.h"
 #include "schemas/apps/v1/apps_generated.h"
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/event_generated.h"
@@ -182,6 +183,12 @@ void secret_row(Row& row) {
   row.set("Data", static_cast<int64_t>(Elements(row.object<Secret>().data()).size()));
 }
 
+template <class Configuration>
+void webhooks_row(Row& row) {
+  const auto* webhooks = row.object<Configuration>().webhooks();
+  row.set("Webhooks", static_cast<int64_t>(webhooks == nullptr ? 0 : webhooks->size()));
+}
+
 struct Computed {
   std::string_view type;
   FillRow fill;
@@ -209,6 +216,10 @@ constexpr Computed kComputed[] = {
     {"kubus.resource.v1.ResourceClaim", resource_claim_row},
     {"kubus.core.v1.ConfigMap", config_map_row},
     {"kubus.core.v1.Secret", secret_row},
+    {"kubus.admissionregistration.v1.MutatingWebhookConfiguration",
+     webhooks_row<admissionregistration::v1::MutatingWebhookConfiguration>},
+    {"kubus.admissionregistration.v1.ValidatingWebhookConfiguration",
+     webhooks_row<admissionregistration::v1::ValidatingWebhookConfiguration>},
     {"kubus.discovery.v1.EndpointSlice", endpoint_slice_row},
     {"kubus.apps.v1.Deployment", deployment_row},
     {"kubus.apps.v1.StatefulSet", stateful_set_row},

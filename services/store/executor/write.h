@@ -31,7 +31,10 @@ struct Draft {
   std::optional<patch::Difference> made;  // from `old` to `now`; set by own_fields()
   std::string manager;                    // the writer
   std::vector<std::string>
-      also_changed;  // paths that no manager owns: "metadata.deletionTimestamp"
+      also_changed;                 // paths that no manager owns: "metadata.deletionTimestamp"
+  bool requested = false;           // the object of the request itself: phase Validate reviews it
+  std::vector<Mutation> mutations;  // by admission
+  patch::Difference mutated;        // what only admission changed; the writer doesn't own it
 };
 
 // What kinds see of the state during a stage.

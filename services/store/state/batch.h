@@ -44,6 +44,12 @@ struct Origin {
 // ignored, since no object can have them.
 inline constexpr size_t kMaxNs = 200, kMaxName = 253;
 
+// The fields that a reviewer changed during admission (wire::Mutation).
+struct Mutation {
+  std::string by;
+  std::vector<std::string> paths;
+};
+
 // One change of one object. What it refers to must live until add() has returned.
 struct Change {
   ChangeType type = ChangeType::kModified;
@@ -65,6 +71,7 @@ struct Change {
   std::span<const ObjectKey> references;  // objects that a bound Pod needs; only with `node`
   bool referable = false;                 // Pods can refer to the kind: their nodes get notices
   bool aged = false;  // State::oldest() finds objects of the kind; must never change for an object
+  std::span<const Mutation> mutations;
 };
 
 // An open batch. There is at most one, begun and committed within one callback of the loop;
