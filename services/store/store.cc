@@ -153,11 +153,12 @@ void Store::silence() {
   stats_subscription_.reset();
   connections_.reset();
   maintenance_->stop();
+  upgrade_timer_.reset();
   intake_->silence();
 }
 
-void Store::serve() {
-  allocator_->rebuild(state_->latest());
+// Runs again once older members of a replicated store are upgraded.
+void Store::create_first_objects() {
   FirstObjects first{
       allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
       allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
@@ -166,13 +167,26 @@ void Store::serve() {
     if (!range.empty()) first.service_ranges.push_back(std::move(range));
   }
   first.now_unix_seconds = ports_.clock.wall_seconds();
-  std::string id = ports_.random.uuid();
+  first.new_kinds = executor_->takes_new_kinds();
+  if (auto request = first_objects(state_->latest(), first, ports_.random.uuid()))
+    intake_->push_own(*std::move(request));
+  if (!first.new_kinds) await_upgrade();
+}
+
+void Store::await_upgrade() {
+  upgrade_timer_ = ports_.clock.after(std::chrono::seconds(1), [this] {
+    executor_->takes_new_kinds() ? create_first_objects() : await_upgrade();
+  });
+}
+
+void Store::serve() {
+  allocator_->rebuild(state_->latest());
   if (state_->must_jump()) {
     intake_->push_own(announce_restore(state_->latest().revision(), ports_.clock.wall_seconds(),
                                        ports_.random.uuid()));
   }
-  if (auto request = first_objects(state_->latest(), first, id))
-    intake_->push_own(*std::move(request));
+  create_first_objects();
+  std::string id = ports_.random.uuid();
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
     intake_->push_own(std::move(request));
   listen();

@@ -18,6 +18,8 @@
 
 namespace kubus::store {
 
+class DefinitionKeeper;
+
 struct StoreOptions {
   ClusterName cluster;
   std::string instance = "0";  // its name among several, in the subject of its stats
@@ -69,6 +71,8 @@ class Store {
   Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> state,
         std::unique_ptr<ClusterAllocator> allocator, std::unique_ptr<token::Signer> signer);
   void serve();
+  void create_first_objects();
+  void await_upgrade();
   void listen();
   void silence();
   void keep_audit();
@@ -90,6 +94,8 @@ class Store {
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<Heads> heads_;
   std::unique_ptr<Maintenance> maintenance_;
+  std::shared_ptr<DefinitionKeeper> definition_keeper_;
+  std::unique_ptr<bus::Timer> upgrade_timer_;
   std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
 };
 

@@ -4,6 +4,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/executor.h"
+#include "services/store/executor/new_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -45,6 +46,10 @@ void Executor::set_lease(bus::Instant until) {
   bool expired = !has_lease();
   lease_ = until;
   if (expired) wake();
+}
+
+bool Executor::takes_new_kinds() const {
+  return outdated_members(env_).empty();
 }
 
 Following Executor::following() {

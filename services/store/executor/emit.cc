@@ -13,6 +13,7 @@
 #include "services/store/auth/node_restriction.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/aggregate.h"
+#include "services/store/executor/new_kinds.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/values.h"
 
@@ -174,6 +175,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   const json::object& value = draft.now.get_object();
   std::string_view node = kinds::node_of(kind, draft.name, value);
   if (Status st = check_sizes(draft, bytes, node); !st) return st.error();
+  if (Status st = check_members_know(s, kind); !st) return st.error();
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
   if (Status st = check_node_restriction(s, draft); !st) return st.error();
   if (Status st = heed_admission(s, type, draft, bytes); !st) return st.error();

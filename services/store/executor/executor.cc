@@ -11,6 +11,7 @@
 #include "services/store/auth/node_restriction.h"
 #include "services/store/executor/audit.h"
 #include "services/store/executor/dispatch.h"
+#include "services/store/executor/new_kinds.h"
 #include "services/store/executor/publish.h"
 #include "services/store/executor/quota_status.h"
 
@@ -80,6 +81,17 @@ bool is_result_of(const Scope& s, const wire::Event& event, bool own) {
   return own || s.find(*s.kind, s.ns, s.name).revision == Revision(event.revision());
 }
 
+// Returns the outcome of a refused operation, with what its client needs to continue.
+OutcomeData refused(OutcomeData partial, Error why) {
+  OutcomeData out;
+  if (why.code == Code::kConflict) out.revision = partial.revision;
+  out.failure = std::move(why);
+  out.continue_token = std::move(partial.continue_token);
+  if (!partial.convert_to.empty()) out.object = std::move(partial.object);
+  out.convert_to = std::move(partial.convert_to);
+  return out;
+}
+
 Error reply_is_full() {
   return {Code::kTooLarge, "the answer doesn't fit into one message: request less"};
 }
@@ -110,11 +122,17 @@ Executor::Executor(Environment environment, const bus::Subjects& subjects, FairQ
                     if (!refuse_if_late(i)) answer(i.reply_to, run_operations(i));
                   }),
       outline_(env_.ports, env_.state, options.outline_ahead),
-      asker_(env_.ports, subjects, [this](Incoming incoming) {
+      asker_(env_.ports, subjects,
+             [this](Incoming incoming) {
+               admitted_.push_back(std::move(incoming));
+               wake();
+             }),
+      side_work_(env_.ports, [this](Incoming incoming) {
         admitted_.push_back(std::move(incoming));
         wake();
       }) {
   env_.outline = &outline_;
+  env_.side = &side_work_;
   env_.state.on_relief([this] { wake(); });
 }
 
@@ -303,6 +321,7 @@ std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::stri
   int rounds = incoming->verdicts ? incoming->verdicts->rounds : 0;
   AdmissionPass pass(subscribers_, incoming->verdicts.get());
   ReplyData reply = run_operations(*incoming, may_ask ? &pass : nullptr);
+  if (side_work_.deferred() != 0) return start_side_work(incoming, key);
   std::vector<Candidate> candidates = std::move(pass.candidates());
   if (pass.moved() && rounds >= kMaxRounds) {
     Error again(Code::kConflict, "the objects kept changing during admission");
@@ -312,6 +331,7 @@ std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::stri
     incoming->verdicts.reset();
     AdmissionPass again(subscribers_, nullptr);
     reply = run_operations(*incoming, &again);
+    if (side_work_.deferred() != 0) return start_side_work(incoming, key);
     candidates = std::move(again.candidates());
   }
   if (!candidates.empty()) {
@@ -327,6 +347,12 @@ std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::stri
   if (!incoming->request->dry_run() && refusals_.note(key, reply, env_.ports.clock.now()))
     turn_.refused.push_back(key);
   return reply;
+}
+
+std::optional<ReplyData> Executor::start_side_work(Incoming* incoming, const std::string& key) {
+  if (Status s = side_work_.start(incoming); !s) return ReplyData{incoming->id(), s.error(), {}};
+  asking_.insert(key);
+  return std::nullopt;
 }
 
 void Executor::run_admitted() {
@@ -438,6 +464,7 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
   if (tx_) begin = tx_->savepoint();
   size_t claims = env_.allocator.savepoint();
   size_t room = env_.ports.bus.max_payload();
+  side_work_.begin(incoming);
   for (const wire::Operation* op : *request.operations()) {
     if (admission != nullptr) admission->begin_operation(reply.outcomes.size());
     OutcomeData& out = reply.outcomes.emplace_back();
@@ -450,22 +477,20 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
                                      : Status(reply_is_full());
     if (done && request.operations()->size() > 1) done = take_room(writes, &room, &out);
     if (done) continue;
-    ++stats_.refused;
-    if (env_.audit != nullptr) note_refusal(*env_.audit, incoming, *op, done.error(), env_.ports);
-    std::string token = std::move(out.continue_token);
-    Revision newer = done.error().code == Code::kConflict ? out.revision : Revision();
-    out = OutcomeData();
-    out.failure = std::move(done).error();
-    out.revision = newer;
-    out.continue_token = std::move(token);
     if (here) tx_->rollback(*here);
     env_.allocator.rollback(claims_here);
+    // This run only collects jobs.
+    if (side_work_.deferred() != 0) continue;
+    ++stats_.refused;
+    if (env_.audit != nullptr) note_refusal(*env_.audit, incoming, *op, done.error(), env_.ports);
+    out = refused(std::move(out), std::move(done).error());
     if (request.atomic()) {
       undo_all(request, reply.outcomes.size() - 1, &reply);
       break;
     }
   }
   bool asks = admission != nullptr && (admission->moved() || !admission->candidates().empty());
+  asks |= side_work_.deferred() != 0;
   bool undo = request.dry_run() || asks || (request.atomic() && reply.outcomes.back().failure);
   if (undo && begin) {
     tx_->rollback(*begin);
@@ -521,6 +546,7 @@ void Executor::commit() {
   bool shares = !turn->refused.empty() && env_.state.is_replicated();
   ids_.clear();
   write_quota_status(env_, *tx_);
+  note_upgraded_members(env_, *tx_);
   env_.allocator.keep();
   Transaction tx = *std::move(tx_);
   tx_.reset();
@@ -555,6 +581,7 @@ void Executor::on_committed(Result<Committed> committed, Turn* turn) {
   replier_.flush();
   publish(*committed);
   list_reads_.on_committed(*committed);
+  if (on_published_) on_published_(*committed);
   // The loop sends the replies: a turn that is already due moves behind that.
   if (std::exchange(awake_, false) || !parked_.empty()) wake();
 }

@@ -16,6 +16,7 @@
 #include "services/store/executor/outline_keeper.h"
 #include "services/store/executor/refusals.h"
 #include "services/store/executor/scope.h"
+#include "services/store/executor/side_work.h"
 #include "services/store/intake/queues.h"
 
 namespace kubus::store {
@@ -72,6 +73,14 @@ class Executor {
   void set_members_behind(std::function<std::vector<std::string>()> f) {
     env_.members_behind = std::move(f);
   }
+  void set_members_outdated(std::function<std::vector<std::string>()> f) {
+    env_.members_outdated = std::move(f);
+  }
+  // Whether objects of kinds that need kKindsFormat can be written: no member of a replicated store
+  // runs an older program.
+  bool takes_new_kinds() const;
+  // `f` gets each batch of this leader, after its events were published.
+  void on_published(std::function<void(const Committed&)> f) { on_published_ = std::move(f); }
   // Keeps caches and refusals in step with the leader.
   Following following();
 
@@ -104,6 +113,8 @@ class Executor {
   const Subscribers& subscribers();
   // Runs a write, after admission if subscribers match it. nullopt: it waits for their answers.
   std::optional<ReplyData> run_write(Incoming* incoming, const std::string& key);
+  // Starts the jobs that the request has deferred. nullopt: it waits for them.
+  std::optional<ReplyData> start_side_work(Incoming* incoming, const std::string& key);
   // Returns false if the request must run in the next turn.
   bool run(Incoming incoming);
   void run_read(const Incoming& incoming);
@@ -144,6 +155,7 @@ class Executor {
   ListReads list_reads_;
   OutlineKeeper outline_;
   Asker asker_;
+  SideWork side_work_;
   std::unordered_set<std::string> asking_;  // of the writes that wait for admission
   std::vector<Incoming> admitted_;          // requests that admission approved
   std::unique_ptr<bus::Timer> turn_timer_, parked_timer_, events_timer_;
@@ -151,6 +163,7 @@ class Executor {
   Duty duty_ = Duty::kLead;
   bus::Instant lease_{INT64_MAX};
   std::function<bool(const Incoming&)> pass_on_;
+  std::function<void(const Committed&)> on_published_;
   ExecutorStats stats_;
 };
 

@@ -29,8 +29,11 @@ struct Identity;
 namespace kubus::store {
 
 class AdmissionPass;
+class CustomWrite;
+class Definitions;
 class OutlineKeeper;
 class PageText;
+class SideWork;
 
 namespace json = boost::json;
 
@@ -50,10 +53,15 @@ struct Environment {
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // Returns the members that are silent, impaired or far behind. Not set in a single store.
   std::function<std::vector<std::string>()> members_behind = {};
+  // Returns the members that haven't reported kKindsFormat. Not set in a single store.
+  std::function<std::vector<std::string>()> members_outdated = {};
   LookupCache lookups = {};
   QuotaLedger quotas = {};
   Brake brake = {};
-  OutlineKeeper* outline = nullptr;  // set by the executor
+  // Set by the executor.
+  OutlineKeeper* outline = nullptr;
+  SideWork* side = nullptr;
+  std::shared_ptr<Definitions> definitions = nullptr;
 };
 
 struct Caller {
@@ -76,6 +84,7 @@ struct Scope {
   std::string_view ns, name, subresource;
   AdmissionPass* admission = nullptr;  // null: no admission subscribers
   bool aggregates = false;             // writes the rules of an aggregated ClusterRole
+  CustomWrite* custom = nullptr;       // set in writes of objects whose kind has a definition
 
   View view() const { return tx != nullptr ? tx->view() : env.state.committed(); }
   // Returns an object by name; empty if there is none, also for invalid names.

@@ -15,6 +15,7 @@ struct Request;
 
 namespace kubus::store {
 
+struct SideResults;
 struct Verdicts;
 
 // The bytes of a FlatBuffers vector; empty if the field is absent.
@@ -23,11 +24,12 @@ inline ByteView bytes_of(const flatbuffers::Vector<uint8_t>* v) {
 }
 
 struct Incoming {
-  Payload payload;                                     // aligned to 8
-  const wire::Request* request = nullptr;              // inside `payload`, verified
-  std::string actor;                                   // from the subject, which the bus enforces
-  std::string reply_to;                                // "" : nobody waits for the answer
-  std::shared_ptr<const Verdicts> verdicts = nullptr;  // admission's answers; null: not asked
+  Payload payload;                                      // aligned to 8
+  const wire::Request* request = nullptr;               // inside `payload`, verified
+  std::string actor;                                    // from the subject, which the bus enforces
+  std::string reply_to;                                 // "" : nobody waits for the answer
+  std::shared_ptr<const Verdicts> verdicts = nullptr;   // admission's answers; null: not asked
+  std::shared_ptr<SideResults> side_results = nullptr;  // of work beside the turn; null: none
 
   std::string id() const;
   bool is_late(int64_t now_ms) const;  // after its deadline

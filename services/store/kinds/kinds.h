@@ -64,6 +64,8 @@ class Allocator {
   virtual std::string node_port_range() const = 0;  // "30000-32767"
 };
 
+class KindBehaviour;
+
 struct Context {
   const KindInfo& kind;
   std::string_view ns;           // from the request; "" for cluster-scoped kinds
@@ -79,6 +81,7 @@ struct Context {
   std::string_view cluster_ca_key = "";      // PEM; "" : no certificates can be signed
   bool cloud_provider = false;               // whether one describes the machines of new nodes
   int64_t pod_eviction_seconds = 300;        // of the tolerations that Pods get by default
+  const KindBehaviour* behaviour = nullptr;  // replaces that of the kind
 };
 
 // Values must be in codec's canonical form (from_value, then to_value), without apiVersion and
@@ -213,6 +216,8 @@ class KindBehaviour {
                     std::vector<std::string>* warnings) const;
   // Returns the rule that the name breaks, or "". By default, names are DNS subdomains.
   virtual std::string check_name(std::string_view name) const;
+  // Whether a definition gives the schema. Then the hooks fill all defaults and check all rules.
+  virtual bool is_custom() const { return false; }
   // Whether a client that replaces an object must send its resourceVersion.
   virtual bool requires_revision() const { return false; }
   // Whether the kind counts generations, and whether a change increments the generation.
@@ -226,6 +231,9 @@ class KindBehaviour {
 
 // Returns the behaviour of a kind; the base class if the kind has none of its own.
 const KindBehaviour& behaviour(const KindInfo& kind);
+inline const KindBehaviour& behaviour(const Context& ctx) {
+  return ctx.behaviour != nullptr ? *ctx.behaviour : behaviour(ctx.kind);
+}
 
 // Registers `Class` as the behaviour of a kind: KUBUS_KIND("apps", Deployment, Deployment);
 // It must be on a line of its own: the build collects these lines from the files of this folder.

@@ -43,6 +43,7 @@ Result<std::unique_ptr<Member>> Member::open(MemberPorts ports, const StoreOptio
 
 void Member::start() {
   store_->executor().set_members_behind([this] { return members_behind(); });
+  store_->executor().set_members_outdated([this] { return members_outdated(); });
   store_->state().set_written_everywhere([this] { return written_everywhere(); });
   receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
                                                std::bind_front(&Member::end, this));
@@ -182,6 +183,17 @@ std::vector<std::string> Member::members_behind() const {
     if (status == listed.end() || (*status)->impaired || (*status)->copying ||
         (*status)->revision + wire::kMaxMemberLag < own->revision)
       names.push_back(member.name);
+  }
+  return names;
+}
+
+std::vector<std::string> Member::members_outdated() const {
+  auto [own, listed] = listed_statuses();
+  if (own == nullptr) return {name_};
+  std::vector<std::string> names;
+  for (const ListedMember& member : own->members) {
+    auto status = std::ranges::find(listed, member.id, &MemberStatus::id);
+    if (status == listed.end() || (*status)->format < kKindsFormat) names.push_back(member.name);
   }
   return names;
 }

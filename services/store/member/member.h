@@ -66,6 +66,7 @@ class Member {
   std::pair<const MemberStatus*, std::vector<const MemberStatus*>> listed_statuses() const;
   uint64_t written_everywhere() const;
   std::vector<std::string> members_behind() const;
+  std::vector<std::string> members_outdated() const;
 
   MemberPorts ports_;
   bus::Subjects subjects_;

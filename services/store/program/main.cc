@@ -9,8 +9,9 @@
 
 namespace {
 
-// For the journal, its files, the tables and two lists: none of them may wait for another.
-constexpr int kWorkers = 5;
+// For the journal, its files, the tables, two lists and costly rules: none of them may wait for
+// another.
+constexpr int kWorkers = 5 + kubus::store::SideWork::kThreads;
 
 }  // namespace
 

@@ -25,8 +25,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// For the tables, a copy of them and two lists; for the log and its files.
-constexpr int kStoreWorkers = 4, kReplicaWorkers = 2;
+// For the tables, a copy of them, two lists and costly rules; for the log and its files.
+constexpr int kStoreWorkers = 4 + SideWork::kThreads, kReplicaWorkers = 2;
 
 Result<std::unique_ptr<RaftLog>> open_log(const std::string& directory) {
   auto disk = open_disk(directory);

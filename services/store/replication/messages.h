@@ -9,6 +9,7 @@
 #include "schemas/bus/replication_generated.h"
 #include "services/store/replication/log_format.h"
 #include "services/store/replication/members.h"
+#include "services/store/state/formats.h"
 
 namespace kubus::store {
 
@@ -36,6 +37,7 @@ struct MemberStatus {
   bool copying = false;
   uint64_t table_writes = 0;
   bool impaired = false;
+  uint32_t format = kKindsFormat;
 };
 
 flatbuffers::DetachedBuffer encode(const RaftMessage& message);

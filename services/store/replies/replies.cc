@@ -101,7 +101,9 @@ class Writer {
     auto refusals = refused.empty() ? 0 : b_.CreateVector(refused);
     auto items_text = nested(Payload(as_bytes(o.text), nullptr));
     auto all_heads = heads.empty() ? 0 : b_.CreateVector(heads);
+    auto convert_to = o.convert_to.empty() ? 0 : b_.CreateString(o.convert_to);
     wire::OutcomeBuilder out(b_);
+    out.add_convert_to(convert_to);
     out.add_failure(failed);
     out.add_revision(o.revision.value());
     out.add_object(object);

@@ -24,6 +24,7 @@ struct OutcomeData {
   std::vector<Payload> items, events;
   std::string text;  // of a list's items
   std::string continue_token;
+  std::string convert_to;  // with a failure: the version in which the store needs `object`
   std::optional<uint64_t> remaining;
   std::vector<std::string> warnings;
   Revision head;

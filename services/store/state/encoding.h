@@ -13,15 +13,10 @@
 #include "schemas/lib/base/ids.h"
 #include "services/common/history/record.h"
 #include "services/store/journal/journal.h"
+#include "services/store/state/formats.h"
 #include "services/store/state/view.h"
 
 namespace kubus::store {
-
-inline constexpr uint32_t kStateFormat = 4;
-// The same tables in a replicated store: older programs would ignore its log.
-inline constexpr uint32_t kReplicatedFormat = 5;
-// Either of them once revisions may jump: older programs would take that for damage.
-inline constexpr uint32_t kJumpFormat = 6;
 
 // ---- keys ----
 void put_u16(std::string* key, uint16_t v);

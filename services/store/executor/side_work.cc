@@ -1,0 +1,95 @@
+#include "services/store/executor/side_work.h"
+
+#include <fmt/format.h>
+
+namespace kubus::store {
+namespace {
+
+constexpr uint64_t kWorkInTurn = 50'000;  // about 5 ms
+constexpr bus::Duration kTimeInTurn = std::chrono::milliseconds(15);
+constexpr size_t kMaxJobsOfSource = 1024;
+// In each round one of the concurrent writers of an object succeeds.
+constexpr int kMaxSideRounds = 64;
+
+}  // namespace
+
+uint64_t SideWork::work_in_turn() const {
+  return ports_.clock.now() - began_ < kTimeInTurn ? kWorkInTurn : 0;
+}
+
+const void* SideWork::find_any(std::string_view key) const {
+  if (!results_) return nullptr;
+  auto found = results_->by_key.find(key);
+  return found == results_->by_key.end() ? nullptr : found->second.get();
+}
+
+Error SideWork::defer(std::string source, std::string key, Job job) {
+  added_.push_back({std::move(source), std::move(key), std::move(job)});
+  return Error(Code::kUnavailable, "the request waits for a check");
+}
+
+void SideWork::begin(const Incoming& incoming) {
+  results_ = incoming.side_results;
+  began_ = ports_.clock.now();
+  added_.clear();
+}
+
+Status SideWork::start(Incoming* incoming) {
+  std::vector<Task> tasks = std::exchange(added_, {});
+  results_.reset();
+  for (const Task& task : tasks) {
+    auto queue = queues_.find(task.source);
+    if (queue == queues_.end() || queue->second.size() < kMaxJobsOfSource) continue;
+    Error busy(Code::kTooManyRequests,
+               fmt::format("too many requests wait for the checks of {}", task.source));
+    busy.retry_after_seconds = 1;
+    return busy;
+  }
+  if (!incoming->side_results) incoming->side_results = std::make_shared<SideResults>();
+  if (++incoming->side_results->rounds > kMaxSideRounds)
+    return Error(Code::kConflict, "the objects kept changing while their rules were checked");
+  auto request = std::make_shared<Waiting>(Waiting{std::move(*incoming), tasks.size()});
+  for (Task& task : tasks) {
+    task.request = request;
+    auto [queue, fresh] = queues_.try_emplace(task.source);
+    if (fresh) ready_.push_back(task.source);
+    queue->second.push_back(std::move(task));
+  }
+  schedule();
+  return {};
+}
+
+void SideWork::schedule() {
+  for (int lane = 0; lane < kThreads && !ready_.empty(); ++lane) {
+    if (std::exchange(busy_[lane], true)) continue;
+    std::deque<Task>& queue = queues_.at(ready_.front());
+    ready_.pop_front();
+    auto task = std::make_shared<Task>(std::move(queue.front()));
+    queue.pop_front();
+    // The executor refuses a late request before it needs a result.
+    if (task->request->incoming.is_late(ports_.clock.wall_ns() / 1'000'000)) task->job = nullptr;
+    auto result = std::make_shared<std::shared_ptr<const void>>();
+    ports_.workers.run(
+        fmt::format("side {}", lane),
+        [job = std::move(task->job), result] { *result = job ? job() : nullptr; },
+        [this, lane, task, result, alive = std::weak_ptr<int>(alive_)] {
+          if (alive.expired()) return;
+          busy_[lane] = false;
+          finish(*task, std::move(*result));
+        });
+  }
+}
+
+void SideWork::finish(const Task& task, std::shared_ptr<const void> result) {
+  if (queues_.at(task.source).empty()) {
+    queues_.erase(task.source);
+  } else {
+    ready_.push_back(task.source);
+  }
+  Incoming& incoming = task.request->incoming;
+  incoming.side_results->by_key[task.key] = std::move(result);
+  if (--task.request->open == 0) done_(std::move(incoming));
+  schedule();
+}
+
+}  // namespace kubus::store

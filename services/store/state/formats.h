@@ -1,0 +1,23 @@
+// The numbers of the state's formats (FORMAT.md). Each reads the ones before it.
+#pragma once
+
+#include <cstdint>
+
+namespace kubus::store {
+
+inline constexpr uint32_t kStateFormat = 4;
+// The same tables in a replicated store: older programs would ignore its log.
+inline constexpr uint32_t kReplicatedFormat = 5;
+// Either of them once revisions may jump: older programs would take that for damage.
+inline constexpr uint32_t kJumpFormat = 6;
+// Any of them once it has records of custom kinds or other extensions: older programs can't read
+// them.
+inline constexpr uint32_t kKindsFormat = 7;
+
+// Returns whether records of the kind with this number need kKindsFormat.
+constexpr bool needs_kinds_format(uint16_t number) {
+  constexpr uint16_t kFirstExtension = 170;
+  return number >= kFirstExtension;
+}
+
+}  // namespace kubus::store
