@@ -5,6 +5,7 @@
 #include <flatbuffers/flatbuffers.h>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 
@@ -142,7 +143,11 @@ bool Object::has_labels_of(const Object& other) const {
 
 std::optional<std::string> Object::field(std::string_view path) const {
   const auto* table = static_cast<const flatbuffers::Table*>(root());
-  const schema::TypeInfo* type = kind_->type;
+  const schema::TypeInfo* type = &kind_->layout();
+  if (auto body = codec::BodyValue::of(*type, *table); body && !path.starts_with("metadata.")) {
+    auto found = body->at(path);
+    return found ? found->text() : std::nullopt;
+  }
   // Selectors have their own name for the successful Pods of a Job.
   if (path == "status.successful") path = "status.succeeded";
   // An Event's source is its component, which events.k8s.io has in another field.

@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/schema/registry.h"
 
 // Runs one input. Ends the process if a check fails; always returns 0.
@@ -56,9 +57,12 @@ inline void edit(Buffer* bytes, std::string_view edits) {
   }
 }
 
-// Returns the kind with this name ("Pod", "pods"). Any other word gives some kind, too.
+// Returns the kind with this name ("Pod", "pods"); "Widget" is a custom one. Any other word gives
+// some kind, too.
 inline const schema::KindInfo& kind_of(std::string_view word) {
   const auto& registry = schema::builtin_registry();
+  if (word == "Widget")
+    return schema::sketched_kind(2000, "example.com", "v1", "widgets", word, true);
   if (const schema::KindInfo* kind = registry.by_user_word(word)) return *kind;
   size_t sum = 0;
   for (char c : word) sum += static_cast<uint8_t>(c);

@@ -19,6 +19,7 @@ void look_at(const Object& object) {
   object.label("app");
   object.annotation("a");
   object.revision();
+  object.field("spec.size");
   for (const std::string& path : object.kind().selectable) object.field(path);
   table::RowBuilder(1'700'000'000).cells(object);
 }
@@ -54,6 +55,7 @@ Buffer event_with(const schema::KindInfo& kind, const Buffer& object) {
   event.revision = 7;
   event.group = kind.group;
   event.resource = kind.resource;
+  event.kind_number = kind.custom ? kind.number : 0;
   event.name = std::string("x");
   event.object = object;
   event.changed = {"spec"};

@@ -10,6 +10,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/reader.h"
@@ -42,7 +43,10 @@ class Encoder {
     if (!value.is_object())
       return Error(Code::kBadRequest, "expected an object, got " + shown(value));
     uoffset_t root = 0;
-    if (!table(type, value.get_object(), &root)) return std::move(error_);
+    bool custom = kind != nullptr && kind->custom;
+    if (!(custom ? custom_table(type, value.get_object(), &root)
+                 : table(type, value.get_object(), &root)))
+      return std::move(error_);
     builder_.Finish(flatbuffers::Offset<void>(root));
     return Buffer(builder_.GetBufferPointer(), builder_.GetBufferPointer() + builder_.GetSize());
   }
@@ -86,13 +90,44 @@ class Encoder {
     }
     bool any = false;
     for (size_t i = base; i < slots_.size(); ++i) any = any || slots_[i].present;
-    if (any || keep_empty) *out = write_table(type, base);
+    if (any || keep_empty) *out = write_table(type, base, builder_.StartTable());
     slots_.resize(base);
     return true;
   }
 
-  uoffset_t write_table(const TypeInfo& type, size_t base) {
+  // The body has everything but the metadata. Typed fields repeat what fits them.
+  bool custom_table(const TypeInfo& type, const json::object& object, uoffset_t* out) {
+    for (const auto& member : object) type_meta(member.key(), member.value());
+    if (failed_) return false;
+    slots_.resize(type.fields.size());
+    for (const FieldInfo& f : type.fields) {
+      const json::value* v = object.if_contains(f.name);
+      if (f.id > 0) problems_ = nullptr;
+      if (v == nullptr || v->is_null()) continue;
+      steps_.assign(1, {f.name});
+      Slot slot;
+      bool fits = field(f, *v, &slot);
+      if (!fits && f.id == 0) return false;
+      if (fits) slots_[f.id] = slot;
+      slots_.resize(type.fields.size());
+      failed_ = false;
+      error_ = {};
+    }
+    auto bytes = encode_body(object);
+    if (!bytes) return error_ = bytes.error(), false;
+    builder_.ForceVectorAlignment(bytes->size(), 1, sizeof(double));
+    auto body = builder_.CreateVector(bytes->data(), bytes->size());
+    auto version = builder_.CreateString(kind_->api_version());
+    auto kind = builder_.CreateString(kind_->kind);
     uoffset_t start = builder_.StartTable();
+    builder_.AddOffset(type.written_version, version);
+    builder_.AddOffset(type.written_kind, kind);
+    builder_.AddOffset(type.body, body);
+    *out = write_table(type, 0, start);
+    return true;
+  }
+
+  uoffset_t write_table(const TypeInfo& type, size_t base, uoffset_t start) {
     for (size_t id = 0; id < type.fields.size(); ++id) {
       const Slot& s = slots_[base + id];
       if (!s.present) continue;
@@ -485,7 +520,7 @@ thread_local flatbuffers::FlatBufferBuilder Encoder::builder_{4096};
 
 Result<Buffer> from_value(const schema::KindInfo& kind, const json::value& value,
                           std::vector<Problem>* problems) {
-  return Encoder(problems).encode(*kind.type, value, &kind);
+  return Encoder(problems).encode(kind.layout(), value, &kind);
 }
 
 Result<Buffer> from_value(const TypeInfo& type, const json::value& value,

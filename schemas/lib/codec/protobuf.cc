@@ -332,6 +332,7 @@ Result<json::value> from_protobuf(ByteView body, const schema::Registry& kinds,
   if (!read_envelope(body.subspan(sizeof kMagic), &envelope))
     return malformed("its envelope is cut off");
   const schema::KindInfo* kind = kinds.by_api_version(envelope.api_version, envelope.kind);
+  if (kind && kind->custom) return malformed("custom resources have no protobuf form");
   const TypeInfo* type = kind ? kind->type : nullptr;
   if (envelope.kind == "DeleteOptions") type = &schema::builtin_type("kubus.meta.v1.DeleteOptions");
   if (!type) return malformed("there is no kind " + envelope.kind + " in " + envelope.api_version);

@@ -3,10 +3,12 @@
 #include <span>
 
 #include "schemas/lib/base/json_appender.h"
+#include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/patch/fieldset.h"
+#include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::codec {
 namespace {
@@ -22,8 +24,12 @@ class Writer {
 
   void object(const schema::KindInfo& kind, const Table* t) {
     out_ += '{';
-    if (options_.type_meta) type_meta(kind.kind, kind.api_version());
-    fields(*kind.type, t, !options_.type_meta);
+    if (auto body = BodyValue::of(kind.layout(), *t)) {
+      custom_fields(kind, *t, *body);
+    } else {
+      if (options_.type_meta) type_meta(kind.kind, kind.api_version());
+      fields(kind.layout(), t, !options_.type_meta);
+    }
     out_ += '}';
   }
 
@@ -34,7 +40,26 @@ class Writer {
   }
 
  private:
-  void type_meta(const std::string& kind, const std::string& api_version) {
+  void custom_fields(const schema::KindInfo& kind, const Table& t, const BodyValue& body) {
+    const TypeInfo& layout = kind.layout();
+    auto written = [&](uint16_t field, std::string_view otherwise) {
+      const auto* text = t.GetPointer<const flatbuffers::String*>(field);
+      return text != nullptr ? text->string_view() : otherwise;
+    };
+    if (options_.type_meta) {
+      // Without a webhook, versions differ only in their names.
+      bool differs = kind.custom && kind.custom->conversion;
+      std::string version = kind.api_version();
+      type_meta(written(layout.written_kind, kind.kind),
+                differs ? written(layout.written_version, version) : std::string_view(version));
+      out_ += ',';
+    }
+    out_ += "\"metadata\":";
+    table(*layout.fields.front().type, read_pointer<Table>(t, layout.fields.front()));
+    body.append_members(&out_, false);
+  }
+
+  void type_meta(std::string_view kind, std::string_view api_version) {
     out_ += "\"kind\":";
     string(kind);
     out_ += ",\"apiVersion\":";
@@ -249,7 +274,12 @@ void to_json(const schema::KindInfo& kind, ByteView bytes, const JsonOptions& op
 
 void part_to_json(const schema::KindInfo& kind, ByteView bytes, std::string_view field,
                   std::string* out, const JsonOptions& options) {
-  const FieldInfo* f = kind.type->find(field);
+  if (auto body = BodyValue::of(kind.layout(), *root_of(bytes)); body && field != "metadata") {
+    JsonAppender text(out);
+    auto found = body->at(field);
+    return found && found->is_object() ? found->to_json(&text) : text += "null";
+  }
+  const FieldInfo* f = kind.layout().find(field);
   bool is_table = f != nullptr && f->kind == ValueKind::kTable && !f->is_list;
   const Table* part = is_table ? read_pointer<Table>(*root_of(bytes), *f) : nullptr;
   if (part != nullptr || (is_table && f->always)) {

@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
@@ -176,17 +177,30 @@ json::value to_value(const schema::TypeInfo& type, ByteView bytes, json::storage
 
 json::value to_value(const schema::KindInfo& kind, ByteView bytes, json::storage_ptr sp,
                      patch::FieldsForm fields) {
-  return Decoder(std::move(sp), fields).table(*kind.type, root_of(bytes));
+  Decoder decoder(sp, fields);
+  const Table* root = root_of(bytes);
+  auto body = BodyValue::of(kind.layout(), *root);
+  if (!body) return decoder.table(kind.layout(), root);
+  const FieldInfo& metadata = kind.layout().fields.front();
+  json::object out(std::move(sp));
+  out.emplace(metadata.name, decoder.table(*metadata.type, read_pointer<Table>(*root, metadata)));
+  body->add_members(&out);
+  return out;
 }
 
 json::value part_to_value(const schema::KindInfo& kind, ByteView bytes, std::string_view field,
                           json::storage_ptr sp) {
-  const TypeInfo* type = kind.type;
+  const TypeInfo* type = &kind.layout();
   const Table* part = root_of(bytes);
+  if (auto body = BodyValue::of(*type, *part); body && field != "metadata") {
+    auto found = body->at(field);
+    return found && found->is_object() ? found->to_value(sp) : json::value(sp);
+  }
   bool always = false;
   while (!field.empty()) {
     size_t end = std::min(field.find('.'), field.size());
     const FieldInfo* f = type->find(field.substr(0, end));
+    if (f == nullptr && kind.custom) return json::value(std::move(sp));
     KUBUS_CHECK(f != nullptr && f->kind == ValueKind::kTable && !f->is_list);
     part = part != nullptr ? read_pointer<Table>(*part, *f) : nullptr;
     type = f->type;

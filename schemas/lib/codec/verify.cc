@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
@@ -64,10 +65,20 @@ struct AnyTable : private Table {
     for (const FieldInfo& f : type.fields) {
       if (!verify_field(c, f)) return false;
     }
-    return c.base().EndTable();
+    return (type.body == 0 || verify_custom(c, type)) && c.base().EndTable();
   }
 
  private:
+  bool verify_custom(Checker& c, const TypeInfo& type) const {
+    for (uint16_t field : {type.written_version, type.written_kind}) {
+      if (!VerifyOffset(c.base(), field) || !c.text(GetPointer<const flatbuffers::String*>(field)))
+        return false;
+    }
+    if (!VerifyOffset(c.base(), type.body)) return false;
+    const auto* body = GetPointer<const flatbuffers::Vector<uint8_t>*>(type.body);
+    return body == nullptr || (c.vector(body) && verify_body({body->data(), body->size()}));
+  }
+
   bool verify_field(Checker& c, const FieldInfo& f) const {
     if (f.is_map) return verify_map(c, f);
     if (f.is_list) return verify_list(c, f);
@@ -180,7 +191,7 @@ bool verify(const TypeInfo& type, ByteView bytes) {
 }
 
 bool verify(const schema::KindInfo& kind, ByteView bytes) {
-  return verify(*kind.type, bytes);
+  return verify(kind.layout(), bytes);
 }
 
 }  // namespace kubus::codec
