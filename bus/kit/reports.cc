@@ -12,7 +12,7 @@ namespace {
 const schema::TypeInfo& table_of(Report report) {
   static constexpr std::array kNames{
       "Query",         "Usage",       "StoreStatistics", "BridgeStatistics", "BalancerHeartbeat",
-      "ReplayCommand", "ReplayState", "ReplayClock"};
+      "ReplayCommand", "ReplayState", "ReplayClock",     "MetricsQuery",     "MetricsAnswer"};
   std::string name = std::string("kubus.reports.") + kNames.at(static_cast<size_t>(report));
   return *schema::builtin_registry().type(name);
 }

@@ -18,7 +18,9 @@ enum class Report : uint8_t {
   kBalancerHeartbeat,
   kReplayCommand,
   kReplayState,
-  kReplayClock
+  kReplayClock,
+  kMetricsQuery,
+  kMetricsAnswer
 };
 
 // Drops fields that the table lacks. Empty if a value doesn't fit its field.

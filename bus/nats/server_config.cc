@@ -120,6 +120,10 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       p.subscribe.push_back(s.cloudevents().str());
       p.publish.push_back(prefix + "stats.>");
       add_replays(s, user, &p);
+      if (const ActorInfo* info = find_actor(user.actor); info && info->name == "gateway") {
+        p.subscribe.push_back(s.stats_of("aggregated").str());
+        p.answers = true;
+      }
       if (user.role == Role::kAdmin) add_admin(s, &p);
       break;
     case Role::kKubelet:

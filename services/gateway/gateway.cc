@@ -10,6 +10,7 @@
 #include "schemas/lib/token/person.h"
 #include "services/common/bytestream/tickets.h"
 #include "services/common/dashboard/sites.h"
+#include "services/common/reach/client.h"
 #include "services/common/remote/frames.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/body.h"
@@ -86,6 +87,11 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
       tokens_(ports, client_, std::move(tokens)),
       user_tokens_(ports, client_),
       dialer_(dialer) {}
+
+void Gateway::reach_servers(std::unique_ptr<reach::Dialer> dialer) {
+  servers_ = std::move(dialer);
+  https_ = reach::make_https(ports_.clock, *servers_);
+}
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
   requests_.Increment();

@@ -7,6 +7,7 @@
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
 #include "services/common/bytestream/ports.h"
+#include "services/common/reach/dialer.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/api/path.h"
@@ -34,6 +35,8 @@ class Gateway {
   kit::Client& client() { return client_; }
   // Passes authenticated requests below /history to `handler`.
   void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
+  // Lets the gateway call conversion webhooks and aggregated APIs.
+  void reach_servers(std::unique_ptr<reach::Dialer> dialer);
   // Ends all watches regularly, before the server closes.
   void end_watches() { hub_.end_watches(); }
 
@@ -51,6 +54,8 @@ class Gateway {
 
   bus::Ports ports_;
   kit::Client client_;
+  std::unique_ptr<reach::Dialer> servers_;  // both are null until reach_servers()
+  std::unique_ptr<reach::Https> https_;
   Hub hub_;
   HttpServer::Handler history_;
   Lists lists_;

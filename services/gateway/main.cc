@@ -25,6 +25,7 @@ int main(int argc, char** argv) {
   kit::PastClock clock(host.ports());
   if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
   gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
+  gateway.reach_servers(reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams));
   gateway::history::HistoryApi history(
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
       options->exported_ns);

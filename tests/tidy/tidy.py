@@ -37,7 +37,7 @@ BANS = [
       "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "cli/doctor/answers.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc",
-      "services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
+      "services/bridge/http", "services/common/http", "bus/host", "bus/nats", "services/common/bytestream", "services/common/reach/dialer.cc", "services/common/reach/answer_parser.cc", "agents/machine/state/claims.cc", "services/common/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "schemas/admissionregistration/v1/webhooks_generated.h"
+#include "schemas/apiregistration/v1/api_service_generated.h"
 #include "schemas/apps/v1/apps_generated.h"
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/event_generated.h"
@@ -173,6 +174,23 @@ void deployment_row(Row& row) {
   row.set("Ready", std::to_string(ready.value_or(0)) + "/" + std::to_string(wanted.value_or(0)));
 }
 
+void api_service_row(Row& row) {
+  using namespace apiregistration::v1;
+  const auto& api = row.object<APIService>();
+  const auto* service = get(api.spec(), &APIServiceSpec::service);
+  row.set("Service", service == nullptr
+                         ? "Local"
+                         : string_of(service->namespace_()) + "/" + string_of(service->name()));
+  row.set("Available", "Unknown");
+  for (const auto* c : Elements(get(api.status(), &APIServiceStatus::conditions))) {
+    if (text_of(c->type()) != "Available") continue;
+    std::string status = string_of(c->status());
+    if (status != "True" && !text_of(c->reason()).empty())
+      status.append(" (").append(text_of(c->reason())).append(")");
+    row.set("Available", status);
+  }
+}
+
 void config_map_row(Row& row) {
   const auto& map = row.object<ConfigMap>();
   row.set("Data",
@@ -214,6 +232,7 @@ constexpr Computed kComputed[] = {
     {"kubus.flowcontrol.v1.FlowSchema", flow_schema_row},
     {"kubus.flowcontrol.v1.PriorityLevelConfiguration", priority_level_row},
     {"kubus.resource.v1.ResourceClaim", resource_claim_row},
+    {"kubus.apiregistration.v1.APIService", api_service_row},
     {"kubus.core.v1.ConfigMap", config_map_row},
     {"kubus.core.v1.Secret", secret_row},
     {"kubus.admissionregistration.v1.MutatingWebhookConfiguration",

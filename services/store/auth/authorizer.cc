@@ -80,6 +80,13 @@ bool row_permits(const bus::ActorInfo& row, const Access& a) {
          std::ranges::any_of(row.permits, [&](const auto& p) { return permit_applies(p, a); });
 }
 
+// Whether the actor connects to a Pod's port with a permit that names pods/proxy itself.
+bool dials_pod(const bus::ActorInfo& row, const Access& a) {
+  return a.subresource == "proxy" && std::ranges::any_of(row.permits, [&](const bus::Permit& p) {
+           return std::ranges::count(p.resources, "pods/proxy") > 0 && permit_applies(p, a);
+         });
+}
+
 Attributes log_attributes(std::string_view ns) {
   Attributes out{"get"};
   out.resource = "pods";
@@ -121,7 +128,7 @@ class FixedRoles final : public Authorizer {
     if (a.identity != nullptr) return may_impersonate(a.actor) && may_user(a, view);
     const bus::ActorInfo* row = bus::find_actor(a.actor);
     if (needs(a, Permission::kAdminister) || wire::is_stream(a.subresource))
-      return row != nullptr && row->role == bus::Role::kAdmin;
+      return row != nullptr && (row->role == bus::Role::kAdmin || dials_pod(*row, a));
     if (std::string_view user = outside_user(a.actor); !user.empty())
       return may_outside(a, user, view);
     if (row == nullptr) return false;

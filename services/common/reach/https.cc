@@ -1,0 +1,41 @@
+#include "services/common/reach/https.h"
+
+#include <fmt/format.h>
+
+#include <cctype>
+#include <charconv>
+
+#include "schemas/lib/base/ip.h"
+#include "services/common/targets/url.h"
+
+namespace kubus::reach {
+
+Result<Location> locate_url(const std::string& url) {
+  auto parsed = targets::parse_url(url);
+  if (!parsed) return parsed.error();
+  if (!parsed->tls) return Error(Code::kBadRequest, fmt::format("\"{}\" must use https", url));
+  Location out{{.host = parsed->host}, parsed->target};
+  std::from_chars(parsed->port.data(), parsed->port.data() + parsed->port.size(), out.to.port);
+  return out;
+}
+
+Location locate_service(std::string ns, std::string name, int port, std::string_view path) {
+  constexpr std::string_view kPlain = "/-._~$&+,:;=@";
+  std::string target = path.starts_with('/') ? "" : "/";
+  for (char c : path) {
+    auto byte = static_cast<unsigned char>(c);
+    bool plain = std::isalnum(byte) != 0 || kPlain.find(c) != std::string_view::npos;
+    target += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return {{.ns = std::move(ns), .service = std::move(name), .port = port}, std::move(target)};
+}
+
+std::string server_name(const Destination& to) {
+  return to.service.empty() ? to.host : fmt::format("{}.{}.svc", to.service, to.ns);
+}
+
+std::string authority_of(const Destination& to) {
+  return ip::with_port(server_name(to), to.port);
+}
+
+}  // namespace kubus::reach
