@@ -72,19 +72,18 @@ struct Reconciler::Impl {
 
   class Run;
 
-  Impl(bus::Ports p, Client& c, ReconcilerOptions o, std::vector<Informer*> i, Reconcile r)
-      : ports(p),
-        client(c),
-        options(std::move(o)),
-        informers(std::move(i)),
-        reconcile(std::move(r)),
-        queue(p.clock, [this] { on_ready(); }) {
-    std::weak_ptr<bool> weak = alive;
-    for (Informer* informer : informers) {
-      informer->on_progress([this, weak] {
-        if (!weak.expired()) on_progress();
-      });
-    }
+  Impl(bus::Ports p, Client& c, ReconcilerOptions o, const std::vector<Informer*>& i, Reconcile r)
+      : ports(p), client(c), options(std::move(o)), reconcile(std::move(r)), queue(p.clock, [this] {
+          on_ready();
+        }) {
+    for (Informer* informer : i) follow(informer);
+  }
+
+  void follow(Informer* informer) {
+    informers.push_back(informer);
+    informer->on_progress([this, weak = std::weak_ptr(alive)] {
+      if (!weak.expired()) on_progress();
+    });
   }
 
   // ---- callbacks ----
@@ -131,7 +130,8 @@ struct Reconciler::Impl {
   bool seen(const OwnWrite& write) const {
     return std::all_of(informers.begin(), informers.end(), [&](Informer* i) {
       const InformerOptions& o = i->options();
-      bool follows = o.kind == write.key.kind && (o.ns.empty() || o.ns == write.key.ns);
+      bool follows =
+          schema::same_kind(o.kind, write.key.kind) && (o.ns.empty() || o.ns == write.key.ns);
       return !follows || i->has_seen(write.key, write.revision);
     });
   }
@@ -370,9 +370,18 @@ void Reconciler::Impl::on_finished(Run& run) {
 
 Reconciler::Reconciler(bus::Ports ports, Client& client, ReconcilerOptions options,
                        std::vector<Informer*> informers, Reconcile reconcile)
-    : impl_(std::make_unique<Impl>(ports, client, std::move(options), std::move(informers),
+    : impl_(std::make_unique<Impl>(ports, client, std::move(options), informers,
                                    std::move(reconcile))) {}
 Reconciler::~Reconciler() = default;
+
+void Reconciler::follow(Informer& informer) {
+  impl_->follow(&informer);
+}
+
+void Reconciler::forget(const Informer& informer) {
+  std::erase(impl_->informers, &informer);
+  impl_->on_progress();
+}
 
 void Reconciler::add(const std::string& key, Revision revision, bus::Duration delay) {
   impl_->add(key, revision, delay);

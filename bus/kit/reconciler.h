@@ -65,6 +65,10 @@ class Reconciler {
   ~Reconciler();
   Reconciler(const Reconciler&) = delete;
 
+  // Adds an informer to those of the constructor, or takes one away before it ends.
+  void follow(Informer& informer);
+  void forget(const Informer& informer);
+
   // Marks a key dirty because of `revision` (0: a timer, the start). With a delay, what else
   // happens meanwhile is seen in the same pass.
   void add(const std::string& key, Revision revision = {}, bus::Duration delay = {});

@@ -138,4 +138,17 @@ Status learn_kind(schema::Registry& registry, const Object& custom_kind) {
   return {};
 }
 
+const KindInfo* kind_of_owner(const schema::Registry& kinds, std::string_view api_version,
+                              std::string_view kind) {
+  if (const KindInfo* named = kinds.by_api_version(api_version, kind))
+    return &kinds.storage_version(*named);
+  std::string_view group = api_version.substr(0, api_version.find('/'));
+  for (const auto& all : {kinds.kinds(), kinds.removed()}) {
+    for (const KindInfo* k : all) {
+      if (k->custom && k->stored && k->kind == kind && k->group == group) return k;
+    }
+  }
+  return nullptr;
+}
+
 }  // namespace kubus

@@ -18,4 +18,9 @@ Result<std::vector<schema::KindInfo>> versions_of(const Object& custom_kind);
 // nothing if it shows that revision already.
 Status learn_kind(schema::Registry& registry, const Object& custom_kind);
 
+// Returns the storage version of the kind that an owner reference names; null if it is unknown. A
+// custom kind is found by any version, also by one that it has dropped, and after it was removed.
+const schema::KindInfo* kind_of_owner(const schema::Registry& kinds, std::string_view api_version,
+                                      std::string_view kind);
+
 }  // namespace kubus

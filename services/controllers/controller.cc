@@ -2,11 +2,18 @@
 
 #include <flatbuffers/flatbuffers.h>
 
+#include "bus/kit/kind_follower.h"
+#include "bus/kit/reconciler.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/diagnosis/diagnose.h"
 
 namespace kubus::controllers {
+
+Informers::Informers(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
+Informers::~Informers() = default;
 
 Informers::Entry& Informers::entry_of(const schema::KindInfo& kind) {
   Entry& entry = all_[kind.qualified_resource()];
@@ -36,13 +43,55 @@ std::vector<kit::Informer*> Informers::all_kinds() {
   std::vector<kit::Informer*> out;
   for (const schema::KindInfo* kind : ports_.kinds.kinds()) {
     bool events = kind->builtin_resource() == "events";
-    if (kind->stored && !events) out.push_back(entry_of(*kind).informer.get());
+    bool builtin = kind->number < schema::kFirstCustomNumber && *kind != custom_kinds();
+    if (kind->stored && builtin && !events) out.push_back(entry_of(*kind).informer.get());
   }
   return out;
 }
 
 void Informers::start() {
   for (auto& [name, entry] : all_) entry.informer->start();
+}
+
+kit::KindFollower& Informers::kinds() {
+  if (kinds_) return *kinds_;
+  kinds_ = std::make_unique<kit::KindFollower>(ports_, client_);
+  kinds_->on_change([this](uint16_t number) { on_kind(number); });
+  return *kinds_;
+}
+
+void Informers::follow_custom(kit::Reconciler& reconciler, kit::Informer::OnChange handler) {
+  reconciler.follow(kinds().informer());
+  followers_.push_back({&reconciler, std::move(handler)});
+}
+
+void Informers::on_kind(uint16_t number) {
+  if (number < schema::kFirstCustomNumber) return;  // taken over: it keeps its informer
+  const schema::KindInfo& kind = *ports_.kinds.by_number(number);
+  bool served = ports_.kinds.by_resource(kind.group, kind.resource) == &kind;
+  if (auto at = custom_.find(number); at != custom_.end()) {
+    const schema::KindInfo& before = *at->second->options().kind;
+    if (served && before.custom->definition_uid == kind.custom->definition_uid) return;
+    std::unique_ptr<kit::Informer> ended = std::move(at->second);
+    custom_.erase(at);
+    for (const Follower& follower : followers_) {
+      for (const auto& [name, object] : ended->all()) follower.handler({object, Object()});
+      follower.reconciler->forget(*ended);
+    }
+  }
+  if (!served) return;
+  auto trim = [](const Object& object) {
+    return diagnosis::may_have_finding(object)
+               ? Object::trusted(object.kind(), Payload::copy_of(object.bytes()))
+               : of_metadata(object);
+  };
+  auto& informer = custom_[number] = std::make_unique<kit::Informer>(
+      ports_, client_, kit::InformerOptions{.kind = &kind, .trim = trim});
+  for (const Follower& follower : followers_) {
+    informer->on_change(follower.handler);
+    follower.reconciler->follow(*informer);
+  }
+  informer->start();
 }
 
 OwnerIndex& Informers::by_owner(std::string_view group, std::string_view resource) {

@@ -17,6 +17,11 @@
 #include "bus/ports/ports.h"
 #include "services/controllers/owners.h"
 
+namespace kubus::kit {
+class KindFollower;
+class Reconciler;
+}  // namespace kubus::kit
+
 namespace kubus::controllers {
 
 namespace nodelifecycle {
@@ -27,20 +32,35 @@ class Prober;
 // when they are constructed, before start().
 class Informers {
  public:
-  Informers(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
+  Informers(bus::Ports ports, kit::Client& client);
+  ~Informers();
   Informers(const Informers&) = delete;
 
   // Whole objects. Created at the first call. The kind must be a stored one of the registry.
   kit::Informer& of(std::string_view group, std::string_view resource);
   // The objects of such a cache by their owners.
   OwnerIndex& by_owner(std::string_view group, std::string_view resource);
-  // Of every stored kind except Events, which neither own nor are owned. Kinds without a call of
-  // of() keep metadata only, see of_metadata().
+  // Of every built-in stored kind except Events, which neither own nor are owned. Kinds without a
+  // call of of() keep metadata only, see of_metadata().
   std::vector<kit::Informer*> all_kinds();
   kit::Informer& metadata(std::string_view group, std::string_view resource);
   void start();
 
+  // Makes a controller follow the custom kinds as they come and go: the reconciler waits for their
+  // informers, and `handler` gets their changes. When a kind goes, its cached objects are reported
+  // as deleted. Objects keep only metadata, unless the diagnosis may have a finding for them.
+  void follow_custom(kit::Reconciler& reconciler, kit::Informer::OnChange handler);
+  // By the kind's number.
+  const std::map<uint16_t, std::unique_ptr<kit::Informer>>& custom() const { return custom_; }
+  kit::KindFollower& kinds();
+
  private:
+  struct Follower {
+    kit::Reconciler* reconciler;
+    kit::Informer::OnChange handler;
+  };
+  void on_kind(uint16_t number);
+
   struct Entry {
     bool whole = false;
     std::unique_ptr<kit::Informer> informer;
@@ -51,6 +71,9 @@ class Informers {
   kit::Client& client_;
   std::map<std::string, Entry> all_;
   std::map<std::string, OwnerIndex> by_owner_;
+  std::unique_ptr<kit::KindFollower> kinds_;
+  std::map<uint16_t, std::unique_ptr<kit::Informer>> custom_;
+  std::vector<Follower> followers_;
 };
 
 // Reduces an object to what the garbage collector and the deletion of namespaces need: name, uid,

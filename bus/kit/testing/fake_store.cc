@@ -276,7 +276,7 @@ Status FakeStore::list(const wire::OperationT& op, wire::OutcomeT* out) {
     if (!fields) return fields.error();
     const auto* kind = ports_.kinds.by_resource(op.group, op.resource);
     for (const auto& [key, object] : state_.objects()) {
-      if (key.kind != kind || (!op.namespace_.empty() && key.ns != op.namespace_)) continue;
+      if (*key.kind != *kind || (!op.namespace_.empty() && key.ns != op.namespace_)) continue;
       std::string text;
       auto field = [&](std::string_view path) -> std::optional<std::string_view> {
         auto value = object.field(path);

@@ -14,7 +14,9 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (kind == "Pod") return check_workload(view, subject);
   if (subject.terminating()) return check_deletion(view, subject);
   if (is_workload(subject.kind())) return check_workload(view, subject);
-  if (std::ranges::find(subject_kinds(), &subject.kind()) == subject_kinds().end()) return {};
+  if (is_custom(subject.kind())) return check_custom(view, subject);
+  if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
+    return {};
   if (kind == "Service") return check_service(view, subject, consequences);
   if (kind == "Ingress") return check_ingress(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
@@ -65,8 +67,9 @@ std::string_view name_of(Reason reason) {
       "VolumeMissing", "CannotStart",  "Unschedulable",       "NodeLost",
       "ProbeFailing",  "PodFailed",    "DeletionStuck",       "QuotaExceeded",
       "PodsRefused",   "RolloutStuck", "JobFailed",           "NoBackends",
-      "NodeNotReady",  "NodeFull",     "CertificateExpiring", "CertificateExpired"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kCertificateExpired) + 1);
+      "NodeNotReady",  "NodeFull",     "CertificateExpiring", "CertificateExpired",
+      "NotReady"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotReady) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -176,6 +179,7 @@ std::vector<Finding> diagnose_all(View& view, std::string_view ns) {
   }
   view.list(schema::builtin_kind("discovery.k8s.io", "EndpointSlice"), ns);
   view.list(schema::builtin_kind("kubus.io", "Problem"), ns);
+  std::ranges::move(view.custom_subjects(ns), std::back_inserter(subjects));
   std::vector<Finding> out;
   for (const Object& subject : subjects) {
     if (Verdict found = diagnose_for_list(view, subject)) out.push_back(*std::move(found));
@@ -188,7 +192,10 @@ std::vector<Finding> diagnose_all(View& view, std::string_view ns) {
 
 ObjectKey problem_key(const ObjectKey& subject) {
   constexpr size_t kMaxName = 253, kHashDigits = 16;
-  std::string name = fmt::format("{}.{}", subject.kind->singular, subject.name);
+  const schema::KindInfo& kind = *subject.kind;
+  std::string name = is_custom(kind)
+                         ? fmt::format("{}.{}.{}", kind.singular, kind.group, subject.name)
+                         : fmt::format("{}.{}", kind.singular, subject.name);
   if (name.size() > kMaxName) {
     uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
     for (unsigned char c : name) hash = (hash ^ c) * 0x100000001b3;

@@ -26,8 +26,12 @@ std::optional<Finding> diagnose_for_list(View& view, const Object& subject);
 // namespaces and the cluster-scoped kinds.
 std::vector<Finding> diagnose_all(View& view, std::string_view ns);
 
-// The kinds that diagnose_all() checks.
+// The built-in kinds that diagnose_all() checks.
 const std::vector<const schema::KindInfo*>& subject_kinds();
+// Whether only a definition describes the kind. Its objects are subjects too.
+bool is_custom(const schema::KindInfo& kind);
+// False if the object of such a kind has no finding, whatever the time. It may be empty.
+bool may_have_finding(const Object& custom);
 
 // Returns the workload that the object is a part of, such as a Pod's Deployment; else the object.
 Object workload_of(View& view, const Object& object);

@@ -1,10 +1,13 @@
 #include "services/common/diagnosis/source_view.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/problems/v1/problems_generated.h"
 #include "services/common/diagnosis/checks.h"
 #include "services/common/inquiry/object_reads.h"
 
@@ -38,9 +41,11 @@ struct SourceView::Impl {
   void note(const schema::KindInfo& kind, const Error& error) {
     // Problems only make a start more exact, and older clusters have none.
     if (kind.builtin_name() == "Problem" || kind.builtin_name() == "ClusterProblem") return;
+    // A definition may have been deleted, and a kind may have been pruned from the history.
+    if (is_custom(kind) && (error.code == Code::kNotFound || error.code == Code::kExpired)) return;
     if (error.code != Code::kForbidden) {
       if (status) status = error;
-    } else if (std::ranges::find(denied, &kind) == denied.end()) {
+    } else if (std::ranges::count(denied, kind.number, &schema::KindInfo::number) == 0) {
       denied.push_back(&kind);
     }
   }
@@ -169,6 +174,42 @@ const PodGroup* SourceView::pods(const Object& workload, const Object& owner) {
 std::optional<View::Objects> SourceView::slices(const Object& service) {
   return impl_->group(schema::builtin_kind("discovery.k8s.io", "EndpointSlice"), service.ns(),
                       fmt::format("kubernetes.io/service-name={}", service.name()), service.name());
+}
+
+// Problems tell which of possibly hundreds of kinds to read. The others are read for findings that
+// are too new for a Problem, unless that takes many requests or fills the audit log with refusals.
+View::Objects SourceView::custom_subjects(std::string_view ns) {
+  constexpr size_t kMaxSearchedKinds = 64;
+  const schema::Registry& kinds = impl_->source.kinds();
+  Objects out;
+  std::set<uint16_t> done;
+  auto add = [&](const schema::KindInfo& kind) {
+    if ((!kind.namespaced && !ns.empty()) || !done.insert(kind.number).second) return true;
+    auto all = list(kind, ns);
+    if (all) std::ranges::copy_if(*all, std::back_inserter(out), may_have_finding);
+    return all.has_value();
+  };
+  std::vector<const schema::KindInfo*> custom = kinds.kinds();
+  std::erase_if(custom, [](const schema::KindInfo* k) { return !k->stored || !is_custom(*k); });
+  if (custom.empty() && kinds.removed().empty()) return out;
+  for (const char* resource : {"problems", "clusterproblems"}) {
+    const schema::KindInfo& records = schema::builtin_kind("kubus.io", resource);
+    if (!records.namespaced && !ns.empty()) continue;
+    for (const Object& problem : list(records, ns).value_or(Objects())) {
+      const auto* subject = get(spec_of(problem), &problems::v1::ProblemSpec::subject);
+      const auto* kind =
+          subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
+                  : nullptr;
+      if (kind != nullptr && is_custom(*kind)) add(*kind);
+    }
+  }
+  if (impl_->moment.patient || custom.size() > kMaxSearchedKinds) return out;
+  size_t denied = impl_->denied.size();
+  for (const schema::KindInfo* kind : custom) {
+    if (!add(*kind) && impl_->denied.size() > denied) break;
+  }
+  impl_->denied.resize(denied);
+  return out;
 }
 
 View::Objects SourceView::warnings(const Object& about) {

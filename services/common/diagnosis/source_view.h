@@ -31,6 +31,7 @@ class SourceView : public View {
   Objects dependents(const Object& owner, const schema::KindInfo& kind) override;
   const PodGroup* pods(const Object& workload, const Object& owner) override;
   std::optional<Objects> slices(const Object& service) override;
+  Objects custom_subjects(std::string_view ns) override;
   Objects warnings(const Object& about) override;
 
  private:

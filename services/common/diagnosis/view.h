@@ -29,6 +29,8 @@ class View {
   virtual const PodGroup* pods(const Object& workload, const Object& owner) = 0;
   // Returns the EndpointSlices of a Service; nullopt: unknown.
   virtual std::optional<Objects> slices(const Object& service) = 0;
+  // Returns the objects of custom kinds that may have findings. `ns` as in list().
+  virtual Objects custom_subjects(std::string_view /*ns*/) { return {}; }
   // Returns the Events of the type Warning about an object.
   virtual Objects warnings(const Object& about) = 0;
 };

@@ -12,6 +12,7 @@
 #include "services/common/diagnosis/source_view.h"
 #include "services/common/explanation/cause.h"
 #include "services/common/explanation/changes.h"
+#include "services/common/explanation/operators.h"
 #include "services/common/inquiry/last_output.h"
 #include "services/common/inquiry/points.h"
 
@@ -93,6 +94,17 @@ std::optional<Finding> problem_of(Reader& reader, const ObjectKey& key) {
   finding = reader.diagnose(key, false);
   if (finding) return is_passing(*finding, reader.now_ns()) ? std::nullopt : finding;
   Object object = reader.get(key);
+  if (object && !object.terminating() && diagnosis::is_custom(*key.kind)) {
+    // Not every operator reports what goes wrong with the objects that it creates.
+    finding = problem_below(reader, key);
+    if (!finding || is_passing(*finding, reader.now_ns())) return std::nullopt;
+    Finding out;
+    out.subject = key;
+    out.reason = diagnosis::Reason::kNotReady;
+    out.impact = "An object that it owns has a problem";
+    out.start = finding->start;
+    return out;
+  }
   return object && key.kind->builtin_resource() == "services" ? without_backends(reader, object)
                                                               : std::nullopt;
 }
@@ -132,6 +144,7 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
 
 // Returns the problem of another object that the finding follows from.
 std::optional<Finding> root_of(Reader& reader, const Finding& finding) {
+  if (diagnosis::is_custom(*finding.subject.kind)) return problem_below(reader, finding.subject);
   if (!finding.related) return std::nullopt;
   std::string_view resource = finding.related->kind->builtin_resource();
   bool leads = finding.consequence || resource == "persistentvolumeclaims" || resource == "nodes";
@@ -164,7 +177,9 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
   if (finding.reason == diagnosis::Reason::kDeletionStuck) {
     find_deletion(reader, finding.pod ? finding.pod.key() : finding.subject, out);
   } else {
-    repair = find_cause(reader, problem, out);
+    bool custom = finding.reason == diagnosis::Reason::kNotReady;
+    repair = custom ? find_custom_cause(reader, problem, out) : find_cause(reader, problem, out);
+    blame_custom_owner(reader, out, &repair);
   }
   // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
   // a person has changed in it.

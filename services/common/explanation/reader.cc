@@ -9,6 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/diagnosis/source_view.h"
 #include "services/common/replay/lane_source.h"
@@ -188,10 +189,10 @@ ObjectKey key_of(const kit::EventView& event) {
 std::optional<ObjectKey> controller_of(const Object& object, const schema::Registry& kinds) {
   boost::json::object whole = json_of(object);
   for (const auto& owner : array_in(object_in(whole, "metadata"), "ownerReferences")) {
-    const auto* kind = kinds.by_api_version(text_in(owner, "apiVersion"), text_in(owner, "kind"));
+    const auto* kind = kind_of_owner(kinds, text_in(owner, "apiVersion"), text_in(owner, "kind"));
     if (kind == nullptr || !flag_in(owner, "controller")) continue;
-    return ObjectKey{&kinds.storage_version(*kind),
-                     std::string(kind->namespaced ? object.ns() : ""), string_in(owner, "name")};
+    return ObjectKey{kind, std::string(kind->namespaced ? object.ns() : ""),
+                     string_in(owner, "name")};
   }
   return std::nullopt;
 }

@@ -175,7 +175,7 @@ Aspects aspects_of(references::Use use) {
 }
 
 int weight_of(const schema::KindInfo& kind, const inquiry::FieldChange& field, Aspects aspect) {
-  std::string_view resource = kind.resource, path = field.path;
+  std::string_view resource = kind.builtin_resource(), path = field.path;
   if (runs_pods(kind)) {
     bool in_template = !path_in_pod(path).empty();
     resource = in_template ? "pods" : "*";

@@ -24,9 +24,9 @@ std::string_view words_of(diagnosis::Reason reason) {
       "Volume missing", "Can't start",   "Fits on no node",     "Node lost",
       "Probe failing",  "Failed",        "Stuck terminating",   "Quota exceeded",
       "Pods refused",   "Rollout stuck", "Job failed",          "No backends",
-      "Not ready",      "Full",          "Certificate expires", "Certificate expired"};
-  static_assert(std::size(kWords) ==
-                static_cast<size_t>(diagnosis::Reason::kCertificateExpired) + 1);
+      "Not ready",      "Full",          "Certificate expires", "Certificate expired",
+      "Not ready"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNotReady) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 
@@ -139,6 +139,10 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
     const json::object& status = object_in(value, "status");
     if (text_in(status, "phase") != "Bound") return {kProgressing, "Waits for a volume", ""};
     return {kHealthy, "Bound", string_in(object_in(status, "capacity"), "storage")};
+  }
+  if (diagnosis::is_custom(object.kind())) {
+    bool ready = condition_with(value_in(value, "status"), "Ready", "True") != nullptr;
+    return {kHealthy, ready ? "Ready" : "Exists", ""};
   }
   size_t keys = object_in(value, "data").size() + object_in(value, "binaryData").size();
   // An export has Secrets without their content.

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/diagnosis/checks.h"
 #include "services/common/diagnosis/diagnose.h"
@@ -46,10 +47,10 @@ Trouble::Step step_of(const Object& problem, Moment at, const schema::Registry& 
   out.start = spec->start().value_or(out.start);
   const auto* subject = spec->subject();
   const auto* kind =
-      subject ? kinds.by_api_version(text_of(subject->api_version()), text_of(subject->kind()))
+      subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
               : nullptr;
   if (kind == nullptr) return out;
-  out.subject.kind = &kinds.storage_version(*kind);
+  out.subject.kind = kind;
   out.subject.name = short_text(text_of(subject->name()));
   return out;
 }

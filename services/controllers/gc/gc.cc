@@ -10,9 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "bus/kit/kind_follower.h"
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/gc/graph.h"
@@ -50,9 +52,7 @@ ObjectKey key_in(std::string_view name, const schema::Registry& kinds) {
 // References may name any version of the owner's kind. Null: unknown.
 const schema::KindInfo* owner_kind(const meta::v1::OwnerReference& reference,
                                    const schema::Registry& kinds) {
-  const auto* named =
-      kinds.by_api_version(text_of(reference.api_version()), text_of(reference.kind()));
-  return named ? &kinds.storage_version(*named) : nullptr;
+  return kind_of_owner(kinds, text_of(reference.api_version()), text_of(reference.kind()));
 }
 
 // The write fails if the object changed meanwhile.
@@ -79,16 +79,9 @@ std::unique_ptr<wire::OperationT> delete_operation(const Object& object, bool fo
   return std::move(request.operations.front());
 }
 
-std::vector<kit::Informer*> informers_in(
-    const std::map<const schema::KindInfo*, kit::Informer*>& kinds) {
-  std::vector<kit::Informer*> out;
-  for (const auto& [kind, informer] : kinds) out.push_back(informer);
-  return out;
-}
-
-std::map<const schema::KindInfo*, kit::Informer*> by_kind(Shared& shared) {
-  std::map<const schema::KindInfo*, kit::Informer*> out;
-  for (kit::Informer* i : shared.informers.all_kinds()) out[i->options().kind] = i;
+std::map<uint16_t, kit::Informer*> by_kind(Shared& shared) {
+  std::map<uint16_t, kit::Informer*> out;
+  for (kit::Informer* i : shared.informers.all_kinds()) out[i->options().kind->number] = i;
   return out;
 }
 
@@ -119,11 +112,13 @@ class GarbageCollector : public Controller {
 
   bus::Ports ports_;
   kit::Client& client_;
-  std::map<const schema::KindInfo*, kit::Informer*> kinds_;
+  Informers& informers_;
+  std::map<uint16_t, kit::Informer*> kinds_;  // the built-in ones, by number
   Graph graph_;
   kit::Recorder recorder_;
   std::set<std::string> absent_;  // uids that the store didn't find
   std::set<std::string> looking_up_;
+  std::set<std::string, std::less<>> of_unknown_kinds_;  // uids of owners
   kit::Reconciler reconciler_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
@@ -131,13 +126,18 @@ class GarbageCollector : public Controller {
 GarbageCollector::GarbageCollector(Shared& shared)
     : ports_(shared.ports),
       client_(shared.client),
+      informers_(shared.informers),
       kinds_(by_kind(shared)),
       recorder_(shared.ports, shared.client, {.component = "garbage-collector-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "gc", .at_once = kMaxOperations},
-                  informers_in(kinds_), [this](kit::Pass& pass) { reconcile(pass); }) {
+                  shared.informers.all_kinds(), [this](kit::Pass& pass) { reconcile(pass); }) {
   for (auto& [kind, informer] : kinds_) {
     informer->on_change([this](const kit::Informer::Change& c) { on_change(c); });
   }
+  informers_.follow_custom(reconciler_, [this](const kit::Informer::Change& c) { on_change(c); });
+  informers_.kinds().on_change([this](uint16_t) {
+    for (const std::string& uid : std::exchange(of_unknown_kinds_, {})) wake_dependents(uid, {});
+  });
 }
 
 // ---- events ----
@@ -158,6 +158,8 @@ void GarbageCollector::on_change(const kit::Informer::Change& change) {
   // A waiting owner is checked again whenever a dependent is deleted or drops its reference.
   for (std::string_view owner : owners_of(change.before)) {
     if (const ObjectKey* key = graph_.terminating(owner)) wake(*key, revision);
+    if (!of_unknown_kinds_.empty() && !graph_.has_dependents(owner))
+      of_unknown_kinds_.erase(std::string(owner));
   }
 }
 
@@ -172,8 +174,11 @@ void GarbageCollector::wake_dependents(std::string_view uid, Revision revision) 
 }
 
 Object GarbageCollector::find(const ObjectKey& key) const {
-  auto at = kinds_.find(key.kind);
-  return at == kinds_.end() ? Object() : at->second->find(key.ns, key.name);
+  if (key.kind == nullptr) return {};
+  if (auto at = kinds_.find(key.kind->number); at != kinds_.end())
+    return at->second->find(key.ns, key.name);
+  auto at = informers_.custom().find(key.kind->number);
+  return at == informers_.custom().end() ? Object() : at->second->find(key.ns, key.name);
 }
 
 // ---- actions ----
@@ -214,7 +219,8 @@ std::unique_ptr<wire::OperationT> GarbageCollector::operation_for(const Object& 
   for (const auto* r : *refs) {
     const auto* kind = owner_kind(*r, ports_.kinds);
     std::string uid(text_of(r->uid()));
-    if (!kind || !kinds_.count(kind)) {
+    if (!kind || (!kind->custom && !kinds_.contains(kind->number))) {
+      of_unknown_kinds_.insert(uid);
       links.push_back({uid, Owner::kPresent});  // an unknown kind: keep the object
       continue;
     }
@@ -239,7 +245,8 @@ Owner GarbageCollector::state_of(const Object& object, const ObjectKey& owner,
     bool waits = found.terminating() && has_finalizer(found, kForeground);
     return waits ? Owner::kWaiting : Owner::kPresent;
   }
-  if (graph_.knows(uid)) {
+  // An object outside namespaces can't have an owner inside one.
+  if (graph_.knows(uid) || (owner.kind->namespaced && owner.ns.empty())) {
     recorder_.warning(object, "OwnerRefInvalidNamespace",
                       "ownerReference to " + owner.str() + ", uid " + std::string(uid) +
                           ", refers to an object with another name or namespace");
@@ -252,8 +259,9 @@ Owner GarbageCollector::state_of(const Object& object, const ObjectKey& owner,
 void GarbageCollector::look_up(const Object& object, const std::string& uid) {
   const auto* refs = object.meta().owner_references();
   for (const auto* r : *refs) {
-    if (text_of(r->uid()) != uid || !looking_up_.insert(uid).second) continue;
+    if (text_of(r->uid()) != uid) continue;
     const auto* kind = owner_kind(*r, ports_.kinds);
+    if (kind == nullptr || !looking_up_.insert(uid).second) continue;
     ObjectKey owner{kind, kind->namespaced ? std::string(object.ns()) : "",
                     std::string(text_of(r->name()))};
     client_.get(owner, [this, dependent = object.key(), uid,

@@ -7,9 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "bus/kit/kind_follower.h"
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/values.h"
@@ -20,6 +23,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr bus::Duration kRetryDelay = std::chrono::milliseconds(200);
+constexpr size_t kMaxLists = 128;  // in one request
 constexpr const char* kFinalizer = "kubernetes";
 // The objects that the store creates in every Namespace. It also sets the content of the second
 // one.
@@ -34,6 +38,16 @@ std::vector<kit::Informer*> namespaced(std::vector<kit::Informer*> all) {
 std::vector<kit::Informer*> with(std::vector<kit::Informer*> all, kit::Informer* one) {
   all.push_back(one);
   return all;
+}
+
+bool shows_nothing(const Result<kit::Answer>& answer) {
+  if (!answer) return false;
+  const auto* outcomes = answer->reply().outcomes();
+  return std::all_of(outcomes->begin(), outcomes->end(), [](const wire::Outcome* o) {
+    // A kind may have gone, and during an upgrade the store may not know one yet.
+    if (Status read = kit::status_of(*o); !read) return read.error().code == Code::kNotFound;
+    return Elements(o->items()).empty() && Elements(o->events()).empty();
+  });
 }
 
 json::object condition(const char* type, bool on, const char* reason, const std::string& message,
@@ -70,8 +84,8 @@ class Namespaces : public Controller {
   void complete(kit::Pass& pass);
   std::vector<Content> content_of(std::string_view ns) const;
   void confirm_empty(const Object& object);
-  void on_listed(const std::string& name, const std::string& uid,
-                 const Result<kit::Answer>& answer);
+  std::vector<kit::Informer*> all_kinds() const;
+  void on_confirmed(const std::string& name, const std::string& uid, bool empty);
   void empty(kit::Pass& pass, const std::vector<Content>& content);
   void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token);
   void report(kit::Pass& pass, const Object& object, const std::vector<Content>& content);
@@ -79,10 +93,11 @@ class Namespaces : public Controller {
 
   bus::Ports ports_;
   kit::Client& client_;
+  Informers& informers_;
   kit::Informer& namespaces_;
   kit::Informer& accounts_;
   kit::Informer& maps_;
-  std::vector<kit::Informer*> kinds_;  // namespaced ones
+  std::vector<kit::Informer*> kinds_;  // the built-in namespaced ones
   kit::Reconciler reconciler_;
   std::set<std::string> confirming_,
       confirmed_;  // uids of Namespaces: the store has no more content
@@ -93,6 +108,7 @@ class Namespaces : public Controller {
 Namespaces::Namespaces(Shared& shared)
     : ports_(shared.ports),
       client_(shared.client),
+      informers_(shared.informers),
       namespaces_(shared.informers.of("", "namespaces")),
       accounts_(shared.informers.metadata("", "serviceaccounts")),
       maps_(shared.informers.metadata("", "configmaps")),
@@ -111,6 +127,13 @@ Namespaces::Namespaces(Shared& shared)
   for (kit::Informer* kind : kinds_) {
     kind->on_change([this](const kit::Informer::Change& c) { on_content(c); });
   }
+  informers_.follow_custom(reconciler_, [this](const kit::Informer::Change& c) { on_content(c); });
+}
+
+std::vector<kit::Informer*> Namespaces::all_kinds() const {
+  std::vector<kit::Informer*> out = kinds_;
+  for (const auto& [number, informer] : informers_.custom()) out.push_back(informer.get());
+  return namespaced(std::move(out));
 }
 
 // An object was deleted, lost a finalizer, or was created at the last moment.
@@ -152,29 +175,35 @@ void Namespaces::complete(kit::Pass& pass) {
 void Namespaces::confirm_empty(const Object& object) {
   std::string name(object.name()), uid(object.uid());
   if (!confirming_.insert(uid).second) return;
-  wire::RequestT request;
-  for (const kit::Informer* informer : kinds_) {
+  // The first request asks for kinds that this process doesn't know yet.
+  Revision known = informers_.kinds().informer().position();
+  std::vector<wire::RequestT> requests;
+  requests.push_back(kit::events_after_request(
+      {custom_kinds().group, custom_kinds().resource, "", "", ""}, known));
+  size_t lists = 0;
+  for (const kit::Informer* informer : all_kinds()) {
+    if (lists++ % kMaxLists == 0) requests.emplace_back();
     auto one = kit::request_for(wire::Verb::List, {informer->options().kind, name, ""});
     one.operations.front()->limit = 1;
-    request.operations.push_back(std::move(one.operations.front()));
+    requests.back().operations.push_back(std::move(one.operations.front()));
   }
-  request.min_revision = object.revision().value();
-  client_.call(std::move(request),
-               [this, name, uid, alive = std::weak_ptr<bool>(alive_)](Result<kit::Answer> answer) {
-                 if (!alive.expired()) on_listed(name, uid, answer);
-               });
+  struct Tally {
+    size_t left;
+    bool empty = true;
+  };
+  auto tally = std::make_shared<Tally>(Tally{requests.size()});
+  for (wire::RequestT& request : requests) {
+    request.min_revision = object.revision().value();
+    client_.call(std::move(request), [this, name, uid, tally, alive = std::weak_ptr<bool>(alive_)](
+                                         const Result<kit::Answer>& answer) {
+      tally->empty = tally->empty && shows_nothing(answer);
+      if (--tally->left == 0 && !alive.expired()) on_confirmed(name, uid, tally->empty);
+    });
+  }
 }
 
-void Namespaces::on_listed(const std::string& name, const std::string& uid,
-                           const Result<kit::Answer>& answer) {
+void Namespaces::on_confirmed(const std::string& name, const std::string& uid, bool empty) {
   confirming_.erase(uid);
-  bool empty = bool(answer);
-  for (size_t i = 0; empty && i < kinds_.size(); ++i) {
-    const wire::Outcome& o = answer->outcome(i);
-    Status listed = kit::status_of(o);
-    // During an upgrade the store may not know a kind yet.
-    empty = listed ? !o.items() || o.items()->size() == 0 : listed.error().code == Code::kNotFound;
-  }
   if (empty) {
     confirmed_.insert(uid);
     return reconciler_.add(name);
@@ -184,7 +213,7 @@ void Namespaces::on_listed(const std::string& name, const std::string& uid,
 
 std::vector<Namespaces::Content> Namespaces::content_of(std::string_view ns) const {
   std::vector<Content> out;
-  for (const kit::Informer* informer : kinds_) {
+  for (const kit::Informer* informer : all_kinds()) {
     Content content_of_kind{informer->options().kind, 0, 0, {}};
     const auto& all = informer->all();
     for (auto at = all.lower_bound({std::string(ns), ""}); at != all.end(); ++at) {

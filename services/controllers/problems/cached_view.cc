@@ -229,6 +229,9 @@ Object CachedView::lookup(const ObjectKey& key) {
     complete_ = complete_ && part->second->synced();
     if (Object whole = part->second->find(key.ns, key.name)) return whole;
   }
+  const auto& custom = shared_.informers.custom();
+  if (auto at = custom.find(key.kind->number); at != custom.end())
+    return at->second->find(key.ns, key.name);
   auto informer = informers_.find(key.kind->number);
   return informer == informers_.end() ? Object() : informer->second->find(key.ns, key.name);
 }
@@ -267,7 +270,7 @@ diagnosis::View::Objects CachedView::members(const std::string& topic) {
 
 diagnosis::View::Objects CachedView::dependents(const Object& owner, const schema::KindInfo& kind) {
   Objects out = members(owner_topic(owner.ns(), owner.uid()));
-  std::erase_if(out, [&](const Object& o) { return &o.kind() != &kind; });
+  std::erase_if(out, [&](const Object& o) { return o.kind() != kind; });
   return out;
 }
 

@@ -6,6 +6,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/controllers/problems/cached_view.h"
@@ -29,25 +30,27 @@ std::string queue_key(const ObjectKey& key) {
   return fmt::format("{}/{}/{}", key.kind->number, key.ns, key.name);
 }
 
-ObjectKey from_queue_key(const std::string& key) {
+ObjectKey from_queue_key(const std::string& key, const schema::Registry& kinds) {
   size_t first = key.find('/'), second = key.find('/', first + 1);
   uint16_t number = 0;
   std::from_chars(key.data(), key.data() + first, number);
-  return {schema::builtin_registry().by_number(number), key.substr(first + 1, second - first - 1),
+  return {kinds.by_number(number), key.substr(first + 1, second - first - 1),
           key.substr(second + 1)};
 }
 
 // Returns the subject of a Problem, or the Problem's own key if it is none that the controller
 // keeps.
-ObjectKey subject_of(const Object& problem) {
+ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
   const auto* spec = diagnosis::spec_of(problem);
   const auto* subject = spec ? spec->subject() : nullptr;
-  for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
-    if (!subject || kind->kind != text_of(subject->kind())) continue;
-    ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};
-    if (diagnosis::problem_key(key) == problem.key()) return key;
-  }
-  return problem.key();
+  const schema::KindInfo* kind =
+      subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
+              : nullptr;
+  if (kind == nullptr ||
+      (!diagnosis::is_custom(*kind) && std::ranges::count(diagnosis::subject_kinds(), kind) == 0))
+    return problem.key();
+  ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};
+  return diagnosis::problem_key(key) == problem.key() ? key : problem.key();
 }
 
 json::object problem_spec(const Object& subject, const diagnosis::Finding& finding) {
@@ -60,10 +63,11 @@ json::object problem_spec(const Object& subject, const diagnosis::Finding& findi
           {"start", time_text(finding.start)}};
 }
 
-bool means_the_same(const Object& problem, const Object& subject,
-                    const diagnosis::Finding& finding) {
+bool means_the_same(const Object& problem, const Object& subject, const diagnosis::Finding& finding,
+                    const schema::Registry& kinds) {
   const auto* spec = diagnosis::spec_of(problem);
-  return spec && spec->subject() && spec->start() && subject_of(problem) == finding.subject &&
+  return spec && spec->subject() && spec->start() &&
+         subject_of(problem, kinds) == finding.subject &&
          text_of(spec->subject()->uid()) == subject.uid() &&
          text_of(spec->reason()) == diagnosis::name_of(finding.reason) &&
          text_of(spec->impact()) == finding.summary;
@@ -95,6 +99,7 @@ class Problems : public Controller {
   void resolve(kit::Pass& pass, const Object& problem);
 
   bus::Clock& clock_;
+  const schema::Registry& kinds_;
   kit::Informer& problems_;
   kit::Informer& cluster_problems_;
   kit::Informer& namespaces_;
@@ -105,26 +110,34 @@ class Problems : public Controller {
 
 Problems::Problems(Shared& shared)
     : clock_(shared.ports.clock),
+      kinds_(shared.ports.kinds),
       problems_(shared.informers.of("kubus.io", "problems")),
       cluster_problems_(shared.informers.of("kubus.io", "clusterproblems")),
       namespaces_(shared.informers.of("", "namespaces")),
       view_(shared, [this](const ObjectKey& key, Revision revision) { mark(key, revision); }),
       reconciler_(shared.ports, shared.client, {.name = "problems"}, view_.informers(),
                   [this](kit::Pass& pass) { reconcile(pass); }) {
+  shared.informers.follow_custom(reconciler_, [this](const kit::Informer::Change& c) {
+    if (diagnosis::may_have_finding(c.before) || diagnosis::may_have_finding(c.now) ||
+        (!c.now && stored(diagnosis::problem_key(c.before.key()))))
+      mark((c.now ? c.now : c.before).key(), revision_of(c));
+  });
   for (kit::Informer* informer : {&problems_, &cluster_problems_}) {
     informer->on_change([this](const kit::Informer::Change& c) {
-      if (c.before) mark(subject_of(c.before), revision_of(c));
-      if (c.now) mark(subject_of(c.now), revision_of(c));
+      if (c.before) mark(subject_of(c.before, kinds_), revision_of(c));
+      if (c.now) mark(subject_of(c.now, kinds_), revision_of(c));
     });
   }
 }
 
 void Problems::reconcile(kit::Pass& pass) {
-  ObjectKey key = from_queue_key(pass.key());
+  ObjectKey key = from_queue_key(pass.key(), kinds_);
   if (key.kind == problems_.options().kind || key.kind == cluster_problems_.options().kind) {
     Object stray = stored(key);
-    if (stray && !stray.terminating() && subject_of(stray) == key) pass.remove(key, stray.uid());
-    return;
+    if (!stray || stray.terminating()) return;
+    // The kind of its subject may have become known since.
+    ObjectKey subject = subject_of(stray, kinds_);
+    return subject == key ? pass.remove(key, stray.uid()) : mark(subject, {});
   }
   Object subject = view_.begin(key);
   // A terminating namespace accepts no new objects. If it is stuck, that is the problem.
@@ -143,12 +156,14 @@ void Problems::reconcile(kit::Pass& pass) {
                        json::object{{"metadata", json::object{{"name", place.name}}},
                                     {"spec", problem_spec(subject, *finding)}});
   }
+  // Names and groups have dots, so two subjects can have one name for their Problem.
+  if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
   if (!exists) return pass.remove(place, problem.uid());
   if (!finding && is_still_there(problem, subject))
     return void(paces_[pass.key()].resolved.reset());
   if (!finding) return resolve(pass, problem);
   paces_[pass.key()].resolved.reset();
-  if (!means_the_same(problem, subject, *finding))
+  if (!means_the_same(problem, subject, *finding, kinds_))
     update(pass, problem, problem_spec(subject, *finding));
 }
 
@@ -156,7 +171,7 @@ void Problems::reconcile(kit::Pass& pass) {
 bool Problems::is_still_there(const Object& problem, const Object& subject) {
   view_.moment().patient = false;
   auto finding = diagnosis::diagnose_for_list(view_, subject);
-  return finding && means_the_same(problem, subject, *finding);
+  return finding && means_the_same(problem, subject, *finding, kinds_);
 }
 
 void Problems::update(kit::Pass& pass, const Object& problem, json::object spec) {
