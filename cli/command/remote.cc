@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/options/program.h"
@@ -186,6 +187,8 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
   Remote* cluster = chosen->get();
   Invocation call{options, options.words(), schema::builtin_registry()};
   call.remote = cluster;
+  ClusterKinds kinds;
+  call.cluster_kinds = &kinds;
   // Some verbs show all namespaces unless -n is given, and "default" is what no namespace means.
   bool has_namespace = cluster && !cluster->context.ns.empty() && cluster->context.ns != "default";
   if (has_namespace && declares_option(verb, "namespace") && !options.given("namespace")) {

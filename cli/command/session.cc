@@ -8,7 +8,28 @@
 namespace kubus::cli {
 
 Result<std::unique_ptr<Session>> open_session(const Invocation& call) {
-  return call.remote != nullptr ? open_remote_session(call.remote) : open_machine_session(call);
+  if (call.cluster_kinds != nullptr && call.cluster_kinds->session)
+    return std::move(call.cluster_kinds->session);
+  auto session =
+      call.remote != nullptr ? open_remote_session(call.remote) : open_machine_session(call);
+  if (session) (*session)->ask_for_kinds();
+  return session;
+}
+
+const schema::Registry& cluster_kinds(const Invocation& call) {
+  ClusterKinds* known = call.cluster_kinds;
+  if (known == nullptr) return call.kinds;
+  if (known->kinds) return *known->kinds;
+  auto session = open_session(call);
+  known->kinds = std::make_unique<schema::Registry>(session ? (*session)->kinds() : call.kinds);
+  if (session) known->session = *std::move(session);
+  return *known->kinds;
+}
+
+const schema::Registry& kinds_for(const Invocation& call, std::string_view word) {
+  const schema::KindInfo* builtin = call.kinds.by_user_word(word);
+  // A definition can take over a kind whose table has a body.
+  return builtin != nullptr && builtin->type->body == 0 ? call.kinds : cluster_kinds(call);
 }
 
 Status check_on_machine(const Invocation& call) {

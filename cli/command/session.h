@@ -11,6 +11,18 @@ namespace kubus::cli {
 // running; kBadRequest: the file is invalid.
 Result<std::unique_ptr<Session>> open_session(const Invocation& call);
 
+// What the arguments of one command have needed from its cluster.
+struct ClusterKinds {
+  std::unique_ptr<schema::Registry> kinds;  // null: not read yet
+  std::unique_ptr<Session> session;         // that has read them; open_session() takes it
+};
+
+// Returns the kinds of the cluster; only the built-in ones if it can't be reached. Connects at the
+// first call.
+const schema::Registry& cluster_kinds(const Invocation& call);
+// The same if only the cluster can tell what `word` names, as in "widgets"; else call.kinds.
+const schema::Registry& kinds_for(const Invocation& call, std::string_view word);
+
 // For the forms of a verb that need this machine, such as "image import". They ignore KUBECONFIG,
 // and return kBadRequest for --kubeconfig and --context.
 Status check_on_machine(const Invocation& call);

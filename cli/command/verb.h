@@ -17,15 +17,17 @@ class Registry;
 namespace kubus::cli {
 
 struct Remote;
+struct ClusterKinds;
 
 // The command line that a verb runs with.
 struct Invocation {
   OptionValues options;
   std::vector<std::string> words;  // the arguments that belong to no option
-  const schema::Registry& kinds;   // that the arguments can name
+  const schema::Registry& kinds;   // the built-in ones; see kinds_for()
   // The process's exit code if the verb succeeds: `exec` passes on another command's.
   mutable int exit_code = 0;
-  Remote* remote = nullptr;  // null: the cluster of this machine
+  Remote* remote = nullptr;               // null: the cluster of this machine
+  ClusterKinds* cluster_kinds = nullptr;  // null: the arguments can name only built-in kinds
 };
 
 struct Example {

@@ -16,6 +16,7 @@ wire::RequestT apply_request(const Manifest& manifest, const ApplyOptions& optio
   std::string text = boost::json::serialize(manifest.value);
   op.patch.assign(text.begin(), text.end());
   op.field_manager = options.field_manager;
+  if (manifest.key.kind->custom) op.api_version = manifest.key.kind->api_version();
   op.force = options.force;
   op.field_validation = wire::FieldValidation::Strict;
   return request;

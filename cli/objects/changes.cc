@@ -16,7 +16,8 @@ constexpr int kMaxAttempts = 10;
 
 // Separates arguments that are changes from those that name objects.
 Invocation without_changes(const Invocation& call, std::vector<KeyChange>* changes) {
-  Invocation out{call.options, {}, call.kinds};
+  Invocation out = call;
+  out.words.clear();
   for (const std::string& word : call.words) {
     auto change = parse_key_change(word);
     if (change) {

@@ -174,13 +174,22 @@ Described described_item(const FieldInfo& field, json::value item) {
   return out;
 }
 
+// Stands for the schema of a custom object, whose values show their form themselves.
+const TypeInfo& any_type() {
+  static const TypeInfo type;
+  return type;
+}
+
 void add_fields(const TypeInfo& type, const json::value& v, std::vector<Described>* out) {
   json::value shown = v;
   if (type.name == "PodSpec") drop_pod_defaults(type, &shown);
   for (const auto& [name, value] : shown.as_object()) {
-    const FieldInfo* field = type.find(name);
+    bool plain =
+        value.is_array() && std::ranges::all_of(value.get_array(), &json::value::is_primitive);
+    const FieldInfo any{.name = name, .is_list = value.is_array(), .type = plain ? nullptr : &type};
+    const FieldInfo* field = &type == &any_type() ? &any : type.find(name);
     if (field == nullptr || value.is_null()) continue;
-    Described one{words_of(name)};
+    Described one{printable(words_of(name))};
     if (field->is_map) {
       one.own_lines = name == "annotations" || name == "data" || name == "binaryData";
       for (const auto& [key, entry] : value.as_object()) {
@@ -259,7 +268,7 @@ std::string description_of(const Object& object) {
   if (kind.confidential) replace_values_by_sizes(mutable_member(&whole, "data"));
   if (kind.group.empty() && kind.builtin_resource() == "pods")
     shorten_pod_status(mutable_member(&whole, "status"));
-  add_fields(*kind.type, whole, &lines);
+  add_fields(kind.custom ? any_type() : *kind.type, whole, &lines);
   std::string out;
   for (const Described& line : lines) append_lines(line, "", &out);
   return out;

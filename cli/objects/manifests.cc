@@ -10,12 +10,14 @@
 #include <fstream>
 #include <iostream>
 
+#include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/common/inquiry/object_reads.h"
 
@@ -76,8 +78,9 @@ std::string unknown_kind(const std::string& api_version, const std::string& kind
 
 class Reader {
  public:
-  Reader(std::string ns, Names names, const schema::Registry& kinds)
-      : ns_(std::move(ns)), names_(names), kinds_(kinds) {}
+  Reader(std::string ns, Names names, const schema::Registry& kinds,
+         std::function<const schema::Registry&()> more_kinds)
+      : ns_(std::move(ns)), names_(names), kinds_(kinds), more_kinds_(std::move(more_kinds)) {}
 
   void read(const std::string& file) {
     std::string shown = file == "-" ? "standard input" : file;
@@ -112,10 +115,13 @@ class Reader {
     const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
     bool is_list = !info && kind.ends_with(kList) && value.as_object().contains("items");
     if (is_list) return add_items(std::move(value.as_object()), where);
-    if (!info || !info->served()) return problem(where, unknown_kind(api_version, kind, kinds_));
+    if (!info || info->type->body != 0) info = custom_kind(api_version, kind);
+    if (!info || !info->served())
+      return problem(where, unknown_kind(api_version, kind, more_kinds_ ? more_kinds_() : kinds_));
+    if (info->builtin_name() == "CustomResourceDefinition") note_definition(value);
     if (json::serialize(value).size() > kMaxManifestBytes)
       return problem(where, "the object is too large; the limit is 3 MiB");
-    if (!info->stored) info = to_storage_version(*info, &value.as_object());
+    if (!info->stored && !info->custom) info = to_storage_version(*info, &value.as_object());
     const json::value* metadata = value.as_object().if_contains("metadata");
     std::string name = string_in(metadata, "name"), ns = string_in(metadata, "namespace");
     if (name.empty()) {
@@ -127,6 +133,29 @@ class Reader {
     if (!info->namespaced) ns.clear();
     if (info->namespaced && ns.empty()) ns = ns_;
     manifests_.push_back({where, {info, std::move(ns), std::move(name)}, std::move(value)});
+  }
+
+  // A definition in an earlier manifest will be there when this one is sent.
+  const schema::KindInfo* custom_kind(const std::string& api_version, const std::string& kind) {
+    for (const schema::KindInfo* defined : defined_) {
+      if (defined->kind == kind && defined->api_version() == api_version) return defined;
+    }
+    return (more_kinds_ ? more_kinds_() : kinds_).by_api_version(api_version, kind);
+  }
+
+  void note_definition(const json::value& definition) {
+    const json::value& spec = value_in(definition, "spec");
+    const json::value& names = value_in(spec, "names");
+    std::string_view group = text_in(spec, "group"), plural = text_in(names, "plural");
+    const schema::KindInfo* builtin = kinds_.by_resource(group, plural);
+    // Requests name no number. This one only tells the kinds of these manifests apart.
+    auto number = builtin ? builtin->number : static_cast<uint16_t>(UINT16_MAX - defined_.size());
+    for (const json::value& version : array_in(spec, "versions")) {
+      if (!flag_in(version, "served")) continue;
+      defined_.push_back(&schema::sketched_kind(number, group, text_in(version, "name"), plural,
+                                                text_in(names, "kind"),
+                                                text_in(spec, "scope") == "Namespaced"));
+    }
   }
 
   const schema::KindInfo* to_storage_version(const schema::KindInfo& kind, json::object* object) {
@@ -157,17 +186,19 @@ class Reader {
   std::string ns_;
   Names names_;
   const schema::Registry& kinds_;
+  std::function<const schema::Registry&()> more_kinds_;
+  std::vector<const schema::KindInfo*> defined_;
   std::vector<Manifest> manifests_;
   std::vector<Cause> problems_;
 };
 
 }  // namespace
 
-Result<std::vector<Manifest>> read_manifests(const std::vector<std::string>& paths,
-                                             const std::string& default_ns, Names names,
-                                             const schema::Registry& kinds) {
+Result<std::vector<Manifest>> read_manifests(
+    const std::vector<std::string>& paths, const std::string& default_ns, Names names,
+    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds) {
   if (paths.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
-  Reader reader(default_ns, names, kinds);
+  Reader reader(default_ns, names, kinds, more_kinds);
   for (const std::string& path : paths) {
     auto files = files_of(path);
     if (!files) return files.error();
@@ -185,7 +216,8 @@ Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* v
   std::vector<std::string> paths = call.words;
   const auto& named = call.options.list("filename");
   paths.insert(paths.end(), named.begin(), named.end());
-  auto out = read_manifests(paths, call.options.text("namespace"), names, call.kinds);
+  auto out = read_manifests(paths, call.options.text("namespace"), names, call.kinds,
+                            [&]() -> const schema::Registry& { return cluster_kinds(call); });
   if (out && out->empty())
     return Error(Code::kNotFound, std::string("no objects passed to ") + verb);
   return out;

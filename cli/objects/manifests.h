@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/json/value.hpp>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -23,12 +24,13 @@ enum class Names : uint8_t {
 
 // Reads every document of every path. "-" is standard input; of a folder, its .yaml, .yml and .json
 // files in the order of their names. Replaces lists (kind List, PodList, …) by their items, and
-// converts objects to the storage version of their kind.
+// converts objects of built-in kinds to the storage version. `more_kinds` is called only for
+// others.
 // kBadRequest names file and line of everything that is wrong, so that nothing is sent of a set
 // that can't be applied entirely.
-Result<std::vector<Manifest>> read_manifests(const std::vector<std::string>& paths,
-                                             const std::string& default_ns, Names names,
-                                             const schema::Registry& kinds);
+Result<std::vector<Manifest>> read_manifests(
+    const std::vector<std::string>& paths, const std::string& default_ns, Names names,
+    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds = {});
 
 // -f, and -n for manifests without a namespace.
 void add_manifest_options(Options* options);

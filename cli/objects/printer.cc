@@ -123,7 +123,7 @@ Status ObjectPrinter::print(const std::vector<Object>& objects, bool single, int
   } else {
     for (auto first = objects.begin(); first != objects.end();) {
       auto end = std::find_if(first, objects.end(),
-                              [&](const Object& o) { return &o.kind() != &first->kind(); });
+                              [&](const Object& o) { return o.kind() != first->kind(); });
       print_rows(first->kind(), {first, end}, now);
       first = end;
     }
@@ -136,7 +136,7 @@ void ObjectPrinter::print_rows(const schema::KindInfo& kind, std::span<const Obj
   bool with_ns = columns_.with_namespace && kind.namespaced;
   auto shown = [&](const schema::Column& c) { return format_ == Output::kWide || c.priority == 0; };
   std::vector<std::vector<std::string>> rows;
-  if (table_kind_ != &kind) {
+  if (!schema::same_kind(table_kind_, &kind)) {
     if (std::exchange(table_kind_, &kind) != nullptr) std::cout << "\n";
     widths_.clear();
     std::vector<std::string>& head = rows.emplace_back();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "cli/command/session.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -42,13 +43,14 @@ Result<const schema::KindInfo*> kind_named(const std::string& word, const schema
   std::vector<std::string> words;
   for (const schema::KindInfo* k : kinds.kinds()) {
     if (!k->stored) continue;
-    known += ", " + k->resource;
+    if (!k->custom) known += ", " + k->resource;
     words.insert(words.end(), {k->resource, k->singular});
     words.insert(words.end(), k->short_names.begin(), k->short_names.end());
   }
   if (std::string near = nearest_word(to_lower(word), words); !near.empty())
     return Error(Code::kBadRequest, "there is no kind \"" + word + "\"" + did_you_mean(near));
-  return Error(Code::kBadRequest, "there is no kind \"" + word + "\"; the kinds are " + known);
+  return Error(Code::kBadRequest, "there is no kind \"" + word + "\"; the kinds are " + known +
+                                      " and those in `kubus get customkinds`");
 }
 
 void add_namespace_options(Options* options) {
@@ -69,7 +71,7 @@ Result<std::vector<Selection>> selections_of(const Invocation& call) {
   std::string ns = all || !call.options.has("namespace") ? "" : call.options.text("namespace");
   std::vector<Selection> out;
   auto add = [&](const std::string& word) -> Status {
-    auto kind = kind_named(word, call.kinds);
+    auto kind = kind_named(word, kinds_for(call, word));
     if (!kind) return kind.error();
     out.push_back({*kind, (*kind)->namespaced ? ns : "", {}});
     return {};
@@ -84,7 +86,8 @@ Result<std::vector<Selection>> selections_of(const Invocation& call) {
     }
   } else {
     for (const std::string& word : split(call.words[0], ',')) {
-      auto category = kinds_in(word, call.kinds);
+      auto category = kinds_in(word, kinds_for(call, word));
+      if (call.kinds.by_user_word(word) != nullptr) category.clear();
       if (!category.empty() && call.words.size() > 1)
         return Error(Code::kBadRequest, "\"" + word + "\" can't be combined with names");
       for (const schema::KindInfo* kind : category)

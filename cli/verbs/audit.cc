@@ -4,6 +4,7 @@
 
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
+#include "cli/command/session.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "schemas/bus/event_generated.h"
@@ -70,7 +71,7 @@ Result<Filter> filter_of(const Invocation& call) {
     return Error(Code::kBadRequest, "-o must be line or json");
   w.json = output == "json";
   if (std::string kind = o.text("kind"); !kind.empty()) {
-    auto known = kind_named(kind, call.kinds);
+    auto known = kind_named(kind, kinds_for(call, kind));
     if (!known) return known.error();
     w.kind = (*known)->resource;
   }

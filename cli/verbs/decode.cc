@@ -52,7 +52,7 @@ Status configure(const Invocation& call, PayloadReader* reader, std::optional<Fo
     *form = *parsed;
   }
   if (std::string word = call.options.text("kind"); !word.empty()) {
-    auto kind = kind_named(word, call.kinds);
+    auto kind = kind_named(word, kinds_for(call, word));
     if (!kind) return kind.error();
     reader->assume_kind(*kind);
   }

@@ -1,6 +1,7 @@
 #include <cstdio>
 
 #include "agents/machine/session/waiting.h"
+#include "cli/command/session.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/manifests.h"
@@ -36,7 +37,8 @@ Result<wire::Propagation> propagation(const std::string& cascade) {
 Result<std::vector<ObjectKey>> targets(const Invocation& call, Session& session) {
   if (!call.options.has("filename")) return selected_keys(session, call);
   auto manifests = read_manifests(call.options.list("filename"), call.options.text("namespace"),
-                                  Names::kRequired, call.kinds);
+                                  Names::kRequired, call.kinds,
+                                  [&]() -> const schema::Registry& { return cluster_kinds(call); });
   if (!manifests) return manifests.error();
   std::vector<ObjectKey> out;
   for (const Manifest& m : *manifests) out.push_back(m.key);

@@ -105,6 +105,7 @@ Status check_paths(const Invocation& call, const std::vector<kit::EventFilter>& 
   for (const kit::EventFilter& f : filters)
     all.kinds.insert(all.kinds.end(), f.kinds.begin(), f.kinds.end());
   Status s = all.check_paths(call.kinds);
+  if (!s && all.kinds.empty()) s = all.check_paths(cluster_kinds(call));
   return s ? s : Error(Code::kBadRequest, "--path: " + s.error().message);
 }
 

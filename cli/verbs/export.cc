@@ -37,7 +37,7 @@ Result<std::vector<std::string>> paths_of(const Invocation& call) {
   std::vector<std::string> out;
   if (call.options.flag("redact")) out = redacted_paths(call.kinds);
   for (const std::string& text : call.options.list("mask")) {
-    auto path = path_of(text, call.kinds);
+    auto path = path_of(text, kinds_for(call, text.substr(0, text.find_first_of(":/"))));
     if (!path) return path.error();
     out.push_back(*std::move(path));
   }

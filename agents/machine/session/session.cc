@@ -8,6 +8,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/custom_kind.h"
 
 namespace kubus::machine {
 namespace {
@@ -38,6 +39,22 @@ std::unique_ptr<Session> Session::on_host(std::unique_ptr<bus::Host> host,
   s->host_ = std::move(host);
   s->client_ = std::make_unique<kit::Client>(s->host_->ports(), std::move(options));
   return s;
+}
+
+void Session::ask_for_kinds() {
+  awaits_kinds_ = true;
+  client_->list_all(custom_kinds(), "", "", "", [this](const Result<kit::Page>& page) {
+    awaits_kinds_ = false;
+    if (!page) return;
+    for (const Object& kind : page->items) (void)learn_kind(host_->ports().kinds, kind);
+  });
+}
+
+const schema::Registry& Session::kinds() const {
+  while (awaits_kinds_ && !interrupted_) {
+    if (host_->loop().run_one() == 0) break;  // by Ctrl-C
+  }
+  return client_->kinds();
 }
 
 int64_t Session::now_ns() {

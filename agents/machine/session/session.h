@@ -25,7 +25,10 @@ class Session : public inquiry::Source {
   kit::Client& client() { return *client_; }
   const Layout& layout() const { return layout_; }
   bool is_remote() const { return layout_.dir.empty(); }
-  const schema::Registry& kinds() const override { return client_->kinds(); }
+  // Waits for the answer to ask_for_kinds(), if one is outstanding.
+  const schema::Registry& kinds() const override;
+  // Starts to read the cluster's custom kinds. If that fails, the session has the built-in ones.
+  void ask_for_kinds();
   int64_t now_ns() override;
   // now_ns() returns its result unless that is 0. It outlives the connection.
   void set_time(std::function<int64_t()> time_ns) { time_ns_ = std::move(time_ns); }
@@ -59,7 +62,7 @@ class Session : public inquiry::Source {
   Layout layout_;
   std::unique_ptr<bus::Host> host_;
   std::unique_ptr<kit::Client> client_;
-  bool interrupted_ = false;
+  bool interrupted_ = false, awaits_kinds_ = false;
 };
 
 }  // namespace kubus::machine

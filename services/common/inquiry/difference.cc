@@ -1,7 +1,9 @@
 #include "services/common/inquiry/difference.h"
+#include "schemas/lib/custom_kind.h"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <map>
 
@@ -13,8 +15,10 @@ using ObjectsByName = std::map<std::pair<std::string, std::string>, Object>;
 // Events and Leases change all the time and are compared only on request.
 std::vector<Selection> all_compared_kinds(const schema::Registry& kinds, const std::string& ns) {
   std::vector<Selection> out;
-  for (const schema::KindInfo* kind : kinds.kinds()) {
-    if (!kind->stored || (!ns.empty() && !kind->namespaced)) continue;
+  std::vector<const schema::KindInfo*> all = kinds.kinds();
+  std::ranges::copy(kinds.removed(), std::back_inserter(all));
+  for (const schema::KindInfo* kind : all) {
+    if (!kind->stored || *kind == custom_kinds() || (!ns.empty() && !kind->namespaced)) continue;
     if (kind->builtin_resource() != "events" && kind->builtin_resource() != "leases")
       out.push_back({kind, ns, {}});
   }

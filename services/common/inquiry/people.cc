@@ -72,6 +72,9 @@ std::string author_name(const kit::EventView& event) {
 }
 
 std::string typed_name(const schema::KindInfo& kind, std::string_view name) {
+  // Many groups have a kind called Cluster, Service or Certificate.
+  if (kind.number >= schema::kFirstCustomNumber)
+    return printable(fmt::format("{}.{}/{}", kind.singular, kind.group, name));
   return printable(
       fmt::format("{}/{}", kind.singular.empty() ? to_lower(kind.kind) : kind.singular, name));
 }

@@ -63,9 +63,7 @@ Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Re
                                        std::vector<UndoStep>* unreadable) {
   std::vector<Object> all, wanted;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
-    if (!kind->stored || !kind->served() || !kind->namespaced ||
-        is_record(kind->builtin_resource()))
-      continue;
+    if (!kind->stored || !kind->namespaced || is_record(kind->builtin_resource())) continue;
     auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
     if (objects) {
       all.insert(all.end(), objects->begin(), objects->end());
@@ -116,6 +114,44 @@ Status spare_namespaces(Source& source, std::vector<UndoStep>* steps) {
       if (step.key.ns == ns.key.name && comes_with_namespace(step.key))
         step = nothing(std::move(step), "it stays with its namespace");
     }
+  }
+  return {};
+}
+
+Result<std::vector<Object>> instances_of(Source& source, const ObjectKey& definition, Revision at) {
+  std::string_view name = definition.name;
+  size_t dot = std::min(name.find('.'), name.size() - 1);
+  const auto* kind = source.kinds().ever_by_resource(name.substr(dot + 1), name.substr(0, dot));
+  if (kind == nullptr) return std::vector<Object>();  // its names were never accepted
+  auto objects = read_objects(source, {kind, "", {}}, "", "", at);
+  if (!objects && objects.error().code == Code::kNotFound) return std::vector<Object>();
+  if (objects) std::erase_if(*objects, [](const Object& o) { return o.terminating(); });
+  return objects;
+}
+
+Status spare_definitions(Source& source, std::vector<UndoStep>* steps) {
+  std::set<ObjectKey> deleted;
+  std::set<std::string> namespaces;
+  for (const UndoStep& step : *steps) {
+    if (step.action != UndoStep::Action::kDelete) continue;
+    deleted.insert(step.key);
+    if (step.key.kind->builtin_resource() == "namespaces") namespaces.insert(step.key.name);
+  }
+  for (UndoStep& step : *steps) {
+    if (!is_definition(step.key) || !deleted.contains(step.key)) continue;
+    auto objects = instances_of(source, step.key, Revision());
+    if (!objects) {
+      auto lost = lost_or_error(step.key, objects.error());
+      if (!lost) return lost.error();
+      step = lost_step(step.key, fmt::format("it stays: {}", lost->note));
+      continue;
+    }
+    auto later = std::ranges::find_if(*objects, [&](const Object& o) {
+      return !deleted.contains(o.key()) && !namespaces.contains(std::string(o.ns()));
+    });
+    if (later == objects->end()) continue;
+    step = lost_step(step.key, fmt::format("it stays, because {} would be deleted with it",
+                                           display_name(later->kind(), later->name())));
   }
   return {};
 }

@@ -1,5 +1,5 @@
 // The steps of an undo for what the causes of changes don't show: the content of a deleted
-// Namespace, and the rollout history of deleted workloads.
+// Namespace or CustomResourceDefinition, and the rollout history of deleted workloads.
 #pragma once
 
 #include <string>
@@ -16,6 +16,12 @@ Result<std::vector<UndoStep>> plan_content(Source& source, const std::string& ns
 
 // Turns the deletion of a Namespace into a lost step if that would delete more than `steps` do.
 Status spare_namespaces(Source& source, std::vector<UndoStep>* steps);
+
+// Returns the objects of the kind that a CustomResourceDefinition defined at `at` (0: now).
+Result<std::vector<Object>> instances_of(Source& source, const ObjectKey& definition, Revision at);
+
+// As spare_namespaces(), for CustomResourceDefinitions.
+Status spare_definitions(Source& source, std::vector<UndoStep>* steps);
 
 // Returns the steps that restore the ReplicaSets and ControllerRevisions that the workloads which
 // `steps` create in a Namespace had at `at`. They return without an owner, and the new workload

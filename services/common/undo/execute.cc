@@ -17,6 +17,7 @@
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/undo/owners.h"
 #include "services/common/undo/revert.h"
+#include "services/common/undo/step.h"
 #include "services/common/undo/undo.h"
 
 namespace kubus::inquiry {
@@ -158,9 +159,20 @@ class Sender {
     part.request.cause->trigger = wire::Trigger::User;
     part.request.cause->revisions = {plan_.revision};
     bool repeats = dry_run_ && first > 0;
+    std::set<std::string> defined;
+    for (const UndoStep& step : std::span(*steps).first(repeats ? first : 0)) {
+      if (is_definition(step.key) && step.action == StepAction::kCreate)
+        defined.insert(step.key.name);
+    }
     for (part.end = first; part.end < steps->size(); ++part.end) {
       UndoStep& step = (*steps)[part.end];
       if (step.action == StepAction::kNothing) continue;
+      // A kind is served from the end of the request that defines it, and never in a dry run.
+      bool waits = step.key.kind->custom && defined.contains(step.key.kind->qualified_resource());
+      if (waits && dry_run_) continue;
+      if (waits) break;
+      if (is_definition(step.key) && step.action == StepAction::kCreate)
+        defined.insert(step.key.name);
       auto fits = append(&step, repeats ? kMaxOperations / 4 : kMaxOperations, &part);
       if (!fits) return fits.error();
       if (!*fits) break;

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/inquiry/events.h"
 #include "services/common/inquiry/people.h"
@@ -29,7 +30,7 @@ Result<std::vector<Object>> owned_objects(Source& source, const std::set<std::st
                                           Revision at, std::vector<std::string>* unchecked) {
   std::vector<Object> out;
   for (const schema::KindInfo* kind : source.kinds().kinds()) {
-    if (!kind->stored || !kind->served() || is_record(kind->builtin_resource())) continue;
+    if (!kind->stored || is_record(kind->builtin_resource())) continue;
     for (const std::string& ns : namespaces) {
       // All Pods of a cluster are too many to read, and their controllers replace them.
       if (ns.empty() ? kind->builtin_resource() == "pods" : !kind->namespaced) continue;
@@ -63,14 +64,13 @@ Result<json::array> current_references(Source& source, const UndoStep& step) {
   json::array out;
   for (const json::value& reference : step.owners) {
     const schema::KindInfo* kind =
-        source.kinds().by_api_version(text_in(reference, "apiVersion"), text_in(reference, "kind"));
-    if (kind == nullptr || !kind->served()) {
+        kind_of_owner(source.kinds(), text_in(reference, "apiVersion"), text_in(reference, "kind"));
+    if (kind == nullptr || kind->resource.empty()) {
       out.push_back(reference);
       continue;
     }
-    auto owner =
-        read_object(source, {&source.kinds().storage_version(*kind),
-                             kind->namespaced ? step.key.ns : "", string_in(reference, "name")});
+    auto owner = read_object(
+        source, {kind, kind->namespaced ? step.key.ns : "", string_in(reference, "name")});
     if (!owner) {
       Code code = owner.error().code;
       if (code != Code::kNotFound && code != Code::kForbidden && code != Code::kBadRequest)

@@ -40,8 +40,8 @@ class Planner {
 
   Status run() {
     for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_changes,
-                       &Planner::add_content, &Planner::add_dependents, &Planner::add_claims,
-                       &Planner::add_rollouts, &Planner::add_missing_needs}) {
+                       &Planner::add_content, &Planner::add_instances, &Planner::add_dependents,
+                       &Planner::add_claims, &Planner::add_rollouts, &Planner::add_missing_needs}) {
       if (Status s = (this->*stage)(); !s) return s;
     }
     for (UndoStep& step : plan_.steps) {
@@ -49,6 +49,7 @@ class Planner {
       plan_.conflicts |= !step.conflicts.empty();
     }
     if (Status s = spare_namespaces(source_, &plan_.steps); !s) return s;
+    if (Status s = spare_definitions(source_, &plan_.steps); !s) return s;
     if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
     plan_.steps = ordered(std::move(plan_.steps));
     return {};
@@ -206,6 +207,31 @@ class Planner {
       auto content = plan_content(source_, name, at);
       if (!content) return content.error();
       add(*std::move(content));
+    }
+    return {};
+  }
+
+  // The objects that went with their definition.
+  Status add_instances() {
+    for (const kit::EventView& e : plan_.request) {
+      ObjectKey key = changed_key(e);
+      if (!is_definition(key) || !deletes(e)) continue;
+      if (auto now = read_object(source_, key); now && now->terminating())
+        continue;  // its step says so
+      auto at = before_deletion(source_, key, e.revision());
+      if (!at) return at.error();
+      auto objects = instances_of(source_, key, *at);
+      if (!objects) {
+        auto lost = lost_or_error(key, objects.error());
+        if (!lost) return lost.error();
+        plan_.steps.push_back(
+            lost_step(key, fmt::format("its objects don't return: {}", lost->note)));
+        continue;
+      }
+      for (const Object& object : *objects) deleted_.emplace(object.uid(), object.key());
+      auto steps = plan_return(source_, *objects);
+      if (!steps) return steps.error();
+      add(*std::move(steps));
     }
     return {};
   }

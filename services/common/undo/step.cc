@@ -193,6 +193,7 @@ int rank_of(const UndoStep& s) {
   };
   switch (s.action) {
     case UndoStep::Action::kCreate:
+      if (is_definition(s.key)) return -1;
       if (s.key.ns.empty()) return 0;
       // Limits must not refuse what was there before them.
       if (is({"resourcequotas", "limitranges"})) return 5;
@@ -204,11 +205,11 @@ int rank_of(const UndoStep& s) {
     case UndoStep::Action::kPatch:
       return resource == "persistentvolumes" || comes_with_namespace(s.key) ? 1 : 6;
     case UndoStep::Action::kDelete:
-      return s.key.ns.empty() ? 8 : 7;
+      return is_definition(s.key) ? 9 : s.key.ns.empty() ? 8 : 7;
     case UndoStep::Action::kNothing:
       break;
   }
-  return 9;
+  return 10;
 }
 
 }  // namespace
@@ -324,10 +325,14 @@ bool comes_with_namespace(const ObjectKey& key) {
          (key.kind->builtin_resource() == "configmaps" && key.name == "kube-root-ca.crt");
 }
 
+bool is_definition(const ObjectKey& key) {
+  return key.kind->builtin_resource() == "customresourcedefinitions";
+}
+
 bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
-         resource == "loadbalanceraddresses";
+         resource == "loadbalanceraddresses" || resource == "customkinds";
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {

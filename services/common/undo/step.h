@@ -58,6 +58,8 @@ void erase_members(boost::json::value* v, std::initializer_list<std::string_view
 
 // Returns whether the store creates the object with each namespace.
 bool comes_with_namespace(const ObjectKey& key);
+// Whether it is a CustomResourceDefinition.
+bool is_definition(const ObjectKey& key);
 // Returns whether components write objects of the resource to report the current state.
 bool is_record(std::string_view resource);
 // Returns whether the object is a Job or Pod that has run to its end.
