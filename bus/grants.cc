@@ -72,7 +72,7 @@ bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_
   if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription)
     return false;
   if (kind == nullptr) return !of.confidential;
-  return kind == &of && (ns.empty() || ns == in) && (name.empty() || name == called);
+  return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);
 }
 
 LaneId Grant::lane() const {

@@ -4,6 +4,17 @@
 #include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::kit {
+namespace {
+
+// The event may have overtaken that of its definition, or be older than a change of the kind.
+bool describes(const schema::KindInfo* kind, const wire::Event& e) {
+  if (kind == nullptr || !kind->custom || kind->number != e.kind_number()) return false;
+  bool same_form = !kind->custom->conversion || kind->version == text_of(e.kind_version());
+  return same_form && kind->kind == text_of(e.kind()) &&
+         kind->namespaced != text_of(e.namespace_()).empty();
+}
+
+}  // namespace
 
 std::optional<EventView> EventView::from(Payload payload, const schema::Registry& kinds) {
   flatbuffers::Verifier verifier(payload.data(), payload.size());
@@ -12,10 +23,7 @@ std::optional<EventView> EventView::from(Payload payload, const schema::Registry
   view.event_ = flatbuffers::GetRoot<wire::Event>(payload.data());
   const wire::Event& e = *view.event_;
   view.kind_ = kinds.ever_by_resource(text_of(e.group()), text_of(e.resource()));
-  // The event may have overtaken that of its definition, or be older than a change of the kind.
-  if (e.kind_number() >= schema::kFirstCustomNumber &&
-      (view.kind_ == nullptr || view.kind_->number != e.kind_number() ||
-       view.kind_->namespaced == text_of(e.namespace_()).empty())) {
+  if (e.kind_number() >= schema::kFirstCustomNumber && !describes(view.kind_, e)) {
     view.kind_ = &schema::sketched_kind(e.kind_number(), text_of(e.group()),
                                         text_of(e.kind_version()), text_of(e.resource()),
                                         text_of(e.kind()), !text_of(e.namespace_()).empty());

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/quantity.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/common/os/files.h"
 
 namespace kubus::bridge {
@@ -90,6 +91,17 @@ bool plain_name(const std::string& name) {
          });
 }
 
+// The config is read without a cluster, and a route needs only the names of its kinds.
+const schema::KindInfo* named_custom_kind(std::string_view word, const schema::Registry& builtin) {
+  size_t dot = word.find('.');
+  if (dot == 0 || dot == word.rfind('.')) return nullptr;  // a custom group has a dot
+  std::string_view group = word.substr(dot + 1);
+  for (const schema::KindInfo* kind : builtin.kinds()) {
+    if (kind->group == group && kind->type->body == 0) return nullptr;
+  }
+  return &schema::sketched_kind(UINT16_MAX, group, "", word.substr(0, dot), "", true);
+}
+
 void read_filter(Fields& f, const schema::Registry& kinds, kit::EventFilter* out) {
   auto into = [](std::vector<std::string>* list) {
     return [list](const std::string& s) {
@@ -99,7 +111,11 @@ void read_filter(Fields& f, const schema::Registry& kinds, kit::EventFilter* out
   };
   f.texts("kinds", [&](const std::string& word) -> Status {
     const auto* kind = kinds.by_user_word(word);
-    if (!kind) return Error(Code::kBadRequest, "there is no kind \"" + word + "\"");
+    if (!kind) kind = named_custom_kind(word, kinds);
+    if (!kind) {
+      return Error(Code::kBadRequest,
+                   "there is no kind \"" + word + "\"; name a custom one as PLURAL.GROUP");
+    }
     out->kinds.push_back(kind);
     return {};
   });

@@ -28,6 +28,11 @@ constexpr size_t kMaxChanges = 100, kMaxChangeBytes = 2048;
 constexpr int64_t kSecondNs = 1'000'000'000, kMicrosecondNs = 1'000;
 
 std::string typed_name_of(const Message& m) {
+  std::string_view group = std::string_view(m.api_version).substr(0, m.api_version.find('/'));
+  // The name of a custom kind needn't be unique.
+  if (group.find('.') != group.npos &&
+      !schema::builtin_registry().by_api_version(m.api_version, m.kind))
+    return fmt::format("{}.{}/{}", to_lower(m.kind), group, m.name);
   return fmt::format("{}/{}", to_lower(m.kind), m.name);
 }
 

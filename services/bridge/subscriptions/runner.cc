@@ -86,6 +86,12 @@ json::array ready_condition(const json::object& before, std::string_view state,
   return out;
 }
 
+std::vector<uint16_t> numbers_of(const subscriptions::Filter& filter) {
+  std::vector<uint16_t> out;
+  for (const schema::KindInfo* kind : filter.events.kinds) out.push_back(kind->number);
+  return out;
+}
+
 }  // namespace
 
 // Passes a delivery to the target after a check of the rights.
@@ -200,6 +206,15 @@ Status Runner::on_checked(const kit::Answer& answer) {
   return started ? started : block("Invalid", started.error());
 }
 
+void Runner::on_kinds_changed() {
+  validation::FieldErrors ignored;
+  auto now = numbers_of(subscriptions::parse_filter(table_of(object_, "spec"), object_.ns(),
+                                                    shared_.ports.kinds, &ignored));
+  if (std::exchange(kinds_, now) == now) return;
+  stop_route();
+  check({});
+}
+
 void Runner::check_later() {
   check_timer_ = shared_.ports.clock.after(
       kCheckEvery, [this] { check([this](const Status&) { check_later(); }); });
@@ -210,6 +225,7 @@ Status Runner::start_route(SecretData secret) {
   json::object spec = table_of(object_, "spec");
   validation::FieldErrors errors;
   auto filter = subscriptions::parse_filter(spec, object_.ns(), shared_.ports.kinds, &errors);
+  kinds_ = numbers_of(filter);
   if (!errors.empty()) return errors.error("Subscription", object_.name());
   RouteOptions options;
   options.name = fmt::format("{}/{}", object_.ns(), object_.name());

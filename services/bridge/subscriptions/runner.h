@@ -30,6 +30,8 @@ class Runner : private Positions {
   Runner(const Shared& shared, Object subscription);
   Runner(const Runner&) = delete;
 
+  // Starts again if the words in spec.kinds name other kinds now.
+  void on_kinds_changed();
   // Takes a newer version of the same object.
   void update(Object subscription);
   std::string_view uid() const { return object_.uid(); }
@@ -58,8 +60,9 @@ class Runner : private Positions {
 
   const Shared& shared_;
   Object object_;
-  Revision position_;  // while there is no route
-  SecretData secret_;  // that the sink was created with
+  Revision position_;            // while there is no route
+  std::vector<uint16_t> kinds_;  // the numbers of those in spec.kinds
+  SecretData secret_;            // that the sink was created with
   // Why there is no route: the state and its error. Empty before the first check.
   std::string blocked_, blocked_by_;
   std::string failure_;         // of a delivery since the last report

@@ -10,6 +10,7 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
       shared_{{bus_, ports.clock, ports.random, ports.log, ports.workers, ports.kinds},
               client,
               std::move(make_target)},
+      kinds_(ports, client),
       objects_(ports, client, {.kind = &subscriptions::kind()}),
       election_(
           ports, client,
@@ -30,7 +31,10 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
     if (change.now) return run(change.now);
     runners_.erase(change.before.key());
   });
-  objects_.start();
+  kinds_.on_change([this](uint16_t) {
+    for (const auto& [key, runner] : runners_) runner->on_kinds_changed();
+  });
+  kinds_.informer().on_synced([this] { objects_.start(); });
 }
 
 void Subscriptions::run(const Object& subscription) {

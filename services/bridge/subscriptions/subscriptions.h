@@ -8,6 +8,7 @@
 
 #include "bus/kit/election.h"
 #include "bus/kit/informer.h"
+#include "bus/kit/kind_follower.h"
 #include "services/bridge/subscriptions/runner.h"
 #include "services/bridge/subscriptions/shared_bus.h"
 
@@ -29,6 +30,7 @@ class Subscriptions {
 
   SharedBus bus_;
   Runner::Shared shared_;
+  kit::KindFollower kinds_;
   kit::Informer objects_;
   bool elected_ = false;
   std::map<ObjectKey, std::unique_ptr<Runner>> runners_;

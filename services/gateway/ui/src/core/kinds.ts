@@ -13,6 +13,8 @@ export interface Kind {
   namespaced: boolean;
   verbs: string[];
   shortNames: string[];
+  /** Its definition was deleted: only the history has its objects. */
+  gone?: boolean;
 }
 
 /** An object as events, diagnoses or URLs name it. */
@@ -104,16 +106,28 @@ export async function readVersions(): Promise<Kind[]> {
   return (await Promise.all([readRoot('/api'), readRoot('/apis')])).flat();
 }
 
-/** Reads the served kinds, each in its preferred version. */
+async function readGoneKinds(): Promise<Kind[]> {
+  type Version = { name: string; storage?: boolean };
+  type Spec = { group: string; plural: string; kind: string; namespaced?: boolean; versions: Version[] };
+  type List = { items: { spec: Spec & Listed }[] };
+  const list = await getJson<List>('/apis/kubus.io/v1/customkinds', { fieldSelector: 'spec.served=false' }).catch(() => ({ items: [] }));
+  return list.items.map(({ spec }) => {
+    const version = spec.versions.find(({ storage }) => storage)?.name ?? '';
+    const rest = { ...spec, verbs: ['get', 'list', 'watch'] };
+    return { ...kindOf(spec.group, version, spec.plural, spec.kind, spec.namespaced ?? false, rest), gone: true };
+  });
+}
+
+/** Reads the served kinds, each in its preferred version, and those that were served once. */
 export async function discover(): Promise<void> {
   const found = new Map<string, Kind>();
-  for (const kind of await readVersions()) {
+  for (const kind of (await Promise.all([readVersions(), readGoneKinds()])).flat()) {
     if (!found.has(kind.resource)) found.set(kind.resource, kind);
   }
   kinds.set([...found.values()]);
 }
 
-/** Returns the served kinds. They are read before the first view is drawn, and again when a definition changes. */
+/** Returns the kinds. They are read before the first view is drawn, and again when a definition changes. */
 export function useKinds(): Kind[] {
   return useStore(kinds);
 }

@@ -26,7 +26,7 @@ function followDefinitions(): () => void {
   const namespaces = new Serial(readReach, undefined, 1000);
   return subscribe({
     events(events) {
-      if (events.some((event) => /^(customresourcedefinitions|apiservices)$/.test(event.resource))) kinds.soon();
+      if (events.some((event) => /^(customkinds|apiservices)$/.test(event.resource))) kinds.soon();
       if (events.some((event) => event.resource === 'namespaces')) namespaces.soon();
     },
     gap() {

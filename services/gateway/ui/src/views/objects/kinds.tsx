@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { safe } from '../../core/format';
 import { type Kind, useKinds } from '../../core/kinds';
+import { useMoment } from '../../core/moment';
 import { Link } from '../../parts/link';
 import { pluralOf } from './words';
 
@@ -35,7 +36,9 @@ export function KindList({ selected }: { selected?: string }) {
   const [search, setSearch] = useState('');
   const word = search.trim().toLowerCase();
   const matches = (kind: Kind) => [kind.resource, kind.kind, ...kind.shortNames].join(' ').toLowerCase().includes(word);
-  const groups = byGroup(useKinds().filter((kind) => kind.verbs.includes('watch') && matches(kind)));
+  const { live } = useMoment();
+  const listed = (kind: Kind) => kind.verbs.includes('watch') && !(kind.gone && live && kind.resource !== selected);
+  const groups = byGroup(useKinds().filter((kind) => listed(kind) && matches(kind)));
   return (
     <nav className={selected ? 'objects-kinds beside' : 'objects-kinds'} aria-label="Kinds">
       <input
