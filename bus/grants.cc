@@ -1,7 +1,11 @@
 #include "bus/grants.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
+
+#include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::bus {
 namespace {
@@ -30,14 +34,33 @@ bool plain(std::string_view name) {
          });
 }
 
-Status take_kind(std::string_view text, std::string_view resource, const schema::Registry& kinds,
+// `kinds` null: any PLURAL.GROUP exists.
+Status take_custom_kind(std::string_view text, std::string_view resource,
+                        const schema::Registry* kinds, Grant* grant) {
+  size_t dot = resource.find('.');
+  bool full = plain(resource) && std::ranges::count(resource, '.') >= 2;
+  if (full && kinds == nullptr) {
+    grant->kind =
+        &schema::sketched_kind(schema::kFirstCustomNumber, resource.substr(dot + 1), "",
+                               resource.substr(0, dot), "", text.find("/_/") == text.npos);
+    return {};
+  }
+  if (full)
+    grant->kind = kinds->ever_by_resource(resource.substr(dot + 1), resource.substr(0, dot));
+  if (grant->kind != nullptr) return {};
+  if (const schema::KindInfo* meant = kinds ? kinds->by_user_word(resource) : nullptr)
+    return wrong(text, fmt::format("write this kind as {}", meant->qualified_resource()));
+  return wrong(text, fmt::format("there is no kind {}", resource));
+}
+
+Status take_kind(std::string_view text, std::string_view resource, const schema::Registry* kinds,
                  Grant* grant) {
   if (resource == "*") {
     if (grant->right == Right::kWrite) return wrong(text, "a right to write must name a kind");
     return {};
   }
-  grant->kind = kinds.by_user_word(resource);
-  if (grant->kind == nullptr) return wrong(text, "there is no kind " + std::string(resource));
+  grant->kind = schema::builtin_registry().by_user_word(resource);
+  if (grant->kind == nullptr) return take_custom_kind(text, resource, kinds, grant);
   if (grant->kind->group == "kubus.io" && grant->kind->builtin_resource() == "users")
     return wrong(text, "users can be read and written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "serviceaccounts")
@@ -56,6 +79,14 @@ Status take_place(std::string_view text, std::string_view place, Grant* grant) {
   if (!plain(first) || (two && !plain(second)))
     return wrong(text, "the kind can be followed by /NAMESPACE or /NAMESPACE/NAME");
   if (grant->kind == nullptr) return wrong(text, "* has neither namespace nor name");
+  bool custom = grant->kind->number >= schema::kFirstCustomNumber;
+  if (custom && grant->kind->namespaced == (first == "_"))
+    return wrong(text, grant->kind->namespaced ? "the objects of this kind have a namespace"
+                                               : "this kind has no namespaces: write /_/NAME");
+  if (custom && !grant->kind->namespaced) {
+    grant->name = second;
+    return {};
+  }
   if (grant->kind->namespaced) {
     grant->ns = first;
     grant->name = second;
@@ -66,21 +97,7 @@ Status take_place(std::string_view text, std::string_view place, Grant* grant) {
   return {};
 }
 
-}  // namespace
-
-bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_view called) const {
-  if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription)
-    return false;
-  if (kind == nullptr) return !of.confidential;
-  return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);
-}
-
-LaneId Grant::lane() const {
-  if (kind == nullptr) return {};
-  return {kind->group, kind->resource, ns, name, ""};
-}
-
-Result<Grant> parse_grant(std::string_view text, const schema::Registry& kinds) {
+Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) {
   size_t colon = text.find(':');
   std::string_view word = text.substr(0, colon);
   auto found =
@@ -109,6 +126,28 @@ Result<Grant> parse_grant(std::string_view text, const schema::Registry& kinds) 
   if (slash == std::string_view::npos) return grant;
   if (Status s = take_place(text, rest.substr(slash + 1), &grant); !s) return s.error();
   return grant;
+}
+
+}  // namespace
+
+bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_view called) const {
+  if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription)
+    return false;
+  if (kind == nullptr) return !of.confidential;
+  return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);
+}
+
+LaneId Grant::lane() const {
+  if (kind == nullptr) return {};
+  return {kind->group, kind->resource, ns, name, ""};
+}
+
+Result<Grant> parse_grant(std::string_view text, const schema::Registry& kinds) {
+  return parse_right(text, &kinds);
+}
+
+Result<Grant> parse_grant(std::string_view text) {
+  return parse_right(text, nullptr);
 }
 
 }  // namespace kubus::bus

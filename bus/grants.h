@@ -12,6 +12,9 @@
 //   provider:NAME    receive and answer requests to the cloud provider with this name
 //   subscription:NS  receive what the Subscriptions of this namespace publish; `*` for all
 //
+// A custom kind is written as PLURAL.GROUP, and one object of a cluster-scoped one as …/_/NAME. So
+// the text alone gives the subjects, whatever is defined.
+//
 // `*` as RESOURCE stands for all kinds that aren't confidential, but not for writes; watch:* is the
 // lane of the entire cluster. No right covers users, or writes of service accounts, roles and
 // bindings, because these could grant any other right.
@@ -56,5 +59,8 @@ struct Grant {
 
 // kBadRequest names the problem.
 Result<Grant> parse_grant(std::string_view text, const schema::Registry& kinds);
+// The same for a process that doesn't know the custom kinds: it assumes that they exist. Their
+// grants are good for lane() only.
+Result<Grant> parse_grant(std::string_view text);
 
 }  // namespace kubus::bus

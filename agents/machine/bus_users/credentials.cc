@@ -47,7 +47,7 @@ json::object credentials_of(const ClusterConfig& config, const std::string& name
   json::array rights, lanes, admissions, providers;
   for (const std::string& text : may) {
     rights.emplace_back(text);
-    auto grant = bus::parse_grant(text, schema::builtin_registry());
+    auto grant = bus::parse_grant(text);
     if (grant && grant->right == bus::Right::kWatch) lanes.push_back(lane(subjects, grant->lane()));
     if (grant && grant->right == bus::Right::kAdmission)
       admissions.push_back(

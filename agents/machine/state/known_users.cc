@@ -64,7 +64,7 @@ bus::BusUser bus_user(const KnownUser& user) {
                    .password = user.password_hash,
                    .role = bus::Role::kReader};
   for (const std::string& right : user.may) {
-    auto grant = bus::parse_grant(right, schema::builtin_registry());
+    auto grant = bus::parse_grant(right);
     if (!grant) continue;
     if (grant->right == bus::Right::kWatch) out.lanes.push_back(grant->lane());
     if (grant->right == bus::Right::kAdmission) out.admissions.push_back(grant->name);
@@ -80,7 +80,7 @@ std::optional<bus::BusUser> stream_user(const KnownUser& user) {
                    .role = bus::Role::kStreamReader,
                    .consumer = user.name};
   for (const std::string& right : user.may) {
-    auto grant = bus::parse_grant(right, schema::builtin_registry());
+    auto grant = bus::parse_grant(right);
     if (grant && grant->right == bus::Right::kStream) out.lanes.push_back(grant->lane());
   }
   if (out.lanes.empty()) return std::nullopt;

@@ -6,6 +6,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/schema_props.h"
 
 namespace kubus::codec {
 namespace {
@@ -194,6 +195,8 @@ class Reader {
       case ValueKind::kIntOrString:
         return int_or_string(r.bytes, out);
       case ValueKind::kRawJson:
+        if (f.proto_type == "JSONSchemaProps") return schema_props(r.bytes, out, depth + 1);
+        [[fallthrough]];
       case ValueKind::kFieldSet:
         return raw_json(r.bytes, out);
       case ValueKind::kTable: {
@@ -258,6 +261,15 @@ class Reader {
     auto parsed = parse_json(raw.get_string(), nullptr, sp_);
     if (!parsed) return false;
     *out = *std::move(parsed);
+    return true;
+  }
+
+  // The schema of a custom kind, which is stored as JSON.
+  bool schema_props(ByteView data, json::value* out, int depth) {
+    json::object props(sp_);
+    if (!message(schema_props_type(), data, &props, depth)) return false;
+    *out = std::move(props);
+    unwrap_schema_props(*out);
     return true;
   }
 

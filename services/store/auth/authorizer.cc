@@ -6,6 +6,7 @@
 #include "bus/actors.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "schemas/lib/validation/validation.h"
@@ -124,7 +125,16 @@ class FixedRoles final : public Authorizer {
     return node.empty() || node == *own_node_ || view.find(kCredentials, "", node);
   }
 
+  // The table of kinds tells no more than the API's discovery, which is open to all who have a
+  // name.
+  bool reads_kinds(const Access& a) const {
+    if (!schema::same_kind(a.kind, &custom_kinds()) || a.past || !follows(a)) return false;
+    if (a.identity != nullptr) return may_impersonate(a.actor) && user_of(a) != "system:anonymous";
+    return bus::find_actor(a.actor) != nullptr || !outside_user(a.actor).empty();
+  }
+
   bool may(const Access& a, const View& view) const {
+    if (reads_kinds(a)) return true;
     if (a.identity != nullptr) return may_impersonate(a.actor) && may_user(a, view);
     const bus::ActorInfo* row = bus::find_actor(a.actor);
     if (needs(a, Permission::kAdminister) || wire::is_stream(a.subresource))

@@ -9,6 +9,7 @@
 #include "services/common/secrets/seal.h"
 #include "services/store/check/expected.h"
 #include "services/store/check/places.h"
+#include "services/store/state/custom_kinds.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/derivation.h"
 #include "services/store/state/index_terms.h"
@@ -67,7 +68,7 @@ class Check {
     auto format = value(kMetaFormat, sizeof(uint32_t));
     uint32_t number = 0;
     if (format) std::memcpy(&number, format->data(), sizeof(number));
-    if (number < kStateFormat || number > kJumpFormat) {
+    if (number < kStateFormat || number > kKindsFormat) {
       return differs("meta", "the format is " + std::to_string(number) + ", not " +
                                  std::to_string(kStateFormat) +
                                  "; an older store is upgraded at its next start");
@@ -317,8 +318,8 @@ class Check {
     return index.compare(tables_);
   }
   Status expect_index(const Derivation::Name& name, ByteView bytes, Expected* index) {
-    const auto* kind = options_.kinds->by_number(name.kind);
     const auto* event = flatbuffers::GetRoot<wire::Event>(bytes.data());
+    const auto* kind = kind_of_record(*options_.kinds, name.kind, *event);
     Indexed indexed = options_.indexed_of(*kind, metadata_of(*event));
     const ObjectEntry& entry = entries_[name.entry.oid];
     auto terms = index_terms(indexed.owners, name.node, indexed.references);
@@ -344,7 +345,7 @@ class Check {
   Status compare_latest() {
     for (const auto& [oid, name] : derived_->names()) {
       if (!name.live) continue;
-      bool secret = options_.kinds->by_number(name.kind)->confidential;
+      bool secret = is_confidential(name.kind);
       bool needed = name.format == RecordHeader::kDelta && !secret;
       auto value = tables_.get(Keyspace::kLatest, as_bytes(latest_key(oid)));
       if (!value && needed)
@@ -365,6 +366,9 @@ class Check {
     }
     return {};
   }
+  bool is_confidential(uint16_t kind) const {
+    return kind < schema::kFirstCustomNumber && options_.kinds->by_number(kind)->confidential;
+  }
   bool lives(ByteView key) const {
     if (key.size() != sizeof(uint64_t)) return false;
     auto at = derived_->names().find(read_u64(key, 0));
@@ -377,7 +381,7 @@ class Check {
     for (const auto& v : derived_->versions()) {
       uint16_t kind = derived_->names().at(v.oid).kind;
       bool below = v.revision <= out_.horizon.revision;
-      if (below && options_.kinds->by_number(kind)->confidential) secrets_.push_back(v.revision);
+      if (below && is_confidential(kind)) secrets_.push_back(v.revision);
     }
     std::sort(secrets_.begin(), secrets_.end());
     auto at = tables_.cursor(Keyspace::kSecrets);

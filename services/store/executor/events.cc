@@ -39,6 +39,9 @@ Result<std::vector<Lane>> merged_lanes(const Scope& s, const std::string& ns) {
     if (kind->stored && kind->namespaced && &kinds.storage_version(*kind) == kind)
       lanes.push_back({kind, ns, "", ""});
   }
+  for (const schema::KindInfo* kind : kinds.removed()) {
+    if (kind->namespaced) lanes.push_back({kind, ns, "", ""});
+  }
   if (std::ranges::any_of(lanes, [&](const Lane& l) { return may_watch(s, l); })) return lanes;
   return forbidden(user_of(watch_access(s, {})), {"watch", "*", "*", "", ns});
 }
@@ -57,7 +60,7 @@ Status read_filtered(Scope& s, const View& view, const std::string& ns) {
     if (page->complete_to < page->head) complete = std::min(complete, page->complete_to);
     for (Payload& bytes : page->events) {
       const auto* e = flatbuffers::GetRoot<wire::Event>(bytes.data());
-      Lane object{view.kinds().by_resource(text_of(e->group()), text_of(e->resource())),
+      Lane object{view.kinds().ever_by_resource(text_of(e->group()), text_of(e->resource())),
                   string_of(e->namespace_()), string_of(e->name()), ""};
       Revision revision(e->revision());
       if (revision <= complete && object.kind != nullptr && may_watch(s, object))

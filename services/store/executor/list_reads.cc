@@ -161,7 +161,7 @@ std::shared_ptr<ListReads::Source> ListReads::find_source(const Job& job) const 
   std::shared_ptr<Source> found;
   for (const auto& source : sources_) {
     const KindSnapshot& s = *source->snapshot;
-    if (s.revision() != at || &s.kind() != job.query.kind || s.ns() != job.query.ns) continue;
+    if (s.revision() != at || s.kind() != *job.query.kind || s.ns() != job.query.ns) continue;
     if (!found || jobs_[source->lane] == 0) found = source;
   }
   return found;

@@ -29,8 +29,8 @@ std::vector<Object> read_all(const View& view, const schema::KindInfo& kind,
 }  // namespace
 
 std::optional<Object> LookupCache::get(const View& view, const ObjectKey& key) {
-  if (moving_.contains(key.kind)) return read(view, key);
-  auto& names = kinds_[key.kind].by_name;
+  if (moving_.contains(key.kind->number)) return read(view, key);
+  auto& names = kinds_[key.kind->number].by_name;
   auto at = names.find({key.ns, key.name});
   if (at != names.end()) return at->second;
   if (names.size() >= kMaxNames) names.clear();
@@ -38,16 +38,16 @@ std::optional<Object> LookupCache::get(const View& view, const ObjectKey& key) {
 }
 
 std::vector<Object> LookupCache::all(const View& view, const schema::KindInfo& kind) {
-  if (moving_.contains(&kind)) return read_all(view, kind);
-  auto& kept = kinds_[&kind].all;
+  if (moving_.contains(kind.number)) return read_all(view, kind);
+  auto& kept = kinds_[kind.number].all;
   if (!kept) kept = read_all(view, kind);
   return *kept;
 }
 
 std::vector<Object> LookupCache::in(const View& view, const schema::KindInfo& kind,
                                     std::string_view ns) {
-  if (moving_.contains(&kind)) return read_all(view, kind, std::string(ns));
-  auto& namespaces = kinds_[&kind].by_namespace;
+  if (moving_.contains(kind.number)) return read_all(view, kind, std::string(ns));
+  auto& namespaces = kinds_[kind.number].by_namespace;
   auto at = namespaces.find(ns);
   if (at != namespaces.end()) return at->second;
   if (namespaces.size() >= kMaxNames) namespaces.clear();
@@ -55,8 +55,8 @@ std::vector<Object> LookupCache::in(const View& view, const schema::KindInfo& ki
 }
 
 void LookupCache::on_write(const schema::KindInfo& kind) {
-  kinds_.erase(&kind);
-  moving_.insert(&kind);
+  kinds_.erase(kind.number);
+  moving_.insert(kind.number);
 }
 
 void LookupCache::clear() {

@@ -35,8 +35,8 @@ class LookupCache {
     std::optional<std::vector<Object>> all;
     std::map<std::string, std::vector<Object>, std::less<>> by_namespace;
   };
-  std::map<const schema::KindInfo*, Kept> kinds_;
-  std::set<const schema::KindInfo*> moving_;
+  std::map<uint16_t, Kept> kinds_;  // by number
+  std::set<uint16_t> moving_;
 };
 
 }  // namespace kubus::store

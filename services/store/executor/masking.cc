@@ -52,7 +52,7 @@ Result<Masking> Masking::of(const std::vector<std::string>& paths, const schema:
       group = resource.substr(dot + 1);
       resource.resize(dot);
     }
-    const auto* kind = kinds.by_resource(group, resource);
+    const auto* kind = kinds.ever_by_resource(group, resource);
     if (kind == nullptr)
       return Error(Code::kBadRequest, "\"" + text + "\": there is no such resource");
     std::string name = slash < colon ? text.substr(slash + 1, colon - slash - 1) : "";

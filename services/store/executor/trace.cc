@@ -88,7 +88,8 @@ class Tracer {
     access.actor = s_.caller.actor;
     access.identity = s_.caller.identity;
     access.verb = wire::Verb::History;
-    access.kind = s_.env.ports.kinds.by_resource(text_of(event.group()), text_of(event.resource()));
+    access.kind =
+        s_.env.ports.kinds.ever_by_resource(text_of(event.group()), text_of(event.resource()));
     access.ns = text_of(event.namespace_());
     access.name = text_of(event.name());
     access.past = true;

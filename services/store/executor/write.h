@@ -57,6 +57,8 @@ class Stage final : public kinds::Lookup {
 Result<const schema::KindInfo*> body_kind(const schema::KindInfo& kind, std::string_view sub);
 // Returns the operation's object as a value. kBadRequest: not a FlatBuffer of that kind.
 Result<json::value> decode(Scope& s, const schema::KindInfo& kind);
+// The same for a create or update, with judge(). A custom object is pruned and gets its defaults.
+Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind);
 // Returns the value in canonical form. Problems of strict decoding are for judge().
 Result<json::value> canonical(Scope& s, const schema::KindInfo& kind, const json::value& value,
                               std::vector<codec::Problem>* problems);

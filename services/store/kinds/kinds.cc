@@ -54,6 +54,7 @@ void check_schema(const Context& ctx, const KindBehaviour& kind, const json::val
 void find_errors(Context& ctx, const KindBehaviour& kind, const json::object* before,
                  json::object& object, FieldErrors* errors) {
   check_meta(kind, before, object, errors);
+  if (kind.is_custom()) return kind.validate(before, object, errors);
   json::value old;
   if (before != nullptr) old = *before;
   as_value(object, [&](json::value& v) {
@@ -82,7 +83,8 @@ Status check_all(Context& ctx, const KindBehaviour& kind, const json::object* be
                  json::object& object) {
   FieldErrors errors;
   find_errors(ctx, kind, before, object, &errors);
-  if (before != nullptr && !errors.empty()) drop_old_errors(ctx, kind, *before, &errors);
+  if (before != nullptr && !errors.empty() && !kind.is_custom())
+    drop_old_errors(ctx, kind, *before, &errors);
   if (errors.empty()) kind.allocate(ctx, before, object, &errors);
   if (!errors.empty()) return invalid(ctx, errors, object);
   return {};
@@ -156,15 +158,19 @@ const KindBehaviour& behaviour(const KindInfo& kind) {
 #include "services/store/kinds/registered_kinds.inc"
 #undef KIND
       };
+  if (kind.custom) return kPlain;
   auto it = kOwn.find({kind.group, kind.kind});
   return it == kOwn.end() ? kPlain : *it->second;
 }
 
-void fill_defaults(const KindInfo& kind, json::object& object) {
-  const KindBehaviour& own = behaviour(kind);
+static void fill_defaults_as(const KindBehaviour& own, const KindInfo& kind, json::object& object) {
   own.default_before(object);
   as_value(object, [&](json::value& v) { validation::apply_defaults(*kind.type, v); });
   own.default_after(object);
+}
+
+void fill_defaults(const KindInfo& kind, json::object& object) {
+  fill_defaults_as(behaviour(kind), kind, object);
 }
 
 Error forbidden(const KindInfo& kind, std::string_view name, std::string_view why) {
@@ -178,18 +184,20 @@ Error forbidden(const KindInfo& kind, const json::object& object, std::string_vi
 
 Status check_revision_given(const KindInfo& kind, const json::object& object) {
   const json::object& meta = object_in(object, "metadata");
-  if (!behaviour(kind).requires_revision() || !text_in(meta, "resourceVersion").empty()) return {};
+  bool required = behaviour(kind).requires_revision() || kind.custom ||
+                  kind.builtin_resource() == "customresourcedefinitions";
+  if (!required || !text_in(meta, "resourceVersion").empty()) return {};
   FieldErrors errors;
   errors.invalid("metadata.resourceVersion", "", "must be set to replace an object of this kind");
   return errors.error(kind.kind, text_in(meta, "name"));
 }
 
 Status admit_create(Context& ctx, json::object& object) {
-  const KindBehaviour& kind = behaviour(ctx.kind);
+  const KindBehaviour& kind = behaviour(ctx);
   if (Status s = prepare_meta(ctx, object); !s) return s;
   if (Status s = check_namespace(ctx); !s) return s;
   kind.prepare_create(ctx, object);
-  fill_defaults(ctx.kind, object);
+  fill_defaults_as(behaviour(ctx), ctx.kind, object);
   if (Status s = kind.admit(ctx, object); !s) return s;
   if (Status s = check_all(ctx, kind, nullptr, object); !s) return s;
   if (Status s = kind.approve(ctx, nullptr, object); !s) return s;
@@ -202,7 +210,7 @@ static Status admit_update_as(const KindBehaviour& kind, Context& ctx, const jso
   if (Status s = carry_meta(before, after); !s) return s;
   if (ctx.kind.has_status) carry(before, after, "status");
   kind.prepare_update(ctx, before, after);
-  fill_defaults(ctx.kind, after);
+  fill_defaults_as(behaviour(ctx), ctx.kind, after);
   if (Status s = kind.admit_change(ctx, before, after); !s) return s;
   if (Status s = check_all(ctx, kind, &before, after); !s) return s;
   if (Status s = kind.approve(ctx, &before, after); !s) return s;
@@ -212,7 +220,7 @@ static Status admit_update_as(const KindBehaviour& kind, Context& ctx, const jso
 }
 
 Status admit_update(Context& ctx, const json::object& before, json::object& after) {
-  return admit_update_as(behaviour(ctx.kind), ctx, before, after);
+  return admit_update_as(behaviour(ctx), ctx, before, after);
 }
 
 Status admit_ephemeral_containers(Context& ctx, const json::object& before, json::object& after) {
@@ -237,12 +245,12 @@ std::vector<std::string> warnings(const KindInfo& kind, const json::object* befo
 }
 
 Status admit_status(Context& ctx, const json::object& before, json::object& after) {
-  behaviour(ctx.kind).prepare_status(ctx, before, after);
+  behaviour(ctx).prepare_status(ctx, before, after);
   return admit_whole_status(ctx, before, after);
 }
 
 Status admit_whole_status(Context& ctx, const json::object& before, json::object& after) {
-  const KindBehaviour& kind = behaviour(ctx.kind);
+  const KindBehaviour& kind = behaviour(ctx);
   if (Status s = carry_meta(before, after); !s) return s;
   carry(object_in(before, "metadata"), make_object(after, "metadata"), "ownerReferences");
   kind.default_status(after);
@@ -283,7 +291,7 @@ bool removable(const KindInfo& kind, const json::object& object) {
 }
 
 void release(Context& ctx, const json::object& object) {
-  behaviour(ctx.kind).release(ctx, object);
+  behaviour(ctx).release(ctx, object);
 }
 
 int64_t grace_period(const KindInfo& kind, const json::object& object,

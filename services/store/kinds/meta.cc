@@ -1,5 +1,7 @@
 #include "services/store/kinds/meta.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 
@@ -49,14 +51,14 @@ bool is_standard(std::string_view finalizer) {
          kStandardFinalizers.end();
 }
 
-void check_finalizers(const json::array& finalizers, FieldErrors* errors) {
+void check_finalizers(const json::array& finalizers, bool needs_domain, FieldErrors* errors) {
   bool orphan = false, foreground = false;
   for (size_t i = 0; i < finalizers.size(); ++i) {
     std::string_view f = text_of(finalizers[i]);
     // Clients expect the path of the list for malformed names, and that of the element otherwise.
     std::string wrong = validation::check_qualified_name(f);
     if (!wrong.empty()) errors->invalid("metadata.finalizers", finalizers[i], wrong);
-    if (!is_standard(f) && f.find('/') == std::string_view::npos)
+    if (needs_domain && !is_standard(f) && f.find('/') == std::string_view::npos)
       errors->invalid(indexed("metadata.finalizers", i), finalizers[i], check_finalizer(f));
     orphan = orphan || f == "orphan";
     foreground = foreground || f == "foregroundDeletion";
@@ -119,6 +121,24 @@ std::string check_finalizer(std::string_view name) {
   if (!wrong.empty()) return wrong;
   if (is_standard(name) || name.find('/') != std::string_view::npos) return "";
   return "must have a domain, as in example.com/cleanup, or be a standard finalizer";
+}
+
+std::vector<std::string> finalizer_warnings(const json::object* before, const json::object& after) {
+  std::vector<std::string> out;
+  const json::array& finalizers = array_in(object_in(after, "metadata"), "finalizers");
+  if (finalizers.empty()) return out;
+  const json::array none;
+  const codec::ValueSet old(before ? array_in(object_in(*before, "metadata"), "finalizers") : none);
+  for (const json::value& f : finalizers) {
+    std::string_view name = text_of(f);
+    if (is_standard(name) || name.find('/') != name.npos || old.contains(f)) continue;
+    out.push_back(
+        fmt::format("metadata.finalizers: \"{}\": prefer a name with a domain and a path, such as "
+                    "example.com/cleanup, which no other program uses by accident",
+                    name));
+    break;
+  }
+  return out;
 }
 
 void add_finalizer(json::object& object, std::string_view finalizer) {
@@ -205,7 +225,7 @@ void check_meta(const KindBehaviour& kind, const json::object* before, const jso
   }
   check_labels(object_in(meta, "labels"), "metadata.labels", errors);
   check_annotations(object_in(meta, "annotations"), "metadata.annotations", errors);
-  check_finalizers(array_in(meta, "finalizers"), errors);
+  check_finalizers(array_in(meta, "finalizers"), !kind.is_custom(), errors);
   check_owners(array_in(meta, "ownerReferences"), errors);
 }
 

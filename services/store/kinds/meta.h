@@ -18,6 +18,8 @@ void check_meta(const KindBehaviour& kind, const json::object* before, const jso
 // Returns the rule that the name of a finalizer breaks, or "": it must have a domain, as in
 // example.com/cleanup, or be one of Kubernetes' own.
 std::string check_finalizer(std::string_view name);
+// Returns a warning if a custom object gets a finalizer without a domain, which it may have.
+std::vector<std::string> finalizer_warnings(const json::object* before, const json::object& after);
 // Adds a finalizer to the metadata of an object, unless it is there.
 void add_finalizer(json::object& object, std::string_view finalizer);
 void check_labels(const json::object& labels, const std::string& path, FieldErrors* errors);

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/machine.h"
@@ -273,6 +274,31 @@ Payload announce_restore(Revision last, int64_t unix_seconds, const std::string&
       {"lastTimestamp", now}};
   wire::RequestT request;
   add_create(core("events"), "kube-system", event, &request);
+  return packed(request, id);
+}
+
+Payload remove_objects(const std::vector<Object>& objects, Revision cause, const std::string& id) {
+  wire::RequestT request;
+  request.cause = std::make_unique<wire::CauseT>();
+  request.cause->revisions = {cause.value()};
+  for (const Object& object : objects) {
+    ObjectKey key = object.key();
+    add(wire::Verb::Delete, *key.kind, key.ns, key.name, &request)->precondition_uid = object.uid();
+  }
+  return packed(request, id);
+}
+
+std::optional<Payload> remove_finalizer(const Object& object, std::string_view finalizer,
+                                        const std::string& id) {
+  json::array left =
+      array_in(codec::part_to_value(object.kind(), object.bytes(), "metadata"), "finalizers");
+  auto* found = std::find(left.begin(), left.end(), json::value(finalizer));
+  if (found == left.end()) return std::nullopt;
+  left.erase(found);
+  wire::RequestT request;
+  ObjectKey key = object.key();
+  add_merge_patch(*key.kind, key.ns, key.name, {{"metadata", {{"finalizers", left}}}}, &request);
+  request.operations.back()->precondition_revision = object.revision().value();
   return packed(request, id);
 }
 

@@ -34,6 +34,11 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
                                          const std::string& id);
 // Returns a request that deletes these Events, each on its own.
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id);
+// The same for other objects, as a consequence of revision `cause`.
+Payload remove_objects(const std::vector<Object>& objects, Revision cause, const std::string& id);
+// Returns a request that removes the finalizer; nullopt if the object doesn't have it.
+std::optional<Payload> remove_finalizer(const Object& object, std::string_view finalizer,
+                                        const std::string& id);
 
 // Creates an Event about a restore to that revision. It makes revisions jump at once, so that no
 // client lists at a revision that it can't follow from.

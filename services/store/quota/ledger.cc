@@ -121,6 +121,16 @@ QuotaLedger::Space* QuotaLedger::space_of(const Transaction& tx, std::string_vie
   return nullptr;
 }
 
+void QuotaLedger::follow_kinds(const View& view) {
+  uint64_t changes = view.kinds().changes();
+  if (std::exchange(kinds_changes_, changes) == changes) return;
+  for (auto& [ns, space] : spaces_) {
+    if (std::ranges::none_of(space.quotas, &Quota::counts_custom_kinds)) continue;
+    space.loaded = false;
+    changed_[ns] = view.revision();
+  }
+}
+
 void QuotaLedger::undo_from(Revision next) {
   for (; !undo_.empty() && undo_.back().revision >= next; undo_.pop_back()) {
     const Undo& undo = undo_.back();
@@ -146,6 +156,7 @@ Status QuotaLedger::charge(const Transaction& tx, const Entry& entry) {
   bool is_quota = &entry.kind == &quota_kind();
   if (is_quota) spaces_.try_emplace(std::string(entry.ns));
   if (spaces_.empty()) return {};
+  follow_kinds(tx.view());
   Space* space = space_of(tx, entry.ns);
   if (is_quota) changed_[std::string(entry.ns)] = next;
   if (space != nullptr) {
@@ -189,6 +200,7 @@ Status QuotaLedger::count(const Transaction& tx, const Entry& entry, Space* spac
 
 std::vector<QuotaLedger::Changed> QuotaLedger::take_changed(const Transaction& tx) {
   undo_from(tx.next_revision());
+  follow_kinds(tx.view());
   std::vector<Changed> out;
   for (const auto& [ns, cause] : std::exchange(changed_, {})) {
     if (const Space* space = space_of(tx, ns)) out.push_back({ns, cause, space->quotas});

@@ -54,13 +54,15 @@ class QuotaLedger {
   };
 
   void find_quotas(const View& view);
+  void follow_kinds(const View& view);
   void undo_from(Revision next);
   // Returns the namespace with what it uses now; nullptr: it has no quotas.
   Space* space_of(const Transaction& tx, std::string_view ns);
   void load(const View& view, int64_t now, std::string_view ns, Space* space);
   Status count(const Transaction& tx, const Entry& entry, Space* space);
 
-  bool found_ = false;  // `spaces_` has all namespaces with quotas
+  uint64_t kinds_changes_ = 0;  // Registry::changes() when the limits were read
+  bool found_ = false;          // `spaces_` has all namespaces with quotas
   std::map<std::string, Space, std::less<>> spaces_;
   std::deque<Undo> undo_;  // by revision
   std::map<std::string, Revision, std::less<>> changed_;

@@ -35,12 +35,14 @@ Quota::Quota(const Object& quota, const schema::Registry& kinds) : name_(quota.n
     auto hard = Quantity::parse(text_of(entry->value()));
     const schema::KindInfo* kind = user_of_resource(kinds, entry->key()->string_view());
     if (hard && kind != nullptr) limits_.push_back({entry->key()->str(), kind, *hard, {}});
+    bool builtin = kind != nullptr && kind->number < schema::kFirstCustomNumber;
+    counts_custom_kinds_ |= !builtin && entry->key()->string_view().starts_with("count/");
   }
 }
 
 bool Quota::limits_kind(const schema::KindInfo& kind) const {
   return std::any_of(limits_.begin(), limits_.end(),
-                     [&](const Limit& limit) { return limit.kind == &kind; });
+                     [&](const Limit& limit) { return *limit.kind == kind; });
 }
 
 bool Quota::counts(const Object& object) const {

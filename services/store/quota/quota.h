@@ -23,6 +23,8 @@ class Quota {
   // By name of resource, without those that nothing uses.
   const std::vector<Limit>& limits() const { return limits_; }
   std::vector<Limit>& limits() { return limits_; }
+  // Whether it names a kind that comes and goes with its definition.
+  bool counts_custom_kinds() const { return counts_custom_kinds_; }
   bool limits_kind(const schema::KindInfo& kind) const;
   bool has_scopes() const { return !scopes_.empty(); }
   // Whether the object is in all scopes.
@@ -37,6 +39,7 @@ class Quota {
   std::string name_;
   std::vector<QuotaScope> scopes_;
   std::vector<Limit> limits_;
+  bool counts_custom_kinds_ = false;
 };
 
 }  // namespace kubus::store

@@ -6,6 +6,7 @@
 
 #include "services/store/state/compaction.h"
 #include "services/store/state/deltas.h"
+#include "services/store/state/upgrade.h"
 
 namespace kubus::store {
 namespace {
@@ -75,22 +76,22 @@ void ApplyJob::write(Engine& engine) {
   for (const Rewritten& r : rows)
     puts.push_back({r.space, r.value.empty(), as_bytes(r.key), r.value});
   DeltaWriter deltas(**tables, puts);
+  uint32_t needed = 0;  // format
   for (const auto& batch : batches) {
     for (const OverlayPut& put : batch->puts) {
       puts.push_back({put.space, put.erase, put.key, put.value});
+      if (put.space == Keyspace::kObjects && needs_kinds_format(read_u16(put.key, 0)))
+        needed = kKindsFormat;
       if (put.space == Keyspace::kJournal && !put.erase) deltas.pass(Put(puts.back()), &puts);
     }
   }
   std::string applied_value = encode(applied), compacted_value = encode(compacted);
   puts.push_back(meta(kMetaApplied, applied_value));
   puts.push_back(meta(kMetaCompacted, compacted_value));
-  std::string number_value = encode_revision(number), format = encode_format(kReplicatedFormat);
-  if (number != 0) {
-    puts.push_back(meta(kMetaWrites, number_value));
-    auto present = (*tables)->get(Keyspace::kMeta, as_bytes(kMetaFormat));
-    if (!present || as_text(*present) != encode_format(kJumpFormat))
-      puts.push_back(meta(kMetaFormat, format));
-  }
+  if (number != 0) needed = std::max(needed, kReplicatedFormat);
+  std::string number_value = encode_revision(number), format = encode_format(needed);
+  if (number != 0) puts.push_back(meta(kMetaWrites, number_value));
+  if (needed > format_in(**tables)) puts.push_back(meta(kMetaFormat, format));
   puts = sorted(std::move(puts));
   tables = std::shared_ptr<const Snapshot>();  // it would prevent LMDB from reusing pages
   status = engine.write(puts);

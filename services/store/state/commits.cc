@@ -3,6 +3,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/state/custom_kinds.h"
 #include "services/store/state/event_builder.h"
 
 namespace kubus::store {
@@ -95,6 +96,8 @@ void Commits::finish_front(const Durable& durable, Finished* finished) {
   context_.stats.changes += p.changes.size();
   for (const ChangeNote& c : p.changes) {
     if (!c.request.empty()) requests_.commit(c.request);
+    if (needs_kinds_format(c.kind->number) && !c.kind->custom)
+      learn_from_change(context_.ports, c.kind->number, decode_record(c.record)->event);
   }
   for (auto& [key, touched] : p.lanes)
     moved_[key] = {std::move(touched.lane), Revision(touched.entry.revision)};
@@ -127,6 +130,7 @@ void Commits::add_received(std::shared_ptr<Batch> batch, const Chain& chain,
         RequestMemory::key_of(text_of(event->actor()), text_of(event->request_id()));
     if (!request.empty()) requests_.add(request, Revision(event->revision()), batch->time_ns, true);
     ++context_.stats.changes;
+    learn_from_change(context_.ports, record.header.kind, record.event);
     if (const schema::KindInfo* kind = context_.ports.kinds.by_number(record.header.kind))
       following.change(*kind, Revision(event->revision()));
   }

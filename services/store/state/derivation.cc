@@ -34,7 +34,7 @@ Result<const wire::Event*> sound_event(uint64_t revision, const Record& record, 
                                        const schema::Registry& kinds) {
   if (record.header.type > static_cast<uint8_t>(ChangeType::kDeleted))
     return unsound(revision, "a record in an unknown format");
-  if (kinds.by_number(record.header.kind) == nullptr)
+  if (record.header.kind < schema::kFirstCustomNumber && !kinds.by_number(record.header.kind))
     return unsound(revision, "a record of an unknown kind");
   if (bytes.size() < sizeof(uint64_t)) return unsound(revision, "its event is malformed");
   flatbuffers::Verifier verifier(bytes.data(), bytes.size(), kMaxDepth, kMaxTables);

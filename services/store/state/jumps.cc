@@ -4,16 +4,19 @@
 
 #include "bus/jumps.h"
 #include "services/store/state/encoding.h"
+#include "services/store/state/upgrade.h"
 
 namespace kubus::store {
 
 Status request_jump(Engine& engine, int64_t now_ns) {
+  uint32_t present = 0;
   {
     auto tables = engine.snapshot();
     if (!tables) return tables.error();
-    if (!(*tables)->get(Keyspace::kMeta, as_bytes(kMetaFormat))) return {};
+    present = format_in(**tables);
+    if (present == 0) return {};
   }
-  std::string format = encode_format(kJumpFormat),
+  std::string format = encode_format(std::max(present, kJumpFormat)),
               request = encode_revision(static_cast<uint64_t>(now_ns));
   std::vector<Put> puts = {{Keyspace::kMeta, false, as_bytes(kMetaFormat), as_bytes(format)},
                            {Keyspace::kMeta, false, as_bytes(kMetaJumpDue), as_bytes(request)}};

@@ -5,6 +5,7 @@
 #include "bus/jumps.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/secrets/seal.h"
+#include "services/store/state/custom_kinds.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/event_builder.h"
 #include "services/store/state/index_terms.h"
@@ -144,6 +145,7 @@ Status Loader::delete_lost(Chain* chain) {
   }
   std::sort(names.begin(), names.end(),
             [](const auto* a, const auto* b) { return a->entry.oid < b->entry.oid; });
+  if (Status s = flush(&records_); !s) return s;
   for (const auto* name : names) {
     if (Status s = delete_lost(*name, chain); !s) return s;
   }
@@ -151,7 +153,15 @@ Status Loader::delete_lost(Chain* chain) {
 }
 
 Status Loader::delete_lost(const Derivation::Name& name, Chain* chain) {
-  const auto* kind = kinds_.by_number(name.kind);
+  auto tables = engine_.snapshot();
+  if (!tables) return tables.error();
+  auto value = (*tables)->get(Keyspace::kJournal, as_bytes(NumberKey(name.entry.revision)));
+  auto stored = value ? decode_record(*value) : std::nullopt;
+  auto pruned = stored ? event_of(**tables, *stored) : std::nullopt;
+  if (!pruned) return malformed(name.entry.revision, "its record is missing");
+  const auto* kind =
+      kind_of_record(kinds_, name.kind, *flatbuffers::GetRoot<wire::Event>(pruned->view.data()));
+  tables = std::shared_ptr<const Snapshot>();  // add() may write
   View::Name key = decode_object_key(name.key);
   uint64_t last = std::max(derived_.last(), horizon_.revision);
   uint64_t revision = jump_at_ns_ == 0 ? last + 1 : bus::jump_target(last, jump_at_ns_);
@@ -202,6 +212,9 @@ Status Loader::finish(const Chain& end, const RunAll& run_all, int64_t jump_at_n
   for (const auto& [key, lane] : derived_.lanes())
     rows_.add(Keyspace::kLanes, key, as_bytes(encode(lane.entry)));
   uint32_t format = has_jumps_ ? kJumpFormat : kStateFormat;
+  for (const auto& [oid, name] : derived_.names()) {
+    if (needs_kinds_format(name.kind)) format = kKindsFormat;
+  }
   horizon_.time_ns = std::max(horizon_.time_ns, derived_.horizon_time_ns());
   uint64_t last = std::max(derived_.last(), horizon_.revision);
   int64_t time = std::max(derived_.last_time_ns(), horizon_.time_ns);
@@ -270,8 +283,8 @@ Status Loader::collect(const Snapshot& tables, const Derivation::Name& name, Row
     rows->latest.add(Keyspace::kLatest, NumberKey(entry.oid), as_bytes(whole));
   }
   if (!indexed_of_) return put_entry();
-  const auto* kind = kinds_.by_number(name.kind);
   const auto* event = flatbuffers::GetRoot<wire::Event>(bytes->view.data());
+  const auto* kind = kind_of_record(kinds_, name.kind, *event);
   Indexed indexed = indexed_of_(*kind, metadata_of(*event));
   auto terms = index_terms(indexed.owners, name.node, indexed.references);
   for (const std::string& term : terms) {

@@ -4,6 +4,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "services/store/state/custom_kinds.h"
 #include "services/store/state/journaled.h"
 #include "services/store/state/re_encrypter.h"
 #include "services/store/state/upgrade.h"
@@ -74,13 +75,11 @@ class Opening {
 
   Status check_tables() {
     const Snapshot& tables = context_.tables.snapshot();
-    auto format = tables.get(Keyspace::kMeta, as_bytes(kMetaFormat));
-    if (format && format->size() == sizeof(format_))
-      std::memcpy(&format_, format->data(), sizeof(format_));
-    if (format_ == 0 || format_ > kJumpFormat) {
+    format_ = format_in(tables);
+    if (format_ == 0 || format_ > kKindsFormat) {
       return Error(Code::kInvalid, "the store has format " + std::to_string(format_) +
                                        "; this program reads formats up to " +
-                                       std::to_string(kJumpFormat));
+                                       std::to_string(kKindsFormat));
     }
     auto cluster = tables.get(Keyspace::kMeta, as_bytes(kMetaCluster));
     const std::string& expected = context_.options.cluster_id;
@@ -141,6 +140,7 @@ Status open_disks(StateContext* context, Applier* applier, RequestMemory* reques
   if (Status s = load_keys(context); !s.ok()) return s;
   if (Status s = opening.recover_journal(); !s.ok()) return s;
   if (Status s = opening.upgrade_format(); !s.ok()) return s;
+  if (Status s = learn_all_kinds(context->committed_view(), context->ports.kinds); !s) return s;
   context->usage = context->engine->usage();
   opening.remember_requests(requests);
   return {};

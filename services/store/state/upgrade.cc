@@ -23,10 +23,7 @@ bool is_early_cause(Keyspace space, ByteView key) {
 Result<uint32_t> format_of(Engine& engine) {
   auto tables = engine.snapshot();
   if (!tables) return tables.error();
-  uint32_t format = 0;
-  auto value = (*tables)->get(Keyspace::kMeta, as_bytes(kMetaFormat));
-  if (value && value->size() == sizeof(format)) std::memcpy(&format, value->data(), sizeof(format));
-  return format;
+  return format_in(**tables);
 }
 
 // Moves some of them; `moved` is their number.
@@ -51,6 +48,13 @@ Status move_causes(Engine& engine, size_t* moved) {
 }
 
 }  // namespace
+
+uint32_t format_in(const Snapshot& tables) {
+  uint32_t format = 0;
+  auto value = tables.get(Keyspace::kMeta, as_bytes(kMetaFormat));
+  if (value && value->size() == sizeof(format)) std::memcpy(&format, value->data(), sizeof(format));
+  return format;
+}
 
 Status upgrade_tables(Engine& engine, Revision last) {
   auto was = format_of(engine);

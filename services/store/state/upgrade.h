@@ -7,6 +7,9 @@
 
 namespace kubus::store {
 
+// Returns the format of the tables; 0 if they name none.
+uint32_t format_in(const Snapshot& tables);
+
 // Tables of an older format become tables of this one, as far as they are not read as they are. May
 // be stopped at any moment and done again. `last`: the last revision that an older program wrote,
 // in the tables or in the journal. An error is the engine's.
