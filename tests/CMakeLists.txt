@@ -16,6 +16,7 @@ add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate -
 
 add_subdirectory(access)
 add_subdirectory(bench)
+add_subdirectory(cel)
 add_subdirectory(controllers)
 add_subdirectory(e2e/faults)
 add_subdirectory(explanation)

@@ -35,8 +35,7 @@ struct Environment {
   bool mutation = false;
   // The next two are for CEL's own conformance tests.
   bool check_types = true;
-  // If false, literals may mix types, invalid constants fail at run time, and cel.bind(),
-  // string.reverse() and the %e and %f formats of CEL's specification exist.
+  // If false, CEL's specification decides where Kubernetes differs from it (README.md).
   bool kubernetes = true;
 };
 
@@ -47,6 +46,7 @@ struct Budget {
   // A deterministic measure of time, which also counts what has no cost in Kubernetes. A unit
   // takes 10 to 50 ns.
   uint64_t work = 500'000'000;
+  uint64_t memory = 256 << 20;  // bytes that may be allocated, whether or not they are freed
   std::optional<std::chrono::steady_clock::time_point> deadline;
 };
 
@@ -63,6 +63,7 @@ class Program {
   ~Program();
 
   const Type& result_type() const;
+  const TypePtr& shared_result_type() const;
   // Returns the highest cost of one evaluation as Kubernetes estimates it, up to kUnlimited.
   uint64_t estimated_cost() const;
   // Returns whether the expression refers to a variable, such as oldSelf.

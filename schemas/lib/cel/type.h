@@ -77,5 +77,7 @@ std::string type_name(const Type& type);
 // Expressions may also use reserved words unescaped.
 std::optional<std::string> escape_field(std::string_view json_name);
 std::string unescape_field(std::string_view identifier);
+// Returns the field that `identifier` selects, or null.
+const Field* find_field(const Type& object, std::string_view identifier);
 
 }  // namespace kubus::cel

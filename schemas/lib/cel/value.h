@@ -27,12 +27,14 @@ class Opaque {
   virtual std::optional<Value> field(std::string_view name) const;
   // Returns the size that costs depend on.
   virtual size_t size() const { return 1; }
+  // Returns how much text its functions may have to read.
+  virtual size_t bytes() const { return 0; }
 };
 
 // Why an evaluation has no result. `||`, `&&` and macros can absorb only kError.
 enum class Failure : uint8_t {
   kError,        // of the expression: "no such key: x", "division by zero"
-  kCostLimit,    // Budget::per_call, or the limit of memory
+  kCostLimit,    // Budget::per_call, or Budget::memory
   kOutOfBudget,  // Budget::remaining
   kInterrupted,  // Budget::work or Budget::deadline
 };
@@ -52,7 +54,7 @@ class Value {
   static Value of_bytes(std::string bytes);
   static Value of_type(std::string name);
   static Value of_list(std::vector<Value> elements, const Type* type = nullptr);
-  // The keys must be distinct.
+  // The keys must be distinct. Containers that would be nested too deeply become errors.
   static Value of_map(Entries entries);
   static Value of_object(std::string type_name, Entries fields);
   static Value of_optional(Value value);
@@ -102,15 +104,17 @@ class Value {
   struct Table;
   Value(Kind kind, int64_t number) : kind_(kind), number_(number) {}
   static Value of_text(Kind kind, std::string text);
+  static Value of_table(Kind kind, Table table);
   static Value of_view(std::string_view text);
   static Value of_json_string(std::string_view text, Kind kind);
   Value of_member(std::string_view key, const boost::json::value& json) const;
+  int32_t depth() const;
   const boost::json::value& json() const { return *static_cast<const boost::json::value*>(data_); }
   const Table& table() const { return *static_cast<const Table*>(data_); }
 
   Kind kind_ = Kind::kNull;
   bool from_json_ = false;
-  int32_t small_ = 0;
+  int32_t small_ = 0;  // nanoseconds, a Failure, or the depth of a container
   int64_t number_ = 0;
   const void* data_ = nullptr;
   const Type* type_ = nullptr;

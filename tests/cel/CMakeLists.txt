@@ -1,0 +1,2 @@
+optimize_less()
+component(cel_conformance PROGRAM cel-conformance DEPS kubus_cel)
