@@ -46,7 +46,6 @@ std::optional<UnknownField> unknown_field(const schema::TypeInfo* type, std::str
     size_t end = std::min(path.find_first_of(".[", at), path.size());
     std::string_view name = path.substr(at, end - at);
     const schema::FieldInfo* field = type != nullptr ? type->find(name) : nullptr;
-    if (field == nullptr && type != nullptr) field = type->others;
     // Without its schema, a custom kind may have any field.
     if (field == nullptr && type != nullptr && type->generic()) return std::nullopt;
     if (field == nullptr) return UnknownField{at, name, type != nullptr ? type->nearest(name) : ""};

@@ -46,9 +46,10 @@ void KindFollower::ask_for_head() {
   client_.call(events_after_request(lane, informer_.position()),
                [this, asking = std::weak_ptr(asking_)](const Result<Answer>& answer) {
                  if (asking.expired()) return;
-                 bool failed = !answer || !status_of(answer->outcome());
-                 if (failed && informer_.synced()) return release();
-                 head_ = Revision(failed ? 0 : answer->outcome().head());
+                 Status read = answer ? status_of(answer->outcome()) : Status(answer.error());
+                 // If the position is too old, the informer is about to list.
+                 if (!read && read.error().code != Code::kExpired) return release();
+                 head_ = read ? Revision(answer->outcome().head()) : informer_.position().next();
                  if (informer_.synced() && informer_.position() >= *head_) release();
                });
 }

@@ -1,9 +1,12 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdio>
 
 #include "bus/kit/informer.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/common/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_get {
@@ -81,6 +84,11 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "-w follows one kind; `kubus events -f` follows several");
   if (follow && (call.options.has("at") || call.options.has("file")))
     return Error(Code::kBadRequest, "-w can't be combined with --at or --file; use `kubus replay`");
+  if (first.kind->custom && first.kind->custom->gone && !call.options.has("at")) {
+    return Error(Code::kNotFound,
+                 fmt::format("there is no kind {}: its definition was deleted; --at shows its past",
+                             first.kind->qualified_resource()));
+  }
   auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);

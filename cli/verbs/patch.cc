@@ -12,7 +12,8 @@ void declare(Options* options) {
   add_namespace_options(options);
   options->text("patch,p", "PATCH", "Patch as JSON");
   options->text("patch-file", "FILE", "File that contains the patch");
-  options->text("type", "TYPE", "strategic, merge or json", "strategic");
+  options->text("type", "TYPE", "strategic, merge or json; for custom kinds the default is merge",
+                "strategic");
   options->text("subresource", "NAME", "Patch this subresource, as in status");
   options->flag("dry-run", "Check everything, change nothing").value = "client|server";
 }
@@ -47,7 +48,8 @@ Status run(const Invocation& call) {
     kit::WriteOptions options;
     options.subresource = call.options.text("subresource");
     wire::RequestT request = kit::merge_patch_request(key, *text, options);
-    request.operations[0]->patch_type = *type;
+    // Custom kinds have no strategic merge.
+    if (!key.kind->custom || call.options.given("type")) request.operations[0]->patch_type = *type;
     request.dry_run = call.options.flag("dry-run");
     auto answer = call_in_command(**session, std::move(request));
     if (!answer) return answer.error();

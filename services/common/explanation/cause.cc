@@ -346,6 +346,14 @@ std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, u
     around.push_back(*owner);
     part = last_version_of(reader, *owner);
   }
+  // An object goes with its definition, and with that of an owner.
+  std::vector<ObjectKey> chain = around;
+  chain.push_back(key);
+  for (const ObjectKey& one : chain) {
+    if (!one.kind->custom) continue;
+    around.push_back({&schema::builtin_kind("apiextensions.k8s.io", "customresourcedefinitions"),
+                      "", one.kind->qualified_resource()});
+  }
   if (!key.ns.empty()) around.push_back({&schema::builtin_kind("", "namespaces"), "", key.ns});
   for (auto outer = around.rbegin(); outer != around.rend(); ++outer) {
     for (const Change& change : changes_of(reader, *outer)) {

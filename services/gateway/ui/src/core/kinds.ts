@@ -110,7 +110,9 @@ async function readGoneKinds(): Promise<Kind[]> {
   type Version = { name: string; storage?: boolean };
   type Spec = { group: string; plural: string; kind: string; namespaced?: boolean; versions: Version[] };
   type List = { items: { spec: Spec & Listed }[] };
-  const list = await getJson<List>('/apis/kubus.io/v1/customkinds', { fieldSelector: 'spec.served=false' }).catch(() => ({ items: [] }));
+  const list = await getJson<List>('/apis/kubus.io/v1/customkinds', { fieldSelector: 'spec.served=false' }).catch(
+    () => ({ items: [] }),
+  );
   return list.items.map(({ spec }) => {
     const version = spec.versions.find(({ storage }) => storage)?.name ?? '';
     const rest = { ...spec, verbs: ['get', 'list', 'watch'] };

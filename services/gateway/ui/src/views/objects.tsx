@@ -25,8 +25,8 @@ export function ObjectsView({ resource }: { resource?: string }) {
       ) : (
         <div className="grow">
           <Empty icon="search" title={`This cluster has no kind ${safe(resource)}`}>
-{kind && 'Its definition was deleted. Go back in time to see its objects.'}
-</Empty>
+            {kind && 'Its definition was deleted. Go back in time to see its objects.'}
+          </Empty>
         </div>
       )}
     </div>
