@@ -1,5 +1,5 @@
 component(fieldset
-  SRCS fieldset.cc fieldset_compact.cc fieldset_diff.cc
+  SRCS fieldset.cc fieldset_compact.cc fieldset_diff.cc schemaless.cc
   TESTS fieldset_test.cc
   DEPS kubus_base kubus_schema Boost::json)
 component(patch

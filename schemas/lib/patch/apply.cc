@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "schemas/lib/patch/managers.h"
+#include "schemas/lib/patch/schemaless.h"
 
 namespace kubus::patch {
 namespace {
@@ -30,7 +31,7 @@ bool all_keyed(const FieldInfo& f, const json::array& list) {
 }
 
 std::string step_of(const FieldInfo& f, const json::value& element) {
-  return f.list_type == ListType::kMap ? element_step(f, element) : "v:" + json::serialize(element);
+  return f.list_type == ListType::kMap ? element_step(f, element) : set_step(element);
 }
 
 // Elements have the applied order; those that only the live list has stay before the next common
@@ -84,12 +85,20 @@ json::value merged_field(const FieldInfo& f, const json::value& live, const json
   return applied;
 }
 
+// Whether a value of a custom object consists of fields.
+bool divides(const FieldInfo& f, const json::value& v) {
+  if (f.is_list) return v.is_array() && !v.get_array().empty();
+  return !f.map_atomic && v.is_object() && !v.get_object().empty();
+}
+
 json::value merged(const TypeInfo& type, const json::object& live, const json::object& applied) {
   json::object out = live;
   for (const auto& [name, v] : applied) {
-    if (v.is_null()) continue;
-    const FieldInfo* f = type.find(name);
+    const FieldInfo* f = member_of(type, name);
     const json::value* mine = live.if_contains(name);
+    // In a custom object, null replaces a value, but not the fields that others may own in it.
+    if (v.is_null() && (type.others == nullptr || (mine != nullptr && divides(*f, *mine))))
+      continue;
     bool whole = f == nullptr || mine == nullptr || mine->is_null();
     out[name] = whole ? v : merged_field(*f, *mine, v);
   }
@@ -113,7 +122,7 @@ class Pruner {
               const FieldSet* keep) {
     for (const auto& [step, was] : last.steps) {
       std::string_view name = std::string_view(step).substr(2);
-      const FieldInfo* f = type.find(name);
+      const FieldInfo* f = member_of(type, name);
       json::value* v = object.if_contains(name);
       if (f == nullptr || v == nullptr) continue;
       if (gone(*f, *v, was, child_of(keep, step))) object.erase(name);
@@ -123,7 +132,8 @@ class Pruner {
  private:
   // Whether `v` must be removed entirely.
   bool gone(const FieldInfo& f, json::value& v, const FieldSet& was, const FieldSet* keep) {
-    if (keep == nullptr && was.member) return true;
+    // The defaults in a part of a custom object go with the last of its owned fields.
+    if (keep == nullptr && (was.member || is_custom(f))) return true;
     if (was.steps.empty()) return false;
     if (f.is_list && v.is_array()) {
       elements(f, v.get_array(), was, keep);
@@ -134,7 +144,7 @@ class Pruner {
     } else {
       return false;
     }
-    return hollow(v) && !f.always;
+    return hollow(v) && !f.always && !is_custom(f);
   }
 
   void keys(const FieldInfo& f, json::object& object, const FieldSet& last, const FieldSet* keep) {
@@ -249,26 +259,32 @@ json::value applied_to(const TypeInfo& type, const json::value& live, const json
 
 json::value part_of(const TypeInfo& type, const json::value& value, const FieldSet& fields) {
   json::value out = value;
-  Pruner().fields(type, out.get_object(), FieldSet::of(type, value), &fields);
+  Pruner().fields(owned_as(type), out.get_object(), FieldSet::of(type, value), &fields);
   return out;
 }
 
 void remove_fields(const TypeInfo& type, const FieldSet& fields, json::value* value) {
-  Pruner().fields(type, value->get_object(), fields, nullptr);
+  Pruner().fields(owned_as(type), value->get_object(), fields, nullptr);
 }
 
 json::value merge_applied(const TypeInfo& type, const json::value& live,
                           const json::value& applied) {
-  return merged(type, live.get_object(), applied.get_object());
+  return merged(owned_as(type), live.get_object(), applied.get_object());
 }
 
 Result<json::value> apply(const schema::KindInfo& kind, const json::value& live,
                           const json::value& applied, const Manager& who, bool force,
                           std::vector<Manager>* managers) {
   if (Status s = check_applied(applied); !s) return std::move(s).error();
-  const TypeInfo& type = *kind.type;
+  const TypeInfo& type = owned_as(*kind.type);
   FieldSet set = FieldSet::of(type, applied);
   drop_foreign_parts(kind, who.subresource, &set);
+  // The status of a custom object is written without any other field.
+  if (type.others != nullptr && who.subresource == "status") {
+    FieldSet status;
+    if (auto it = set.steps.find("f:status"); it != set.steps.end()) status.steps.insert(*it);
+    set = std::move(status);
+  }
   Manager next = who;
   next.apply = true;
   next.fields = set;

@@ -4,9 +4,11 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <charconv>
 #include <map>
 
 #include "schemas/lib/patch/fieldset.h"
+#include "schemas/lib/patch/schemaless.h"
 
 namespace kubus::patch {
 namespace {
@@ -42,7 +44,8 @@ Shape shape_of(const FieldInfo& f, const json::value& v) {
     const json::array* list = v.if_array();
     if (list == nullptr || f.list_type == ListType::kAtomic) return Shape::kLeaf;
     if (f.list_type == ListType::kSet) {
-      return std::all_of(list->begin(), list->end(), is_scalar) ? Shape::kSet : Shape::kLeaf;
+      bool whole = f.map_atomic || std::all_of(list->begin(), list->end(), is_scalar);
+      return whole ? Shape::kSet : Shape::kLeaf;
     }
     return keyed(f, *list) ? Shape::kKeyed : Shape::kLeaf;
   }
@@ -65,15 +68,12 @@ void append_scalar(const json::value& v, std::string* out) {
     out->append(1, '"').append(text->data(), text->size()).append(1, '"');
   } else if (const int64_t* n = v.if_int64()) {
     *out += std::to_string(*n);
+  } else if (const double* d = v.if_double()) {
+    std::array<char, 32> digits{};
+    out->append(digits.data(), std::to_chars(digits.begin(), digits.end(), *d).ptr);
   } else {
     *out += json::serialize(v);
   }
-}
-
-std::string set_step(const json::value& v) {
-  std::string step = "v:";
-  append_scalar(v, &step);
-  return step;
 }
 
 // The elements of a map or list by their steps. A FieldSet keeps its steps in a sorted vector, so
@@ -99,6 +99,27 @@ std::vector<const json::key_value_pair*> entries_of(const json::object& map,
   return out;
 }
 
+// As JSON text with sorted keys.
+void append_element(const json::value& v, std::string* out) {
+  if (is_scalar(v)) return append_scalar(v, out);
+  *out += v.is_array() ? '[' : '{';
+  size_t start = out->size();
+  if (v.is_array()) {
+    for (const json::value& item : v.get_array()) {
+      if (out->size() > start) *out += ',';
+      append_element(item, out);
+    }
+  } else {
+    for (const auto* entry : entries_of(v.get_object())) {
+      if (out->size() > start) *out += ',';
+      append_scalar(json::value(entry->key()), out);
+      *out += ':';
+      append_element(entry->value(), out);
+    }
+  }
+  *out += v.is_array() ? ']' : '}';
+}
+
 // Walks one value. With `all`, interior nodes are members too: new values are owned at every level.
 class Walker {
  public:
@@ -106,6 +127,7 @@ class Walker {
 
   void fields(const TypeInfo& type, const json::object& object, FieldSet* node,
               bool metadata = false) {
+    if (type.others != nullptr) return members(type, object, node);
     for (const auto& [name, value] : object) {
       if (value.is_null() || (metadata && server_metadata(name))) continue;
       const FieldInfo* f = type.find(name);
@@ -148,6 +170,19 @@ class Walker {
   }
 
  private:
+  // Of a custom object, which can have any number of them.
+  void members(const TypeInfo& type, const json::object& object, FieldSet* node) {
+    for (const auto* entry : entries_of(object)) {
+      const FieldInfo* listed = type.find(entry->key());
+      const json::value& v = entry->value();
+      if (!all_ && listed != nullptr && listed->is_list && v.is_array() && v.get_array().empty())
+        continue;
+      FieldSet& child = node->steps[field_step(entry->key())];
+      field(listed != nullptr ? *listed : *type.others, v, &child);
+      child.member = child.member || listed == nullptr;
+    }
+  }
+
   void map(const FieldInfo& f, const json::object& object, FieldSet* node) {
     for (const auto* e : entries_of(object))
       map_value(f, e->value(), &node->steps[field_step(e->key())]);
@@ -163,6 +198,7 @@ class Differ {
   // lists.
   void fields(const TypeInfo& type, const json::object& before, const json::object& after,
               Difference* out, bool fresh, int depth) {
+    if (type.others != nullptr) return members(type, before, after, out, fresh, depth);
     for (const auto& entry : after) {
       std::string_view name = entry.key();
       const json::value& a = entry.value();
@@ -183,6 +219,31 @@ class Differ {
   static void put(const std::string& step, Difference below, Difference* out) {
     if (!below.changed.empty()) out->changed.steps.emplace(step, std::move(below.changed));
     if (!below.removed.empty()) out->removed.steps.emplace(step, std::move(below.removed));
+  }
+
+  // Of custom objects: there can be any number of them, and null is a value.
+  void members(const TypeInfo& type, const json::object& before, const json::object& after,
+               Difference* out, bool fresh, int depth) {
+    for (const auto* entry : entries_of(after, before)) {
+      std::string_view name = entry->key();
+      if (hidden(depth, name)) continue;
+      Difference below;
+      field(*member_of(type, name), before.if_contains(name), entry->value(), &below, fresh,
+            next(depth, name));
+      put(field_step(name), std::move(below), out);
+    }
+    std::vector<const json::key_value_pair*> lost;
+    for (const auto& entry : before) {
+      if (!after.contains(entry.key()) && !hidden(depth, entry.key())) lost.push_back(&entry);
+    }
+    if (lost.empty()) return;
+    std::sort(lost.begin(), lost.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
+    FieldSet removed;
+    for (const auto* entry : lost) {
+      Walker(true).field(*member_of(type, entry->key()), entry->value(),
+                         &removed.steps[field_step(entry->key())]);
+    }
+    out->removed = out->removed.united(removed);
   }
 
   void gone(const TypeInfo& type, const json::object& before, const json::object& after,
@@ -218,7 +279,14 @@ class Differ {
   void both(const FieldInfo& f, const json::value& before, const json::value& after,
             Difference* out, bool fresh, int depth) {
     Shape shape = shape_of(f, after);
-    if (shape != shape_of(f, before)) shape = Shape::kLeaf;
+    if (shape != shape_of(f, before)) {
+      shape = Shape::kLeaf;
+      if (is_custom(f)) {
+        Walker(true).field(f, after, &out->changed);
+        Walker(true).field(f, before, &out->removed);
+        out->removed.member = false;
+      }
+    }
     switch (shape) {
       case Shape::kLeaf:
         if (before != after) out->changed.member = true;
@@ -312,11 +380,18 @@ class Differ {
     return depth == 0 && name == "metadata" ? 1 : kDeep;
   }
   static bool hidden(int depth, std::string_view name) {
+    if (depth == 0) return name == "apiVersion" || name == "kind";
     return depth == 1 && server_metadata(name);
   }
 };
 
 }  // namespace
+
+std::string set_step(const json::value& element) {
+  std::string step = "v:";
+  append_element(element, &step);
+  return step;
+}
 
 std::string element_step(const FieldInfo& list, const json::value& element) {
   const json::object* object = element.if_object();
@@ -342,7 +417,9 @@ FieldSet FieldSet::of(const TypeInfo& type, const json::value& value) {
   const json::object* object = value.if_object();
   if (object == nullptr) return set;
   Walker walker(false);
-  walker.fields(type, *object, &set);
+  walker.fields(owned_as(type), *object, &set);
+  set.steps.erase("f:apiVersion");
+  set.steps.erase("f:kind");
   const FieldInfo* meta_field = type.find("metadata");
   const json::value* meta = object->if_contains("metadata");
   if (meta_field != nullptr && meta_field->type != nullptr && meta != nullptr &&
@@ -360,7 +437,7 @@ Difference difference(const TypeInfo& type, const json::value& before, const jso
   const json::object* b = before.if_object();
   const json::object* a = after.if_object();
   Difference out;
-  Differ().fields(type, b != nullptr ? *b : kNothing, a != nullptr ? *a : kNothing, &out,
+  Differ().fields(owned_as(type), b != nullptr ? *b : kNothing, a != nullptr ? *a : kNothing, &out,
                   b == nullptr, 0);
   return out;
 }
