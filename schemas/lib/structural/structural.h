@@ -43,8 +43,8 @@ struct Write {
   bool status = false;
   // Validation is abandoned at this time.
   std::optional<std::chrono::steady_clock::time_point> deadline;
-  // Validation is abandoned when it has used this much, in the units of CEL's cost; about 10 million
-  // a second. Unlike a deadline, it is deterministic.
+  // Validation is abandoned when it has used this much, in the units of cel::Budget::work. Unlike
+  // a deadline, it is deterministic.
   std::optional<uint64_t> max_work;
   std::vector<std::string>* warnings = nullptr;
 };
@@ -57,6 +57,8 @@ class Schema {
   // Without a schema, objects may have any fields.
   static std::shared_ptr<const Schema> compile(const json::value& version);
   ~Schema();
+  // Compiles them now, so that no later call has to.
+  void prepare() const;
 
   // Removes unknown fields and adds them to `problems`, which may be null. Removes nulls of fields
   // that are neither nullable nor have a default, and makes the metadata of embedded resources
@@ -83,7 +85,6 @@ class Schema {
   const schema::TypeInfo& type() const;
 
   struct Parts;
-  const Parts& parts() const { return *parts_; }
 
  private:
   explicit Schema(std::unique_ptr<Parts> parts);
