@@ -38,7 +38,7 @@ bool plain(std::string_view name) {
 Status take_custom_kind(std::string_view text, std::string_view resource,
                         const schema::Registry* kinds, Grant* grant) {
   size_t dot = resource.find('.');
-  bool full = plain(resource) && std::ranges::count(resource, '.') >= 2;
+  bool full = plain(resource) && dot != 0 && std::ranges::count(resource, '.') >= 2;
   if (full && kinds == nullptr) {
     grant->kind =
         &schema::sketched_kind(schema::kFirstCustomNumber, resource.substr(dot + 1), "",

@@ -48,6 +48,17 @@ TEST(Grants, Lanes) {
             (LaneId{"", "nodes", "", "n1", ""}));
 }
 
+TEST(Grants, TheLaneOfACustomKindFollowsFromTheTextAlone) {
+  EXPECT_EQ(parse_grant("watch:widgets.example.com/shop")->lane(),
+            (LaneId{"example.com", "widgets", "shop", "", ""}));
+  EXPECT_EQ(parse_grant("stream:issuers.example.com/_/main")->lane(),
+            (LaneId{"example.com", "issuers", "", "main", ""}));
+  for (const char* right : {"watch:widgets", "watch:*.example.com", "watch:widgets.example.>",
+                            "watch:.example.com", "watch:widgets.example.com/_"})
+    EXPECT_FALSE(parse_grant(right).ok()) << right;
+  EXPECT_NE(complaint("watch:widgets.example.com"), "") << "a registry must know the kind";
+}
+
 TEST(Grants, SubscriptionsNameANamespaceAndGrantNoReads) {
   EXPECT_EQ(parse_grant("subscription:shop", schema::builtin_registry())->ns, "shop");
   auto all = *parse_grant("subscription:*", schema::builtin_registry());

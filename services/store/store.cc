@@ -8,6 +8,7 @@
 #include "bus/member_subjects.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "services/store/custom/keeper.h"
 #include "services/store/executor/audit.h"
 #include "services/store/maintenance/own_requests.h"
 
@@ -96,6 +97,8 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
                                          options_.executor);
   heads_ = std::make_unique<Heads>(ports_, subjects_, *state_);
   maintenance_ = std::make_unique<Maintenance>(ports_, *state_, *intake_, options_.maintenance);
+  definition_keeper_ = std::make_shared<DefinitionKeeper>(ports_, *state_, *intake_);
+  executor_->on_published([this](const Committed& c) { definition_keeper_->on_published(c); });
 }
 
 void Store::keep_audit() {
@@ -153,6 +156,7 @@ void Store::silence() {
   stats_subscription_.reset();
   connections_.reset();
   maintenance_->stop();
+  definition_keeper_->stop();
   upgrade_timer_.reset();
   intake_->silence();
 }
@@ -198,6 +202,7 @@ void Store::serve() {
   });
   heads_->start();
   maintenance_->start();
+  definition_keeper_->start();
   ports_.log.info("serving from revision " +
                   std::to_string(state_->committed().revision().value()));
 }

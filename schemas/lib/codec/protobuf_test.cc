@@ -41,6 +41,25 @@ std::string decoded(const std::string& body) {
   return v.error().message;
 }
 
+TEST(FromProtobuf, ReadsTheSchemaOfADefinitionAsJson) {
+  std::string text = bytes(1, "") + bytes(5, "string") + bytes(8, bytes(1, R"("a")")) +
+                     number(13, 5) + bytes(20, bytes(1, R"("a")"));
+  // A property may have the name of a keyword.
+  std::string list = bytes(5, "array") + bytes(24, bytes(1, text));
+  std::string map = bytes(30, number(1, 1) + bytes(2, bytes(30, number(1, 1))));
+  std::string root = bytes(29, bytes(1, "items") + bytes(2, list)) +
+                     bytes(29, bytes(1, "map") + bytes(2, map)) + bytes(23, "items") +
+                     bytes(44, bytes(1, "true") + bytes(2, ""));
+  std::string raw = bytes(2, bytes(7, bytes(4, bytes(1, root))));
+  json::value got =
+      json::parse(decoded(envelope("apiextensions.k8s.io/v1", "CustomResourceDefinition", raw)));
+  EXPECT_EQ(got.at_pointer("/spec/versions/0/schema/openAPIV3Schema"), json::parse(R"({
+      "properties":{
+        "items":{"type":"array","items":{"type":"string","default":"a","maxLength":5,"enum":["a"]}},
+        "map":{"additionalProperties":{"additionalProperties":true}}},
+      "required":["items"],"x-kubernetes-validations":[{"rule":"true"}]})"));
+}
+
 TEST(FromProtobuf, ReadsAConfigMapAsClientsWriteIt) {
   // Plain strings and structs that were never set are written all the same.
   std::string metadata = bytes(1, "cm") + bytes(2, "") + bytes(3, "shop") + bytes(4, "") +
@@ -142,6 +161,9 @@ std::string one(const FieldInfo& f, uint32_t n, const json::value& v) {
       return bytes(n, v.is_string() ? number(1, 1) + number(2, 0) + bytes(3, text())
                                     : number(1, 0) + number(2, v.as_int64()) + bytes(3, ""));
     case ValueKind::kRawJson:
+      if (f.proto_type == "JSONSchemaProps")
+        return bytes(n, bytes(1, v.at("id").as_string().c_str()));
+      [[fallthrough]];
     case ValueKind::kFieldSet:
       return bytes(n, bytes(1, json::serialize(v)));
     case ValueKind::kTable:

@@ -84,6 +84,7 @@ class RandomValue {
       case ValueKind::kBytes:
         return json::string(pick({"AAEC", "/+8=", "YQ==", "YWJj"}));
       case ValueKind::kRawJson:
+        if (f.proto_type == "JSONSchemaProps") return json::object{{"id", "x"}};
         return json::object{{"x", json::array{1, "two", nullptr}}};
       case ValueKind::kDecimal:
         return json::string(std::to_string(random_() | 1));

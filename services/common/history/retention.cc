@@ -14,8 +14,8 @@ Result<KindKept> parse_kind_kept(std::string_view text, const schema::Registry& 
   const schema::KindInfo* kind = kinds.by_user_word(word);
   if (kind == nullptr) return bad("there is no kind \"" + std::string(word) + "\"");
   // Reading them maps a time to a revision (services/common/replay/lane_source.cc).
-  if (kind->builtin_resource() == "namespaces")
-    return bad("the values of namespaces are needed to read the history");
+  if (kind->builtin_resource() == "namespaces" || kind->builtin_resource() == "customkinds")
+    return bad("the values of " + kind->resource + " are needed to read the history");
   auto time = parse_duration(text.substr(equals + 1));
   if (!time) return bad("the duration must be like 30m, 6h or 2d");
   return KindKept{kind, *time};

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/stale_defaults.h"
+#include "services/store/custom/custom_write.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/write.h"
@@ -49,6 +50,14 @@ void drop_nulls(json::value& v) {
   }
 }
 
+Result<json::value> merge_applied(const Scope& s, const json::value& live,
+                                  const json::value& applied, const patch::Manager& who,
+                                  Draft* draft) {
+  std::optional<schema::KindInfo> typed;
+  if (s.custom != nullptr) typed.emplace(*s.kind).type = &s.custom->type();
+  return patch::apply(typed ? *typed : *s.kind, live, applied, who, s.op.force(), &draft->managers);
+}
+
 Status apply_new(Scope& s, const json::value& applied, const patch::Manager& who) {
   if (Status st = authorize_create(s); !st) return st;
   if (!s.subresource.empty()) return not_found(*s.kind, s.name);
@@ -59,7 +68,7 @@ Status apply_new(Scope& s, const json::value& applied, const patch::Manager& who
   draft.ns = s.ns;
   draft.owned = true;
   draft.manager = who.name;
-  auto merged = patch::apply(*s.kind, nullptr, applied, who, s.op.force(), &draft.managers);
+  auto merged = merge_applied(s, nullptr, applied, who, &draft);
   if (!merged) return merged.error();
   auto now = canonical(s, *s.kind, *merged, nullptr);
   if (!now) return now.error();
@@ -76,11 +85,15 @@ Status run_apply(Scope& s) {
   std::vector<codec::Problem> problems;
   auto given = codec::parse_json(as_text(bytes_of(s.op.patch())), &problems, s.memory);
   if (!given) return given.error();
-  drop_nulls(*given);
+  if (!s.kind->custom) drop_nulls(*given);
+  // In the body of a custom object, null can be a value.
+  if (json::object* all = given->if_object(); all != nullptr && all->contains("metadata"))
+    drop_nulls(all->at("metadata"));
   if (Status st = check_applied(s, *given); !st) return st;
   if (s.subresource == "scale")
     return Error(Code::kMethodNotAllowed, "scale can be updated or patched, not applied");
   std::vector<codec::Problem> unknown;
+  if (Status st = s.custom ? s.custom->prepare_applied(*given, &unknown) : Status(); !st) return st;
   auto applied = canonical(s, *s.kind, *given, &unknown);
   if (!applied) return applied.error();
   problems.insert(problems.end(), unknown.begin(), unknown.end());
@@ -99,10 +112,10 @@ Status run_apply(Scope& s) {
   auto managers = patch::managers_of(draft.old);
   if (managers) draft.managers = *std::move(managers);
   std::vector<patch::Manager> owners = draft.managers;
-  auto merged = patch::apply(*s.kind, draft.old, *given, who, s.op.force(), &draft.managers);
+  auto merged = merge_applied(s, draft.old, *given, who, &draft);
   if (!merged) return merged.error();
   auto fill = [&](json::object& object) { kinds::fill_defaults(*s.kind, object); };
-  if (s.subresource.empty())
+  if (s.subresource.empty() && !s.kind->custom)
     patch::drop_stale_defaults(*s.kind, draft.old, owners, fill, &*merged, &draft.managers);
   auto now = canonical(s, *s.kind, *merged, nullptr);
   if (!now) return now.error();

@@ -99,9 +99,8 @@ Status check_place(const Scope& s, const json::object& object) {
 Status run_create(Scope& s) {
   auto body = body_kind(*s.kind, s.subresource);
   if (!body) return body.error();
-  auto value = decode(s, **body);
+  auto value = decode_and_judge(s, **body);
   if (!value) return value.error();
-  if (Status st = judge(s, {}); !st) return st;
   if (s.kind->transient) return run_review(s, std::move(value->get_object()));
   if (s.subresource == "binding") return run_binding(s, value->get_object());
   if (s.subresource == "eviction") return run_eviction(s, value->get_object());

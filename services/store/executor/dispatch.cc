@@ -4,7 +4,10 @@
 
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/store/auth/impersonation.h"
+#include "services/store/custom/custom_write.h"
+#include "services/store/custom/definitions.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/computed.h"
 #include "services/store/executor/selection.h"
@@ -46,6 +49,21 @@ bool reads_past(const wire::Operation& op) {
   return op.verb() == Verb::List && op.match() == wire::ListMatch::Exact;
 }
 
+// Of a kind whose definition was deleted, only the history is left.
+bool is_gone(const Scope& s) {
+  if (!s.kind->custom || !s.kind->custom->gone || s.view().past()) return false;
+  Permission needed = wire::info(s.op.verb()).permission;
+  // A further page belongs to a list at an earlier revision.
+  bool continues = s.op.verb() == Verb::List && !text_of(s.op.continue_token()).empty();
+  return needed == Permission::kWrite ||
+         (needed == Permission::kRead && !reads_past(s.op) && !continues);
+}
+
+Status run_write_verb(Scope& s, VerbFunction verb) {
+  if (s.kind->custom) return write_custom_object(s, verb);
+  return *s.kind == definition_kind() ? write_definition(s, verb) : verb(s);
+}
+
 Status check_verb(const Scope& s) {
   const wire::VerbInfo& verb = wire::info(s.op.verb());
   if (verb.verb == Verb::Rekey && !s.kind->confidential)
@@ -75,12 +93,13 @@ Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema:
     if (text_of(lane->node()).size() != 0) resource = "";
   }
   if (resource.empty() && wire::info(op.verb()).target == wire::Target::kLane) return nullptr;
-  const schema::KindInfo* kind = kinds.by_resource(group, resource);
-  if (kind == nullptr)
-    return Error(Code::kNotFound, "the server could not find the requested resource: \"" +
-                                      std::string(resource) + "\" in API group \"" +
-                                      std::string(group) + "\"");
-  return kind;
+  const schema::KindInfo* kind = kinds.ever_by_resource(group, resource);
+  if (kind == nullptr) return no_such_resource(group, resource);
+  std::string_view version = text_of(op.api_version());
+  if (!kind->custom || kind->custom->gone || version.find('/') == version.npos) return kind;
+  const schema::KindInfo* named = kinds.by_api_version(version, kind->kind);
+  if (!schema::same_kind(named, kind)) return no_such_resource(version, resource);
+  return named;
 }
 
 std::string_view filtered_lane(const wire::Operation& op) {
@@ -97,6 +116,7 @@ Status check_form(const Scope& s) {
   if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
     return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
   if (s.kind == nullptr) return {};
+  if (is_gone(s)) return no_such_resource(s.kind->group, s.kind->resource);
   if (Status st = check_verb(s); !st) return st;
   if (!s.kind->namespaced && !s.ns.empty())
     return Error(Code::kBadRequest, s.kind->resource + " have no namespace");
@@ -180,13 +200,13 @@ Status run_verb(Scope& s) {
     case wire::Verb::List:
       return s.kind->transient ? run_computed_list(s) : run_list(s);
     case wire::Verb::Create:
-      return run_create(s);
+      return run_write_verb(s, run_create);
     case wire::Verb::Update:
-      return run_update(s);
+      return run_write_verb(s, run_update);
     case wire::Verb::Patch:
-      return run_patch(s);
+      return run_write_verb(s, run_patch);
     case wire::Verb::Apply:
-      return run_apply(s);
+      return run_write_verb(s, run_apply);
     case wire::Verb::Delete:
       return run_remove(s);
     case wire::Verb::DeleteCollection:

@@ -11,6 +11,8 @@
 #include "services/store/admission/pass.h"
 #include "services/store/auth/escalation.h"
 #include "services/store/auth/node_restriction.h"
+#include "services/store/custom/definitions.h"
+#include "services/store/custom/kind_table.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/aggregate.h"
 #include "services/store/executor/new_kinds.h"
@@ -39,7 +41,8 @@ std::vector<std::string> changed_paths(const Draft& draft) {
 }
 
 // Writes the old labels and selectable fields that changed. Returns false if there are none.
-bool before_of(const Draft& draft, ByteView bytes, BeforeChange* out) {
+bool before_of(const Draft& draft, const schema::KindInfo& stored, ByteView bytes,
+               BeforeChange* out) {
   const json::object& old = object_in(draft.old.get_object(), "metadata");
   const json::object& now = object_in(draft.now.get_object(), "metadata");
   if (object_in(old, "labels") != object_in(now, "labels")) {
@@ -49,9 +52,14 @@ bool before_of(const Draft& draft, ByteView bytes, BeforeChange* out) {
   }
   Object was = draft.before.object(*draft.kind);
   Object is = Object::trusted(*draft.kind, Payload(bytes, nullptr));
-  for (const std::string& path : draft.kind->selectable) {
+  auto compare = [&](const std::string& path) {
     auto a = was.field(path), b = is.field(path);
     if (a.value_or("") != b.value_or("")) out->fields.push_back({path, a.value_or("")});
+  };
+  std::ranges::for_each(stored.selectable, compare);
+  // The versions of a custom kind can differ in them.
+  for (const std::string& path : draft.kind->selectable) {
+    if (std::ranges::count(stored.selectable, path) == 0) compare(path);
   }
   return out->labels_changed || !out->fields.empty();
 }
@@ -163,7 +171,7 @@ Status charge_quotas(const Scope& s, ChangeType type, const Draft& draft, ByteVi
 }  // namespace
 
 void set_revision(const schema::KindInfo& kind, Revision revision, Buffer* bytes) {
-  const schema::FieldInfo* meta = kind.type->find("metadata");
+  const schema::FieldInfo* meta = kind.layout().find("metadata");
   const schema::FieldInfo* field = meta->type->find("resourceVersion");
   auto* root = flatbuffers::GetMutableRoot<flatbuffers::Table>(bytes->data());
   auto* table = root->GetPointer<flatbuffers::Table*>(meta->voffset);
@@ -184,7 +192,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
   Change c;
   c.type = type;
-  c.kind = &kind;
+  c.kind = kind.custom ? &s.env.ports.kinds.storage_version(kind) : &kind;
   c.ns = draft.ns;
   c.name = draft.name;
   c.uid = text_in(object_in(value, "metadata"), "uid");
@@ -200,7 +208,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   if (type == ChangeType::kModified) {
     changed = changed_paths(draft);
     c.changed = changed;
-    if (before_of(draft, bytes, &before)) c.before = &before;
+    if (before_of(draft, *c.kind, bytes, &before)) c.before = &before;
   }
   std::vector<ObjectKey> references;
   if (type != ChangeType::kDeleted) {
@@ -218,6 +226,9 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   s.env.roles.on_write(kind, s.tx->next_revision());
   Revision revision = s.tx->add(c, s.origin);
   if (Status st = update_aggregates(s, kind); !st) return st.error();
+  if (kind == definition_kind()) {
+    if (Status st = follow_definition(s, type, draft, revision); !st) return st.error();
+  }
   return revision;
 }
 

@@ -9,6 +9,7 @@
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/store/auth/node_restriction.h"
+#include "services/store/custom/definitions.h"
 #include "services/store/executor/audit.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/new_kinds.h"
@@ -64,7 +65,7 @@ void set_cause(const wire::Cause* cause, Origin* origin) {
 // Whether the operation answers with the object of that event. `own`: its request wrote the event.
 bool is_result_of(const Scope& s, const wire::Event& event, bool own) {
   using wire::Verb;
-  if (s.env.ports.kinds.by_resource(text_of(event.group()), text_of(event.resource())) != s.kind ||
+  if (text_of(event.group()) != s.kind->group || text_of(event.resource()) != s.kind->resource ||
       text_of(event.namespace_()) != s.ns)
     return false;
   Verb verb = s.op.verb();
@@ -133,6 +134,7 @@ Executor::Executor(Environment environment, const bus::Subjects& subjects, FairQ
       }) {
   env_.outline = &outline_;
   env_.side = &side_work_;
+  env_.definitions = std::make_shared<Definitions>();
   env_.state.on_relief([this] { wake(); });
 }
 

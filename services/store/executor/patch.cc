@@ -35,7 +35,7 @@ Status apply_patch(wire::PatchType type, const schema::KindInfo& kind, json::val
 // patches can test fields that they don't change.
 Result<json::value> document(Scope& s, const Draft& draft, const schema::KindInfo& body) {
   json::value out(json::object_kind, s.memory);
-  if (s.subresource == "status" && s.op.patch_type() != wire::PatchType::Json) {
+  if (s.subresource == "status" && s.op.patch_type() != wire::PatchType::Json && !s.custom) {
     for (const char* key : {"metadata", "status"})
       kinds::carry(draft.old.get_object(), out.get_object(), key);
   } else if (s.subresource != "scale") {
@@ -60,7 +60,8 @@ Result<json::value> canonical_after(Scope& s, const schema::KindInfo& body, json
   bool names_all =
       patch.is_object() && std::none_of(patch.get_object().begin(), patch.get_object().end(),
                                         [](const auto& m) { return m.key().starts_with('$'); });
-  if (!names_all || !doc.is_object()) return canonical(s, body, doc, problems);
+  if (!names_all || !doc.is_object() || s.custom != nullptr)
+    return canonical(s, body, doc, problems);
   json::object& all = doc.get_object();
   json::value part(json::object_kind, s.memory);
   for (const auto& member : patch.get_object()) {

@@ -8,6 +8,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/custom_kind.h"
 #include "services/store/kinds/values.h"
 
 namespace kubus::store {
@@ -22,6 +23,22 @@ using schema::ValueKind;
 constexpr size_t kMinBytes = 4;
 constexpr std::array<std::string_view, 5> kIdentity = {"name", "namespace", "uid",
                                                        "resourceVersion", "creationTimestamp"};
+
+// The body of a custom object has no schema here: each of its values can be a text, a list or a
+// map.
+const FieldInfo& any_field() {
+  static const TypeInfo no_fields;
+  static const FieldInfo field{.type = &no_fields};
+  return field;
+}
+bool is_any(const FieldInfo& field) {
+  return &field == &any_field();
+}
+// Returns null if the type has no such field.
+const FieldInfo* field_in(const TypeInfo& type, std::string_view name) {
+  const FieldInfo* field = type.find(name);
+  return field == nullptr && (type.generic() || &type == any_field().type) ? &any_field() : field;
+}
 
 // ---- paths ----
 
@@ -68,7 +85,7 @@ void walk_value(const FieldInfo& field, json::value& v, std::string_view path, c
 
 void walk(const TypeInfo& type, json::object& object, std::string_view path, const Visit& visit) {
   std::string_view name = take_name(&path), inside;
-  const FieldInfo* field = type.find(name);
+  const FieldInfo* field = field_in(type, name);
   json::value* v = field == nullptr ? nullptr : object.if_contains(name);
   if (v == nullptr) return;
   if (field->is_map && v->is_object()) {
@@ -78,7 +95,11 @@ void walk(const TypeInfo& type, json::object& object, std::string_view path, con
     for (auto& [k, item] : v->get_object()) {
       if (key.empty() || k == key) visit(*field, item);
     }
-  } else if (field->is_list && v->is_array()) {
+  } else if (is_any(*field) && v->is_object() && take_bracket(&path, &inside)) {
+    for (auto& [k, item] : v->get_object()) {
+      if (inside == "*" || k == inside) walk_value(*field, item, path, visit);
+    }
+  } else if ((field->is_list || is_any(*field)) && v->is_array()) {
     take_bracket(&path, &inside);
     json::array& items = v->get_array();
     for (size_t i = 0; i < items.size(); ++i) {
@@ -94,11 +115,11 @@ Status check_path(const TypeInfo& root, const std::string& text) {
   const TypeInfo* type = &root;
   while (!path.empty()) {
     std::string_view name = take_name(&path);
-    const FieldInfo* field = type == nullptr ? nullptr : type->find(name);
+    const FieldInfo* field = type == nullptr ? nullptr : field_in(*type, name);
     if (field == nullptr)
       return Error(Code::kBadRequest,
                    "there is no field \"" + std::string(name) + "\" in \"" + text + "\"");
-    if (field->is_map) return {};
+    if (field->is_map || is_any(*field)) return {};
     if (field->is_list) take_bracket(&path, &inside);
     if (path.starts_with('['))
       return Error(Code::kBadRequest,
@@ -161,7 +182,10 @@ class PathRedactor final : public Redactor {
       scrub_object(*kind_.type, v.get_object(), values);
     }
     if (v == was) return std::nullopt;
-    auto bytes = codec::from_value(kind_, v, nullptr);
+    schema::KindInfo written = kind_;
+    std::string version = Object::trusted(kind_, Payload(object, nullptr)).api_version();
+    written.version = version.substr(version.find('/') + 1);
+    auto bytes = codec::from_value(written, v, nullptr);
     return bytes ? std::optional(*std::move(bytes)) : std::nullopt;
   }
 
@@ -196,7 +220,7 @@ class PathRedactor final : public Redactor {
       for (json::value& item : v.get_array()) each_leaf(field, item, visit);
     } else if (v.is_object() && field.kind != ValueKind::kRawJson) {
       for (auto& [key, item] : v.get_object()) {
-        const FieldInfo* inner = field.type == nullptr ? &field : field.type->find(key);
+        const FieldInfo* inner = field.type == nullptr ? &field : field_in(*field.type, key);
         if (inner != nullptr) each_leaf(*inner, item, visit);
       }
     } else {
@@ -255,14 +279,17 @@ class PathRedactor final : public Redactor {
   static bool scrub_value(const FieldInfo& field, json::value* v, const Values& values) {
     if (field.type != nullptr && v->is_object())
       return scrub_object(*field.type, v->get_object(), values);
-    return scrub_scalar(field, v, values);
+    if (!is_any(field) || !v->is_array()) return scrub_scalar(field, v, values);
+    bool any = false;
+    for (json::value& item : v->get_array()) any |= scrub_value(field, &item, values);
+    return any;
   }
 
   // Names stay, because they identify the object.
   static bool scrub_object(const TypeInfo& type, json::object& object, const Values& values) {
     bool any = false;
     for (auto& [key, v] : object) {
-      const FieldInfo* field = type.find(key);
+      const FieldInfo* field = field_in(type, key);
       bool names = type.name == "ObjectMeta" &&
                    std::find(kIdentity.begin(), kIdentity.end(), key) != kIdentity.end();
       if (field == nullptr || names) continue;
@@ -296,6 +323,8 @@ class PathRedactor final : public Redactor {
 
 Result<std::shared_ptr<const Redactor>> redactor_of(const schema::KindInfo& kind,
                                                     std::vector<std::string> paths) {
+  if (kind == custom_kinds())
+    return Error(Code::kBadRequest, "customkinds are needed to read the history");
   for (const std::string& path : paths) {
     if (path == "metadata.name" || path == "metadata" || path.empty())
       return Error(Code::kBadRequest,

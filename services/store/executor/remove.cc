@@ -6,6 +6,9 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/storage/kept.h"
 #include "services/common/storage/storage.h"
+#include "services/store/custom/custom_write.h"
+#include "services/store/custom/definitions.h"
+#include "services/store/custom/kind_table.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/emit.h"
 #include "services/store/kinds/indexed.h"
@@ -130,7 +133,7 @@ Status remove_object(Scope& s, Draft* draft) {
   kinds::release(stage.context(), draft->now.get_object());
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   meta["resourceVersion"] = std::to_string(s.tx->next_revision().value());
-  Result<Buffer> bytes = codec::from_value(kind, draft->now, nullptr);
+  Result<Buffer> bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
   if (!bytes) return bytes.error();
   Result<Revision> revision = emit(s, ChangeType::kDeleted, *draft, *bytes);
   if (!revision) return revision.error();
@@ -147,6 +150,7 @@ Status remove_gracefully(Scope& s, Draft* draft, const RemoveOptions& options) {
   draft->manager = writer_of(s, kind).name;
   json::object& object = draft->now.get_object();
   set_propagation(static_cast<wire::Propagation>(options.propagation), object);
+  if (kind == definition_kind()) begin_definition_delete(s, object);
   int64_t grace = kinds::grace_period(kind, object, options.grace_seconds);
   if (!has(object_in(object, "metadata"), "deletionTimestamp")) {
     if (grace == 0 && kinds::removable(kind, object)) return remove_object(s, draft);

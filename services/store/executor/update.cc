@@ -5,9 +5,8 @@ namespace kubus::store {
 Status run_update(Scope& s) {
   auto body = body_kind(*s.kind, s.subresource);
   if (!body) return body.error();
-  auto value = decode(s, **body);
+  auto value = decode_and_judge(s, **body);
   if (!value) return value.error();
-  if (Status st = judge(s, {}); !st) return st;
   if (s.op.precondition_revision() == 0) {
     Status st = kinds::check_revision_given(**body, value->get_object());
     if (!st) return st;

@@ -5,6 +5,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
 #include "services/store/auth/node_restriction.h"
+#include "services/store/custom/custom_write.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/audit.h"
@@ -167,7 +168,8 @@ Stage::Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::s
                s.caller.identity,
                s.env.cluster_ca_key,
                s.env.cloud_provider,
-               s.env.pod_eviction_seconds} {}
+               s.env.pod_eviction_seconds,
+               custom_write(s, kind)} {}
 
 std::optional<Object> Stage::get(const ObjectKey& key) const {
   bool possible = key.kind != nullptr && !key.name.empty() && key.name.size() <= kMaxName &&
@@ -205,12 +207,27 @@ Result<json::value> decode(Scope& s, const schema::KindInfo& kind) {
   return codec::to_value(kind, bytes, s.memory, patch::FieldsForm::kOpaque);
 }
 
+Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind) {
+  Result<json::value> value = decode(s, kind);
+  if (!value) return value;
+  std::vector<codec::Problem> problems;
+  if (const CustomWrite* custom = custom_write(s, kind)) {
+    if (Status st = custom->conform(*value, &problems); !st) return st.error();
+  }
+  if (Status st = judge(s, problems); !st) return st.error();
+  return value;
+}
+
 Result<json::value> canonical(Scope& s, const schema::KindInfo& kind, const json::value& value,
                               std::vector<codec::Problem>* problems) {
   if (!value.is_object()) return Error(Code::kBadRequest, "the patch does not leave an object");
   Result<Buffer> bytes = codec::from_value(kind, value, problems);
   if (!bytes) return bytes.error();
-  return codec::to_value(kind, *bytes, s.memory, patch::FieldsForm::kOpaque);
+  json::value out = codec::to_value(kind, *bytes, s.memory, patch::FieldsForm::kOpaque);
+  if (const CustomWrite* custom = custom_write(s, kind)) {
+    if (Status st = custom->conform(out, problems); !st) return st.error();
+  }
+  return out;
 }
 
 Status judge(Scope& s, const std::vector<codec::Problem>& problems) {
@@ -293,14 +310,14 @@ Status create_object(Scope& s, Draft* draft) {
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   Revision next = s.tx->next_revision();
   meta["resourceVersion"] = std::to_string(next.value());
-  Result<Buffer> bytes = codec::from_value(kind, draft->now, nullptr);
+  Result<Buffer> bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
   if (!bytes) return bytes.error();
   Result<Revision> revision = emit(s, ChangeType::kAdded, *draft, *bytes);
   if (!revision) return revision.error();
   if (Status st = create_companions(s, draft->now.get_object()); !st) return st;
   if (s.dry_run) {
     meta.erase("resourceVersion");
-    bytes = codec::from_value(kind, draft->now, nullptr);
+    bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
     if (!bytes) return bytes.error();
   }
   s.out->created = true;
@@ -316,7 +333,7 @@ Status load(Scope& s, Draft* draft, patch::FieldsForm fields) {
   draft->before = s.find(*s.kind, s.ns, s.name);
   if (!draft->before) return not_found(*s.kind, s.name);
   draft->old = codec::to_value(*s.kind, draft->before.bytes.view(), s.memory, fields);
-  return {};
+  return s.custom != nullptr ? s.custom->adopt(draft) : Status();
 }
 
 Status change_object(Scope& s, Draft* draft) {
@@ -350,7 +367,7 @@ void own_fields(Scope& s, Draft* draft) {
     draft->manager = writer_of(s, *draft->kind).name;
     return;
   }
-  patch::Difference made = patch::difference(*draft->kind->type, draft->old, draft->now);
+  patch::Difference made = patch::difference(type_of(s, *draft->kind), draft->old, draft->now);
   if (draft->before) draft->made = made;
   if (!draft->owned) {
     draft->managers = managers_before(*draft);
@@ -368,7 +385,7 @@ Status store_change(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   meta["resourceVersion"] = std::to_string(draft->before.revision.value());
-  Result<Buffer> bytes = codec::from_value(kind, draft->now, nullptr);
+  Result<Buffer> bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
   if (!bytes) return bytes.error();
   ByteView was = draft->before.bytes.view();
   if (std::equal(was.begin(), was.end(), bytes->begin(), bytes->end())) {

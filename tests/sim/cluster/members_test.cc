@@ -9,6 +9,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace kubus::sim {
@@ -101,6 +102,40 @@ TEST_F(Replicated, ALeaderThatEndsHandsOverWithoutAnElectionTimeout) {
   EXPECT_LT(time_of([&] { world_.run_until([&] { return !process(first).runs(); }); }),
             milliseconds(100));
   EXPECT_LT(time_of([&] { EXPECT_TRUE(call(create("a"))); }), milliseconds(100));
+}
+
+TEST_F(Replicated, AFollowerThatBecomesLeaderServesCustomKinds) {
+  boost::json::value definition = boost::json::parse(R"({"metadata":{"name":"cogs.example.com"},
+      "spec":{"group":"example.com","scope":"Namespaced","names":{"plural":"cogs","kind":"Cog"},
+      "versions":[{"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{
+      "type":"object","properties":{"teeth":{"type":"integer","minimum":3}}}}}]}})");
+  const auto& definitions =
+      schema::builtin_kind("apiextensions.k8s.io", "customresourcedefinitions");
+  schema::KindInfo cogs =
+      schema::custom_kind(schema::kFirstCustomNumber, "example.com", "v1", "cogs", "Cog", true);
+  auto create_cog = [&](const std::string& name, int teeth) {
+    boost::json::value cog{{"metadata", {{"name", name}}}, {"teeth", teeth}};
+    return call(*kit::create_request(cogs, "default", cog, {}));
+  };
+  // All members have reported their format, so a silent one prevents nothing.
+  ASSERT_TRUE(call(create("a")));
+  MemberMachine& copier = follower();
+  members_.wipe(copier);
+  world_.run_for(seconds(2));
+  ASSERT_TRUE(call(*kit::create_request(definitions, "", definition, {})));
+  ASSERT_TRUE(create_cog("first", 3));
+  if (!process(copier).runs()) process(copier).start();
+  wait_until_complete();
+  for (int i = 0; i < 6; ++i) {
+    Process& dead = process(leader());
+    dead.kill();
+    EXPECT_TRUE(create_cog(std::to_string(i), 4));
+    EXPECT_EQ(create_cog("smooth", 0).error().code, Code::kInvalid);
+    EXPECT_TRUE(call(kit::request_for(wire::Verb::Get, {&cogs, "default", "first"})));
+    dead.start();
+    wait_until_complete();
+  }
+  EXPECT_EQ(members_.divergence(), "");
 }
 
 TEST_F(Replicated, AnIdleStoreAnswersAtOnceAndKeepsItsLeader) {

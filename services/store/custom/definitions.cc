@@ -1,0 +1,79 @@
+#include "services/store/custom/definitions.h"
+
+#include <fmt/format.h>
+
+#include <atomic>
+#include <mutex>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/schema/custom_info.h"
+#include "schemas/lib/structural/structural.h"
+#include "services/store/executor/side_work.h"
+
+namespace kubus::store {
+
+// Shared with the jobs of all requests that wait for it.
+struct Definitions::Compiled {
+  void compile() {
+    std::call_once(once, [this] {
+      json::value spec = codec::part_to_value(definition_kind(), definition, "spec");
+      definition = Buffer();
+      for (const json::value& v : array_in(spec, "versions")) {
+        if (text_in(v, "name") != version) continue;
+        schema = structural::Schema::compile(v);
+        schema->prepare();
+      }
+      ready = true;
+    });
+  }
+
+  std::string version;
+  Buffer definition;
+  std::once_flag once;
+  std::atomic<bool> ready = false;
+  std::shared_ptr<const structural::Schema> schema;  // null: the definition lacks the version
+};
+
+const schema::KindInfo& definition_kind() {
+  static const schema::KindInfo& kind =
+      schema::builtin_kind("apiextensions.k8s.io", "customresourcedefinitions");
+  return kind;
+}
+
+Error no_such_resource(std::string_view group, std::string_view resource) {
+  return Error(Code::kNotFound,
+               fmt::format(R"(the server could not find the requested resource: "{}" in API )"
+                           R"(group "{}")",
+                           resource, group));
+}
+
+Result<std::shared_ptr<const structural::Schema>> Definitions::schema_of(
+    const Scope& s, const schema::KindInfo& version) {
+  Entry& entry = by_number_[version.number];
+  bool current = entry.uid == version.custom->definition_uid &&
+                 entry.generation == version.custom->definition_generation;
+  // The definition is newer than the registry's kind while its change is being committed.
+  if (!current || !entry.versions.contains(version.version)) {
+    Stored stored = s.find(definition_kind(), "", version.qualified_resource());
+    if (!stored) return no_such_resource(version.group, version.resource);
+    Object definition = stored.object(definition_kind());
+    if (entry.uid != definition.uid() || entry.generation != definition.generation())
+      entry = {std::string(definition.uid()), definition.generation(), {}};
+    if (auto& added = entry.versions[version.version]; !added) {
+      added = std::make_shared<Compiled>();
+      added->version = version.version;
+      added->definition.assign(definition.bytes().begin(), definition.bytes().end());
+    }
+  }
+  std::shared_ptr<Compiled> compiled = entry.versions.at(version.version);
+  if (!compiled->ready) {
+    return s.env.side->defer(version.qualified_resource(), "schema", [compiled] {
+      compiled->compile();
+      return nullptr;
+    });
+  }
+  if (!compiled->schema) return no_such_resource(version.api_version(), version.resource);
+  return compiled->schema;
+}
+
+}  // namespace kubus::store

@@ -1,0 +1,45 @@
+// Deletes the objects of terminating CustomResourceDefinitions, in steps, and then removes their
+// finalizer. Loop thread only.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "bus/ports/ports.h"
+#include "services/store/intake/intake.h"
+#include "services/store/state/state.h"
+
+namespace kubus::store {
+
+class DefinitionKeeper {
+ public:
+  DefinitionKeeper(bus::Ports ports, State& state, Intake& intake)
+      : ports_(ports), state_(state), intake_(intake) {}
+
+  // Only the leader runs it.
+  void start();
+  void stop();
+  void on_published(const Committed& committed);
+
+ private:
+  // One pass over the objects of a kind.
+  struct Sweep {
+    std::string token;
+    bool ended = false, released = false;
+    bus::Instant last_request;
+  };
+
+  void schedule(bus::Duration delay);
+  void tick();
+  void step(const schema::KindInfo& kind, Sweep* sweep);
+
+  bus::Ports ports_;
+  State& state_;
+  Intake& intake_;
+  std::map<std::string, Sweep> sweeps_;  // by the uid of the definition
+  std::unique_ptr<bus::Timer> timer_;
+  bool running_ = false, due_ = false;
+};
+
+}  // namespace kubus::store
