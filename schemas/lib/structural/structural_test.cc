@@ -139,7 +139,7 @@ TEST(Prune, RemovesUnknownFieldsAndNullsAndFillsDefaults) {
       'free':{'type':'object','x-kubernetes-preserve-unknown-fields':true,'properties':{'closed':{'type':'object'}}},
       'inner':{'type':'object','x-kubernetes-embedded-resource':true,'x-kubernetes-preserve-unknown-fields':true}}})");
   json::value object = thing(R"({'plian':1,'plain':null,'maybe':null,'nested':null,
-      'free':{'a':[null,2.0],'closed':{'b':1}},'inner':{'kind':'Pod','metadata':{'name':'p','odd':1}}})");
+      'free':{'a':[null,2.0],'closed':{'b':1}},'inner':{'kind':'Pod','metadata':{'name':'p','strange':1}}})");
   std::vector<codec::Problem> problems;
   ASSERT_TRUE(schema->prune(object, &problems));
   EXPECT_TRUE(schema->fill_defaults(object));
@@ -147,7 +147,7 @@ TEST(Prune, RemovesUnknownFieldsAndNullsAndFillsDefaults) {
   EXPECT_EQ(object, thing(R"({'maybe':null,'nested':{'size':3},'free':{'a':[null,2],'closed':{}},
       'inner':{'kind':'Pod','metadata':{'name':'p'}}})"));
   EXPECT_THAT(problems, ElementsAre(codec::Problem{"unknown field \"spec.free.closed.b\"", ""},
-                                    codec::Problem{"unknown field \"spec.inner.metadata.odd\"", ""},
+                                    codec::Problem{"unknown field \"spec.inner.metadata.strange\"", ""},
                                     codec::Problem{"unknown field \"spec.plian\"", "plain"}));
   object = thing("{'inner':{'metadata':{'labels':1}}}");
   EXPECT_FALSE(schema->prune(object, nullptr));
