@@ -47,7 +47,7 @@ bool unchanged(const Node& node, const json::value& value, const json::value* ol
 // Schema::prune() and Schema::fill_defaults() for any node.
 Status prune_value(const Node& node, json::value& value, const Path& path,
                    std::vector<codec::Problem>* problems);
-bool fill_value(const Node& node, json::value& value);
+Result<bool> fill_value(const Node& node, json::value& value);
 
 // Checks the keywords of OpenAPI. `old` may be null.
 void check_values(const Node& node, const json::value& value, const json::value* old,

@@ -10,6 +10,8 @@ namespace kubus::structural {
 namespace {
 
 constexpr size_t kMaxUnknownFields = 100;
+// Defaults in lists in defaults multiply: a small definition can describe a huge object.
+constexpr size_t kMaxDefaultBytes = 8 << 20;
 // Finding a similar name is quadratic in the lengths.
 constexpr size_t kMaxHintWords = 150, kMaxHintBytes = 48;
 
@@ -82,6 +84,59 @@ class Pruning {
   Status status_;
 };
 
+class Filling {
+ public:
+  void fill(const Node& node, json::value& value) {
+    if (!node.has(kDefaults) || exhausted()) return;
+    if (value.is_null() && !node.nullable && !node.extras().default_value.is_null())
+      set(node, value);
+    if (json::object* object = value.if_object()) {
+      members(node, *object);
+    } else if (value.is_array() && node.items) {
+      for (json::value& item : value.get_array()) fill(*node.items, item);
+    }
+  }
+
+  bool changed() const { return changed_; }
+  bool exhausted() const { return spent_ > kMaxDefaultBytes; }
+
+ private:
+  void members(const Node& node, json::object& object) {
+    spent_ += node.properties.size();
+    for (const Node& property : node.properties) {
+      if (!property.has(kDefaults) || exhausted()) continue;
+      json::value* member = object.if_contains(property.name);
+      if (member == nullptr && !property.extras().default_value.is_null()) {
+        member = &object[property.name];
+        set(property, *member);
+      }
+      if (member != nullptr) fill(property, *member);
+    }
+    if (!node.values) return;
+    for (auto& entry : object) fill(*node.values, entry.value());
+  }
+
+  void set(const Node& node, json::value& value) {
+    value = node.extras().default_value;
+    spent_ += node.name.size() + bytes_in_memory(value);
+    changed_ = true;
+  }
+
+  static size_t bytes_in_memory(const json::value& value) {
+    size_t bytes = sizeof value + (value.is_string() ? value.get_string().size() : 0);
+    if (const json::array* list = value.if_array()) {
+      for (const json::value& item : *list) bytes += bytes_in_memory(item);
+    } else if (const json::object* object = value.if_object()) {
+      for (const auto& entry : *object)
+        bytes += entry.key().size() + bytes_in_memory(entry.value());
+    }
+    return bytes;
+  }
+
+  size_t spent_ = 0;
+  bool changed_ = false;
+};
+
 }  // namespace
 
 Status coerce_metadata(json::value& metadata, const Path& path,
@@ -113,30 +168,12 @@ Status prune_value(const Node& node, json::value& value, const Path& path,
   return std::move(pruning).status();
 }
 
-bool fill_value(const Node& node, json::value& value) {
-  if (!node.has(kDefaults)) return false;
-  bool changed = false;
-  if (value.is_null() && !node.nullable && !node.extras().default_value.is_null()) {
-    value = node.extras().default_value;
-    changed = true;
-  }
-  if (json::object* object = value.if_object()) {
-    for (const Node& property : node.properties) {
-      if (!property.has(kDefaults)) continue;
-      json::value* member = object->if_contains(property.name);
-      if (member == nullptr && !property.extras().default_value.is_null()) {
-        member = &((*object)[property.name] = property.extras().default_value);
-        changed = true;
-      }
-      if (member != nullptr) changed |= fill_value(property, *member);
-    }
-    if (node.values) {
-      for (auto& entry : *object) changed |= fill_value(*node.values, entry.value());
-    }
-  } else if (value.is_array() && node.items) {
-    for (json::value& item : value.get_array()) changed |= fill_value(*node.items, item);
-  }
-  return changed;
+Result<bool> fill_value(const Node& node, json::value& value) {
+  Filling filling;
+  filling.fill(node, value);
+  if (filling.exhausted())
+    return Error(Code::kTooLarge, "the defaults of its definition make the object too large");
+  return filling.changed();
 }
 
 }  // namespace kubus::structural

@@ -117,7 +117,14 @@ Status Schema::prune(json::value& object, std::vector<codec::Problem>* problems)
 }
 
 bool Schema::fill_defaults(json::value& object) const {
-  return fill_value(parts_->root, object);
+  Result<bool> changed = fill_value(parts_->root, object);
+  return !changed || *changed;
+}
+
+Status Schema::conform(json::value& object, std::vector<codec::Problem>* problems) const {
+  if (Status pruned = prune(object, problems); !pruned) return pruned;
+  Result<bool> filled = fill_value(parts_->root, object);
+  return filled ? Status() : Status(std::move(filled).error());
 }
 
 bool Schema::has_defaults() const {

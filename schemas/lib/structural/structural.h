@@ -66,9 +66,12 @@ class Schema {
   // embedded resource has malformed metadata.
   Status prune(json::value& object, std::vector<codec::Problem>* problems) const;
   // Fills absent fields that have a default. Returns whether it changed the object. For writes, and
-  // after prune() for reads of objects that were stored under an earlier definition.
+  // after prune() for reads of objects that were stored under an earlier definition. It stops after
+  // 8 MiB of defaults.
   bool fill_defaults(json::value& object) const;
   bool has_defaults() const;
+  // Prunes and fills defaults for a write. kTooLarge: not all defaults fit.
+  Status conform(json::value& object, std::vector<codec::Problem>* problems) const;
 
   // Checks a pruned object with defaults, apiVersion and kind: values, list types, embedded
   // resources, the fields of the subresource scale, and rules. Checks of the object's own metadata

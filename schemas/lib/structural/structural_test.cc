@@ -146,11 +146,25 @@ TEST(Prune, RemovesUnknownFieldsAndNullsAndFillsDefaults) {
   EXPECT_FALSE(schema->fill_defaults(object));
   EXPECT_EQ(object, thing(R"({'maybe':null,'nested':{'size':3},'free':{'a':[null,2],'closed':{}},
       'inner':{'kind':'Pod','metadata':{'name':'p'}}})"));
-  EXPECT_THAT(problems, ElementsAre(codec::Problem{"unknown field \"spec.free.closed.b\"", ""},
-                                    codec::Problem{"unknown field \"spec.inner.metadata.strange\"", ""},
-                                    codec::Problem{"unknown field \"spec.plian\"", "plain"}));
+  EXPECT_THAT(problems,
+              ElementsAre(codec::Problem{"unknown field \"spec.free.closed.b\"", ""},
+                          codec::Problem{"unknown field \"spec.inner.metadata.strange\"", ""},
+                          codec::Problem{"unknown field \"spec.plian\"", "plain"}));
   object = thing("{'inner':{'metadata':{'labels':1}}}");
   EXPECT_FALSE(schema->prune(object, nullptr));
+}
+
+TEST(Prune, RefusesDefaultsThatMultiply) {
+  std::string nested = "{'type':'object'}";
+  for (int level = 0; level < 7; ++level) {
+    nested = fmt::format(
+        "{{'type':'object','properties':{{'a':{{'type':'array','items':{},'default':{}}}}}}}",
+        nested, "[{},{},{},{},{},{},{},{},{},{}]");
+  }
+  json::value object = thing("{}");
+  Status status = schema_with(nested)->conform(object, nullptr);
+  ASSERT_FALSE(status);
+  EXPECT_EQ(status.error().code, Code::kTooLarge);
 }
 
 TEST(Validate, ReportsInTheWordsOfKubernetes) {

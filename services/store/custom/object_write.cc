@@ -65,9 +65,7 @@ class CustomObjectWrite final : public CustomWrite {
       : s_(s), kind_(*s.kind), schema_(std::move(schema)) {}
 
   Status conform(json::value& object, std::vector<codec::Problem>* problems) const override {
-    if (Status st = schema_->prune(object, problems); !st) return st;
-    schema_->fill_defaults(object);
-    return {};
+    return schema_->conform(object, problems);
   }
 
   Status adopt(Draft* draft) const override {
