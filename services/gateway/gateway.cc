@@ -21,6 +21,7 @@
 #include "services/gateway/auth/issuer.h"
 #include "services/gateway/auth/paths.h"
 #include "services/gateway/collections.h"
+#include "services/gateway/custom/deprecation.h"
 #include "services/gateway/patches.h"
 #include "services/gateway/streams/connect.h"
 #include "services/gateway/streams/forward.h"
@@ -64,12 +65,9 @@ Result<std::string> bearer_of(const HttpRequest& request) {
   return bearer ? value.substr(kScheme.size()) : protocol_bearer(request);
 }
 
-// Some answers hold no object (Binding, Eviction): they are a Status.
-std::string body_json(const kit::Answer& answer, const bus::Ports& ports, const Format& format) {
-  auto object = object_of(answer, ports.kinds.storage_version(*format.kind));
-  return object ? write_object(*object, format, kit::age_reference(ports.clock))
-                : json::serialize(json::object{
-                      {"kind", "Status"}, {"apiVersion", "v1"}, {"status", "Success"}});
+// A definition can take over the built-in kinds of the Gateway API at any time.
+bool may_be_taken_over(const schema::KindInfo& kind) {
+  return !kind.custom && kind.type->body != 0;
 }
 
 }  // namespace
@@ -79,18 +77,24 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
     : ports_(ports),
       client_(ports, std::move(options)),
       hub_(ports, client_),
-      lists_(ports, client_),
+      lists_(ports, client_, &custom_),
       metrics_(ports, client_),
       monitoring_(ports, client_),
       readiness_(ports, client_),
       openapi_(ports.kinds),
       tokens_(ports, client_, std::move(tokens)),
       user_tokens_(ports, client_),
-      dialer_(dialer) {}
+      dialer_(dialer) {
+  follower_.on_change([this](uint16_t number) {
+    custom_.definitions().drop(number);
+    hub_.retire(number);
+  });
+}
 
 void Gateway::reach_servers(std::unique_ptr<reach::Dialer> dialer) {
   servers_ = std::move(dialer);
   https_ = reach::make_https(ports_.clock, *servers_);
+  custom_.conversions().use(*https_);
 }
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
@@ -148,12 +152,22 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
   if (r.path == "/metrics") return answer_metrics(std::move(exchange));
   if (r.path == remote::kPath) return serve_remote_cli(*exchange);
-  if (answer_discovery(*exchange, ports_.kinds) || openapi_.answer(*exchange) ||
-      answer_issuer(*exchange, tokens_.key()))
-    return;
+  if (answer_issuer(*exchange, tokens_.key())) return;
   if (history_ && !r.segments.empty() && r.segments.front() == "history")
     return history_(std::move(exchange));
   auto path = parse_resource_path(r.segments, ports_.kinds);
+  if (path && !may_be_taken_over(*path->kind)) return handle_resource(std::move(exchange), *path);
+  if (!r.segments.empty() && r.segments[0] != "apis" && r.segments[0] != "openapi")
+    return handle_with_kinds(std::move(exchange));
+  // The client may know of a definition that this gateway hasn't seen yet.
+  follower_.catch_up([this, exchange] { handle_with_kinds(exchange); });
+}
+
+void Gateway::handle_with_kinds(std::shared_ptr<Exchange> exchange) {
+  if (answer_discovery(*exchange, ports_.kinds) || custom_openapi_.answer(exchange) ||
+      openapi_.answer(*exchange))
+    return;
+  auto path = parse_resource_path(exchange->request().segments, ports_.kinds);
   if (!path) return answer_text(*exchange, 404, "404 page not found\n");
   handle_resource(std::move(exchange), *path);
 }
@@ -171,6 +185,7 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
   const HttpRequest& r = exchange->request();
   std::string verb = verb_of(r, path);
   exchange = monitoring_.measure(std::move(exchange), path, verb);
+  exchange = warn_if_deprecated(std::move(exchange), *path.kind, ports_.kinds);
   if (is_stream(path)) return handle_stream(std::move(exchange), path);
   const std::vector<std::string>& verbs = path.kind->verbs;
   bool unwatched = verb == "watch" && std::find(verbs.begin(), verbs.end(), verb) == verbs.end();
@@ -188,14 +203,15 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
       return answer_error(*exchange, json_only, path);
     }
     if (is_websocket(r)) exchange = watch_over_websocket(std::move(exchange));
-    return start_watch(ports_, client_, hub_, std::move(exchange), path, *format);
+    return start_watch(ports_, client_, hub_, custom_, std::move(exchange), path, *format);
   }
   auto on_failure = [this] { failures_.Increment(); };
   if (Metrics::serves(path) && (verb == "get" || verb == "list"))
     return metrics_.answer(std::move(exchange), path, *format, on_failure);
   if (verb == "list") return lists_.answer(std::move(exchange), path, *format, on_failure);
   if (verb == "deletecollection")
-    return delete_collection(ports_, client_, std::move(exchange), path, *format, on_failure);
+    return delete_collection(ports_, client_, custom_, std::move(exchange), path, *format,
+                             on_failure);
   auto request = translate(r, path, verb, ports_.kinds);
   if (!request) {
     failures_.Increment();
@@ -205,31 +221,45 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
   ResourcePath target = path;
   target.name = request->operations[0]->name;
   auto done = [this, exchange, target, verb, format = *format](Result<kit::Answer> answer) {
-    on_answer(*exchange, target, verb, format, std::move(answer));
+    on_answer(exchange, target, verb, format, std::move(answer));
   };
+  if (path.kind->custom) return custom_.call(*std::move(request), *path.kind, std::move(done));
   bool converted = &ports_.kinds.storage_version(kind) != &kind;
   if (converted && request->operations[0]->verb == wire::Verb::Patch)
     return send_converted_patch(client_, *std::move(request), kind, std::move(done));
   client_.call(*std::move(request), std::move(done));
 }
 
-void Gateway::on_answer(Exchange& exchange, const ResourcePath& path, const std::string& verb,
-                        const Format& format, Result<kit::Answer> answer) {
+void Gateway::on_answer(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path,
+                        const std::string& verb, const Format& format, Result<kit::Answer> answer) {
   Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
   if (!status) {
     failures_.Increment();
-    return answer_error(exchange, status.error(), path);
+    return answer_error(*exchange, status.error(), path);
   }
   const wire::Outcome& outcome = answer->outcome();
   Headers headers = warning_headers(outcome);
   if (verb == "delete" && outcome.gone()) {
     auto last = object_of(*answer, ports_.kinds.storage_version(*path.kind));
-    return answer_json(exchange, 200, deleted_status(path, last ? last->uid() : ""),
+    return answer_json(*exchange, 200, deleted_status(path, last ? last->uid() : ""),
                        std::move(headers));
   }
-  bool created = verb == "create" || outcome.created();
-  answer_json(exchange, created ? 201 : 200, body_json(*answer, ports_, format),
-              std::move(headers));
+  int code = verb == "create" || outcome.created() ? 201 : 200;
+  auto object = object_of(*answer, ports_.kinds.storage_version(*format.kind));
+  // Some answers hold no object (Binding, Eviction): they are a Status.
+  if (!object) {
+    return answer_json(*exchange, code, R"({"kind":"Status","apiVersion":"v1","status":"Success"})",
+                       std::move(headers));
+  }
+  auto send = [this, exchange, format, code, headers](const Object& shown) {
+    answer_json(*exchange, code, write_object(shown, format, kit::age_reference(ports_.clock)),
+                headers);
+  };
+  if (is_shown_as_stored(*object, *format.kind)) return send(*object);
+  custom_.select(format, {}, {*object}, [exchange, path, send](const auto& shown) {
+    if (!shown) return answer_error(*exchange, shown.error(), path);
+    send(shown->front());
+  });
 }
 
 // The store authorizes the request and issues a ticket for the kubelet. A dry run only authorizes:

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "bus/kit/client.h"
+#include "bus/kit/kind_follower.h"
 #include "bus/ports/ports.h"
 #include "services/common/bytestream/ports.h"
 #include "services/common/reach/dialer.h"
@@ -13,6 +14,8 @@
 #include "services/gateway/api/path.h"
 #include "services/gateway/auth/tokens.h"
 #include "services/gateway/auth/user_tokens.h"
+#include "services/gateway/custom/custom_objects.h"
+#include "services/gateway/custom/custom_openapi.h"
 #include "services/gateway/http/http.h"
 #include "services/gateway/lists.h"
 #include "services/gateway/metrics.h"
@@ -33,6 +36,7 @@ class Gateway {
   // Answers one request, now or later. Never blocks. Loop thread only.
   void handle(std::shared_ptr<Exchange> exchange);
   kit::Client& client() { return client_; }
+  Conversions& conversions() { return custom_.conversions(); }
   // Passes authenticated requests below /history to `handler`.
   void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
   // Lets the gateway call conversion webhooks and aggregated APIs.
@@ -42,11 +46,12 @@ class Gateway {
 
  private:
   void handle_authenticated(std::shared_ptr<Exchange> exchange);
+  void handle_with_kinds(std::shared_ptr<Exchange> exchange);
   void reject_unauthenticated(Exchange& exchange, const Error& why);
   bool handle_public(Exchange& exchange);
   void handle_resource(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
-  void on_answer(Exchange& exchange, const ResourcePath& path, const std::string& verb,
-                 const Format& format, Result<kit::Answer> answer);
+  void on_answer(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path,
+                 const std::string& verb, const Format& format, Result<kit::Answer> answer);
   void handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
   void forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path);
   void serve_remote_cli(Exchange& exchange);
@@ -56,6 +61,8 @@ class Gateway {
   kit::Client client_;
   std::unique_ptr<reach::Dialer> servers_;  // both are null until reach_servers()
   std::unique_ptr<reach::Https> https_;
+  kit::KindFollower follower_{ports_, client_};
+  CustomObjects custom_{ports_, client_};
   Hub hub_;
   HttpServer::Handler history_;
   Lists lists_;
@@ -63,6 +70,7 @@ class Gateway {
   Monitoring monitoring_;
   Readiness readiness_;
   OpenApi openapi_;
+  CustomOpenApi custom_openapi_{ports_, custom_.definitions(), openapi_};
   Tokens tokens_;
   UserTokens user_tokens_;
   stream::StreamDialer& dialer_;

@@ -13,6 +13,7 @@
 #include "services/gateway/api/list_text.h"
 #include "services/gateway/api/requests.h"
 #include "services/gateway/api/warnings.h"
+#include "services/gateway/custom/custom_objects.h"
 
 namespace kubus::gateway {
 namespace {
@@ -117,19 +118,41 @@ class Lists::Answer : public std::enable_shared_from_this<Answer> {
     warnings_ = warning_headers(outcome);
     wire::OperationT& op = *request_.operations[0];
     op.continue_token = outcome.continue_token() ? outcome.continue_token()->str() : "";
-    if (limited_) op.limit -= static_cast<uint32_t>(std::min<uint64_t>(op.limit, outcome.count()));
+    uint64_t count = op.form == wire::ListForm::Objects && outcome.items() ? outcome.items()->size()
+                                                                           : outcome.count();
+    if (limited_) op.limit -= static_cast<uint32_t>(std::min<uint64_t>(op.limit, count));
     Page page;
     page.meta = {
         Revision(outcome.revision()), dated_token(op.continue_token, lists_.ports_.clock), {}};
     if (!op.continue_token.empty() && outcome.remaining())
       page.meta.remaining = *outcome.remaining();
     page.last = op.continue_token.empty() || (limited_ && op.limit == 0);
+    if (op.form == wire::ListForm::Objects) return render(*answer, std::move(page));
     if (const auto* text = outcome.text()) {
       auto items = writer::unpack_text(answer->payload().part({text->data(), text->size()}));
       if (!items) return fail(items.error());
       page.items = *std::move(items);
     }
     if (page.items.empty()) page.items = items_of(*answer);
+    on_page(std::move(page));
+  }
+
+  // Custom objects need their definition, so the store doesn't render them.
+  void render(const kit::Answer& answer, Page page) {
+    selectors::FieldSelector fields = converted_fields(exchange_->request(), path_);
+    if (!fields.everything()) page.meta.remaining.reset();
+    auto then = [weak = weak_from_this(), page](const Result<std::vector<Object>>& shown) mutable {
+      auto self = weak.lock();
+      if (!self) return;
+      if (!shown) return self->fail(shown.error());
+      int64_t now = kit::age_reference(self->lists_.ports_.clock);
+      page.items = text_chunk(write_items(*shown, self->text_.format(), now));
+      self->on_page(std::move(page));
+    };
+    lists_.custom_->select(text_.format(), fields, items_in(answer, *path_.kind), then);
+  }
+
+  void on_page(Page page) {
     if (text_.yaml() && !page.items.empty()) return convert(std::move(page));
     page_ = std::move(page);
     send_page();
@@ -262,8 +285,11 @@ void Lists::answer(std::shared_ptr<Exchange> exchange, const ResourcePath& path,
   op.include = row_object_of(format.include);
   bool by_kubectl = op.limit >= kTableChunk && op.continue_token.empty();
   if (op.form == wire::ListForm::Rows && by_kubectl) op.limit = 0;
-  op.api_version = format.kind->api_version();
-  op.max_bytes = writer::kMaxPlainText;
+  if (path.kind->custom && custom_ != nullptr) {
+    op.form = wire::ListForm::Objects;
+  } else {
+    op.max_bytes = writer::kMaxPlainText;
+  }
   auto answer =
       std::make_shared<Answer>(*this, exchange, path, ListText(format, prefers_yaml(http)),
                                *std::move(request), std::move(on_failure));

@@ -14,10 +14,14 @@
 
 namespace kubus::gateway {
 
+class CustomObjects;
+
 // Loop thread only. Holds up to two pages for each client, however slowly it reads.
 class Lists {
  public:
-  Lists(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
+  // Without `custom`, custom objects are listed as they are stored.
+  Lists(bus::Ports ports, kit::Client& client, CustomObjects* custom = nullptr)
+      : ports_(ports), client_(client), custom_(custom) {}
   ~Lists();  // breaks running answers off
   Lists(const Lists&) = delete;
 
@@ -32,6 +36,7 @@ class Lists {
 
   bus::Ports ports_;
   kit::Client& client_;
+  CustomObjects* custom_;
   std::set<std::shared_ptr<Answer>> running_;
 };
 

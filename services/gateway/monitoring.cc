@@ -2,6 +2,7 @@
 
 #include "bus/metrics/replies.h"
 #include "services/gateway/api/answers.h"
+#include "services/gateway/http/forwarding.h"
 
 namespace kubus::gateway {
 namespace {
@@ -26,36 +27,27 @@ bool is_of_standby(std::string_view text) {
 
 }  // namespace
 
-class Monitoring::Measured final : public Exchange {
+class Monitoring::Measured final : public ForwardingExchange {
  public:
   Measured(std::shared_ptr<Exchange> inner, Series& series, bus::Clock& clock)
-      : inner_(std::move(inner)), series_(series), clock_(clock), began_(clock.now()) {}
+      : ForwardingExchange(std::move(inner)), series_(series), clock_(clock), began_(clock.now()) {}
 
   void respond(int status, std::string_view type, std::string body, Headers headers) override {
     count(status);
-    inner_->respond(status, type, std::move(body), std::move(headers));
+    ForwardingExchange::respond(status, type, std::move(body), std::move(headers));
   }
   void start_stream(int status, std::string_view type, Headers headers) override {
     count(status);
-    inner_->start_stream(status, type, std::move(headers));
+    ForwardingExchange::start_stream(status, type, std::move(headers));
   }
   std::shared_ptr<WebSocket> upgrade(std::string_view protocol) override {
     count(101);
-    return inner_->upgrade(protocol);
+    return ForwardingExchange::upgrade(protocol);
   }
   std::shared_ptr<WebSocket> switch_protocols(Headers headers) override {
     count(101);
-    return inner_->switch_protocols(std::move(headers));
+    return ForwardingExchange::switch_protocols(std::move(headers));
   }
-
-  const HttpRequest& request() const override { return inner_->request(); }
-  void set_peer(Peer peer) override { inner_->set_peer(std::move(peer)); }
-  void limit_pauses() override { inner_->limit_pauses(); }
-  void write(Payload chunk) override { inner_->write(std::move(chunk)); }
-  size_t queued_bytes() const override { return inner_->queued_bytes(); }
-  void on_room(std::function<void()> f) override { inner_->on_room(std::move(f)); }
-  void finish() override { inner_->finish(); }
-  void on_gone(std::function<void()> f) override { inner_->on_gone(std::move(f)); }
 
  private:
   void count(int status) {
@@ -69,7 +61,6 @@ class Monitoring::Measured final : public Exchange {
     metrics::observe(*series_.duration, clock_.now() - began_);
   }
 
-  std::shared_ptr<Exchange> inner_;
   Series& series_;
   bus::Clock& clock_;
   bus::Instant began_;

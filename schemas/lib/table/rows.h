@@ -9,6 +9,7 @@
 
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/jsonpath/jsonpath.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::table {
@@ -50,6 +51,10 @@ std::string age(std::optional<int64_t> time, int64_t now);
 using FillRow = void (*)(Row&);
 // Returns nullptr if the kind has no such cells.
 FillRow computed_cells(std::string_view type);
+
+// Returns the cells of a custom object, with the parsed path of each column.
+json::array custom_cells(const Object& object,
+                         const std::vector<std::optional<jsonpath::Path>>& paths, int64_t now);
 
 void pod_row(Row& row);
 // In infra_rows.cc.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/value.hpp>
 #include <span>
+#include <utility>
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
@@ -177,6 +178,16 @@ class ColumnReader {
 
 boost::json::array RowBuilder::cells(const Object& object) {
   const schema::KindInfo& kind = object.kind();
+  if (kind.custom) {
+    if (std::exchange(kind_, &kind) != &kind) {
+      paths_.clear();
+      for (const schema::Column& c : kind.columns) {
+        auto path = jsonpath::Path::parse(c.path);
+        paths_.push_back(path ? std::optional(*path) : std::nullopt);
+      }
+    }
+    return custom_cells(object, paths_, now_);
+  }
   if (kind_ != &kind) {
     kind_ = &kind;
     fill_ = computed_cells(kind.type->full_name);

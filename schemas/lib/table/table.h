@@ -4,9 +4,11 @@
 
 #include <boost/json/array.hpp>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "schemas/lib/jsonpath/jsonpath.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::table {
@@ -29,6 +31,8 @@ class RowBuilder {
   void (*fill_)(Row&) = nullptr;            // sets its computed cells
   // The fields on the way to that of each column; none: the cell is computed.
   std::vector<std::vector<const schema::FieldInfo*>> steps_;
+  // Of a custom kind, the path of each column; nullopt: it is malformed.
+  std::vector<std::optional<jsonpath::Path>> paths_;
 };
 
 // "5s", "12m", "3h20m", "2d4h", "3y": as kubectl shows durations.

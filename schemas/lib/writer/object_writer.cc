@@ -23,7 +23,10 @@ void write_whole(const Object& object, std::string* out) {
 
 void ObjectWriter::write(const Object& object, std::string* out) {
   std::optional<Object> converted;
-  if (&object.kind() != kind_) {
+  if (kind_->custom || object.kind().custom) {
+    // Each version of a custom kind has its own columns, and all read the same bytes.
+    if (&object.kind() != kind_) return write(Object::trusted(*kind_, object.payload()), out);
+  } else if (&object.kind() != kind_) {
     auto other = versions::convert(object, *kind_);
     if (other && &other->kind() == kind_) converted = *std::move(other);
   }

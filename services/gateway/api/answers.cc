@@ -72,8 +72,9 @@ void answer_text(Exchange& exchange, int status, std::string text) {
   exchange.respond(status, "text/plain; charset=utf-8", std::move(text), {});
 }
 
-void answer_cacheable(Exchange& exchange, std::string_view content_type, const std::string& body) {
-  std::string tag = entity_tag(body);
+void answer_cacheable(Exchange& exchange, std::string_view content_type, const std::string& body,
+                      std::string tag) {
+  if (tag.empty()) tag = entity_tag(body);
   Headers headers{{"ETag", tag}, {"Vary", "Accept"}, {"Cache-Control", "public"}};
   if (exchange.request().header("if-none-match") == tag)
     return exchange.respond(304, "", "", std::move(headers));

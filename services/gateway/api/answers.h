@@ -21,7 +21,9 @@ void answer_error(Exchange& exchange, const Error& error, const ResourcePath& pa
 void answer_json(Exchange& exchange, int status, std::string body, Headers headers = {});
 void answer_text(Exchange& exchange, int status, std::string text);
 // Answers with a body that rarely changes: with ETag and Vary, or 304 if the client has it. A 304
-// has no Content-Type, because clients would apply it to the cached body.
-void answer_cacheable(Exchange& exchange, std::string_view content_type, const std::string& body);
+// has no Content-Type, because clients would apply it to the cached body. `tag`: the quoted ETag;
+// "": the body's digest.
+void answer_cacheable(Exchange& exchange, std::string_view content_type, const std::string& body,
+                      std::string tag = "");
 
 }  // namespace kubus::gateway

@@ -12,6 +12,8 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr std::string_view kProtobufType = "application/vnd.kubernetes.protobuf";
+
 std::string media_type(const HttpRequest& request) {
   std::string type = request.header("content-type");
   type = type.substr(0, type.find(';'));
@@ -22,8 +24,7 @@ std::string media_type(const HttpRequest& request) {
 Result<json::value> value_of(const HttpRequest& request, const schema::Registry& kinds,
                              std::vector<codec::Problem>* problems) {
   std::string type = media_type(request);
-  if (type == "application/vnd.kubernetes.protobuf")
-    return codec::from_protobuf(as_bytes(request.body), kinds);
+  if (type == kProtobufType) return codec::from_protobuf(as_bytes(request.body), kinds);
   if (type == "application/yaml" || type == "application/apply-patch+yaml") {
     auto documents = codec::parse_yaml(request.body);
     if (!documents) return documents.error();
@@ -57,15 +58,20 @@ Status check_type(const json::object& body, const schema::KindInfo& kind) {
 Result<ObjectBody> read_object(const HttpRequest& request, const ResourcePath& path,
                                const schema::Registry& kinds) {
   std::vector<codec::Problem> problems;
+  const schema::KindInfo& kind = path.kind->body_of(path.subresource);
+  if (kind.custom && media_type(request) == kProtobufType) {
+    return Error(Code::kUnsupportedMediaType,
+                 "custom objects may be application/json or application/yaml");
+  }
   auto value = value_of(request, kinds, &problems);
   if (!value) return value.error();
   if (!value->is_object()) return Error(Code::kBadRequest, "the body must be an object");
-  const schema::KindInfo& kind = path.kind->body_of(path.subresource);
   if (Status s = check_type(value->as_object(), kind); !s) return s.error();
   auto bytes = codec::from_value(kind, *value, &problems);
   if (!bytes) return bytes.error();
   ObjectBody out;
-  if (const schema::KindInfo& storage = kinds.storage_version(kind); &storage != &kind) {
+  if (const schema::KindInfo& storage = kinds.storage_version(kind);
+      !kind.custom && &storage != &kind) {
     auto stored = versions::convert(Object::trusted(kind, Payload(*std::move(bytes))), storage);
     if (!stored) return stored.error();
     out.object.assign(stored->bytes().begin(), stored->bytes().end());

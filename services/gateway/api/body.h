@@ -13,7 +13,7 @@
 namespace kubus::gateway {
 
 struct ObjectBody {
-  Buffer object;                      // in the storage version of its kind
+  Buffer object;                      // in the storage version, unless its kind is custom
   std::string name;                   // metadata.name, if any
   std::vector<std::string> problems;  // found by strict decoding
 };

@@ -74,7 +74,6 @@ using Groups = std::vector<ListedGroup>;
 
 // Kubernetes' priorities. Clients take an ambiguous resource name from the first group that has it.
 constexpr int kBuiltinGroup = 17000, kCustomGroup = 1000, kLocalVersion = 100;
-constexpr uint16_t kFirstCustomNumber = 1024;
 
 // The core group comes first.
 Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> foreign) {
@@ -87,8 +86,7 @@ Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> 
     version.priority = kLocalVersion;
     version.kinds.push_back(kind);
     int& priority = priorities[kind->group];
-    priority =
-        std::max(priority, kind->number >= kFirstCustomNumber ? kCustomGroup : kBuiltinGroup);
+    priority = std::max(priority, kind->custom ? kCustomGroup : kBuiltinGroup);
   }
   for (const ForeignVersion& f : foreign) {
     all[f.group][f.version] = {f.version, f.version_priority, {}, &f};
@@ -265,22 +263,11 @@ bool lists_kinds(const std::vector<std::string>& s) {
   return (s[0] == "api" && s.size() <= 2) || (s[0] == "apis" && s.size() <= 3);
 }
 
-// kubectl lists the custom kinds before it reports a kind that it doesn't find.
-bool asks_for_custom_kinds(const HttpRequest& request, const schema::Registry& kinds) {
-  constexpr std::string_view kGroup = "apiextensions.k8s.io",
-                             kResource = "customresourcedefinitions";
-  return request.method == "GET" && !kinds.by_resource(kGroup, kResource) &&
-         request.path == "/apis/" + std::string(kGroup) + "/v1/" + std::string(kResource);
-}
-
-std::string no_custom_kinds() {
-  return json::serialize(json::object{{"kind", "CustomResourceDefinitionList"},
-                                      {"apiVersion", "apiextensions.k8s.io/v1"},
-                                      {"metadata", json::object()},
-                                      {"items", json::array()}});
-}
-
 }  // namespace
+
+bool is_preferred_version(std::string_view version, std::string_view other) {
+  return std::pair(rank_of(version), other) > std::pair(rank_of(other), version);
+}
 
 bool is_discovery(const HttpRequest& request) {
   return request.path == "/" || lists_kinds(request.segments);
@@ -295,10 +282,6 @@ bool answer_discovery(Exchange& exchange, const schema::Registry& kinds,
   }
   if (r.path == "/") {
     answer_json(exchange, 200, root_document(groups_of(kinds, foreign)));
-    return true;
-  }
-  if (asks_for_custom_kinds(r, kinds)) {
-    answer_json(exchange, 200, no_custom_kinds());
     return true;
   }
   if (!lists_kinds(r.segments)) return false;

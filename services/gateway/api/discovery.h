@@ -18,6 +18,9 @@ struct ForeignVersion {
   boost::json::array resources;                  // as in APIVersionDiscovery
 };
 
+// Returns true if discovery lists `version` before `other`: v2, v1, v1beta1, v1alpha1, other names.
+bool is_preferred_version(std::string_view version, std::string_view other);
+
 // Returns true for the paths that list groups, versions or resources.
 bool is_discovery(const HttpRequest& request);
 

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <string_view>
 
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/writer/object_writer.h"
 
 namespace kubus::gateway {
@@ -53,7 +54,7 @@ std::string columns_json(const schema::KindInfo& kind) {
     out.push_back(json::object{{"name", c.name},
                                {"type", c.type},
                                {"format", c.format},
-                               {"description", ""},
+                               {"description", c.description},
                                {"priority", c.priority}});
   }
   return json::serialize(out);
@@ -111,6 +112,10 @@ Result<Format> negotiate(const HttpRequest& request, const schema::KindInfo* kin
                    "; the request accepts \"" + accept + "\"");
 }
 
+std::string list_kind_of(const schema::KindInfo& kind) {
+  return kind.custom ? kind.custom->list_kind : kind.kind + "List";
+}
+
 bool prefers_yaml(const HttpRequest& request) {
   std::string accept = request.header("accept");
   for (std::string_view range : split(accept, ',')) {
@@ -142,7 +147,7 @@ std::string write_list(const std::vector<Object>& items, const ListMeta& meta, c
 std::string write_list_begin(const Format& format, const ListMeta* meta) {
   if (format.shape == Shape::kTable) return table_begin(format.kind, meta);
   bool partial = format.shape == Shape::kPartial;
-  return list_head(partial ? "PartialObjectMetadataList" : format.kind->kind + "List",
+  return list_head(partial ? "PartialObjectMetadataList" : list_kind_of(*format.kind),
                    partial ? "meta.k8s.io/v1" : format.kind->api_version(), meta) +
          "\"items\":[";
 }

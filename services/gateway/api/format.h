@@ -29,6 +29,9 @@ Result<Format> negotiate(const HttpRequest& request, const schema::KindInfo* kin
 // Returns true if the client prefers YAML to JSON. answer_json() converts; watches can't.
 bool prefers_yaml(const HttpRequest& request);
 
+// Returns "PodList" for Pods.
+std::string list_kind_of(const schema::KindInfo& kind);
+
 struct ListMeta {
   Revision revision;
   std::string continue_token;

@@ -1,12 +1,17 @@
 #include "services/gateway/api/openapi.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <boost/json.hpp>
 #include <functional>
-#include <map>
-#include <set>
 
-#include "schemas/lib/schema/registry.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/gateway/api/answers.h"
+#include "services/gateway/api/format.h"
+#include "services/gateway/api/openapi_custom.h"
 #include "services/gateway/api/openapi_v2.h"
 
 namespace kubus::gateway {
@@ -111,15 +116,8 @@ json::object field_schema(const FieldInfo& field) {
   return o;
 }
 
-json::object type_meta_properties() {
-  return {
-      {"apiVersion", json::object{{"type", "string"},
-                                  {"description", "The group and version of this object's kind."}}},
-      {"kind", json::object{{"type", "string"}, {"description", "What this object is."}}}};
-}
-
-json::object gvk(const KindInfo& kind, const char* suffix = "") {
-  return {{"group", kind.group}, {"version", kind.version}, {"kind", kind.kind + suffix}};
+json::object gvk(const KindInfo& kind, const std::string& name) {
+  return {{"group", kind.group}, {"version", kind.version}, {"kind", name}};
 }
 
 // Adds a type and all types that it refers to.
@@ -137,12 +135,40 @@ void add_type(const TypeInfo& type, const KindInfo* root, json::object* schemas)
   json::object o{{"type", "object"}, {"properties", std::move(properties)}};
   if (!type.doc.empty()) o["description"] = type.doc;
   if (!required.empty()) o["required"] = std::move(required);
-  if (root) o["x-kubernetes-group-version-kind"] = json::array{gvk(*root)};
+  if (root) o["x-kubernetes-group-version-kind"] = json::array{gvk(*root, root->kind)};
   (*schemas)[name] = std::move(o);
 }
 
 std::string list_name(const KindInfo& kind) {
-  return shown_name(*kind.type) + "List";
+  return kind.custom ? custom_schema_name(kind, list_kind_of(kind))
+                     : shown_name(*kind.type) + "List";
+}
+
+json::object reference(const KindInfo& kind) {
+  if (!kind.custom) return reference(*kind.type);
+  return {{"$ref", "#/components/schemas/" + custom_schema_name(kind, kind.kind)}};
+}
+
+void add_object_meta(json::object* schemas) {
+  const TypeInfo& type = schema::builtin_type("kubus.meta.v1.ObjectMeta");
+  add_type(type, nullptr, schemas);
+  json::value copy = schemas->at(shown_name(type));
+  (*schemas)[kObjectMetaName] = std::move(copy);
+}
+
+// Returns false if the definition no longer has the kind's version.
+bool add_custom(const KindInfo& kind, const Object& definition, bool for_v2,
+                json::object* schemas) {
+  if (!definition) return false;
+  json::value spec = codec::part_to_value(definition.kind(), definition.bytes(), "spec");
+  for (const json::value& version : array_in(spec, "versions")) {
+    if (text_in(version, "name") != kind.version) continue;
+    json::object schema = published_schema(version, for_v2);
+    schema["x-kubernetes-group-version-kind"] = json::array{gvk(kind, kind.kind)};
+    (*schemas)[custom_schema_name(kind, kind.kind)] = std::move(schema);
+    return true;
+  }
+  return false;
 }
 
 // PodList and the like: no schema file declares them.
@@ -151,13 +177,13 @@ void add_list(const KindInfo& kind, json::object* schemas) {
   add_type(metadata, nullptr, schemas);
   json::object properties = type_meta_properties();
   properties["metadata"] = json::object{{"allOf", json::array{reference(metadata)}}};
-  properties["items"] = json::object{{"type", "array"}, {"items", reference(*kind.type)}};
+  properties["items"] = json::object{{"type", "array"}, {"items", reference(kind)}};
   (*schemas)[list_name(kind)] =
       json::object{{"type", "object"},
                    {"description", "A list of objects of the kind " + kind.kind + "."},
                    {"properties", std::move(properties)},
                    {"required", json::array{"items"}},
-                   {"x-kubernetes-group-version-kind", json::array{gvk(kind, "List")}}};
+                   {"x-kubernetes-group-version-kind", json::array{gvk(kind, list_kind_of(kind))}}};
 }
 
 json::object parameter(const char* name, const char* in, const char* type) {
@@ -167,8 +193,9 @@ json::object parameter(const char* name, const char* in, const char* type) {
 }
 
 json::object operation(const KindInfo& kind, const char* action, bool write) {
-  json::object o{{"x-kubernetes-action", action}, {"x-kubernetes-group-version-kind", gvk(kind)}};
-  json::object body{{"schema", reference(*kind.type)}}, answer = body;
+  json::object o{{"x-kubernetes-action", action},
+                 {"x-kubernetes-group-version-kind", gvk(kind, kind.kind)}};
+  json::object body{{"schema", reference(kind)}}, answer = body;
   if (action == std::string_view("list"))
     answer["schema"] = json::object{{"$ref", "#/components/schemas/" + list_name(kind)}};
   o["responses"] = {{"200", {{"description", "OK"}, {"content", {{"application/json", answer}}}}}};
@@ -199,84 +226,119 @@ void add_paths(const KindInfo& kind, json::object* paths) {
                                             {"parameters", std::move(of_object)}};
 }
 
-std::string index_document(const std::map<std::string, std::string>& v3) {
-  json::object paths;
-  for (const auto& [prefix, body] : v3) {
-    std::string hash = std::to_string(std::hash<std::string>()(body));
-    paths[prefix] = json::object{{"serverRelativeURL", "/openapi/v3/" + prefix + "?hash=" + hash}};
+json::object v3_document(const std::vector<const KindInfo*>& kinds,
+                         const std::map<uint16_t, Object>& definitions, bool for_v2) {
+  json::object schemas, paths;
+  add_object_meta(&schemas);
+  for (const KindInfo* kind : kinds) {
+    if (!kind->custom) {
+      add_type(*kind->type, kind, &schemas);
+    } else if (!add_custom(*kind, definitions.at(kind->number), for_v2, &schemas)) {
+      continue;
+    }
+    add_list(*kind, &schemas);
+    add_paths(*kind, &paths);
   }
-  return json::serialize(json::object{{"paths", std::move(paths)}});
+  json::object document{{"openapi", "3.0.0"},
+                        {"info", {{"title", "Kubus"}, {"version", "v1.36.0"}}}};
+  document["paths"] = std::move(paths);
+  make_object(document, "components")["schemas"] = std::move(schemas);
+  return document;
+}
+
+std::map<std::string, std::vector<const KindInfo*>> by_prefix(
+    const std::vector<const KindInfo*>& kinds) {
+  std::map<std::string, std::vector<const KindInfo*>> out;
+  for (const KindInfo* kind : kinds) out[prefix_of(*kind)].push_back(kind);
+  return out;
 }
 
 }  // namespace
 
-struct OpenApi::Documents {
-  explicit Documents(const schema::Registry& kinds) {
-    std::map<std::string, json::object> schemas, paths;
-    for (const KindInfo* kind : kinds.kinds()) {
-      if (!kind->served()) continue;
-      std::string prefix = prefix_of(*kind);
-      add_type(*kind->type, kind, &schemas[prefix]);
-      add_list(*kind, &schemas[prefix]);
-      add_paths(*kind, &paths[prefix]);
-    }
-    json::object both;
-    for (auto& [prefix, p] : paths) {
-      json::object document{{"openapi", "3.0.0"},
-                            {"info", {{"title", "Kubus"}, {"version", "v1.36.0"}}},
-                            {"paths", std::move(p)},
-                            {"components", {{"schemas", std::move(schemas[prefix])}}}};
-      v3[prefix] = json::serialize(document);
-      add_to_openapi_v2(document, &both);
-    }
-    v2 = json::serialize(both);
-    v2_protobuf = openapi_v2_protobuf(both);
-  }
-
-  // kubectl reads v2 only as protobuf.
-  void answer_v2(Exchange& exchange) const {
-    std::string accept = exchange.request().header("accept");
-    // The type that clients ask for has an "@", which a Content-Type can't have.
-    for (const char* asked :
-         {"application/com.github.proto-openapi.spec.v2@v1.0+protobuf", kV2Protobuf}) {
-      if (accept.find(asked) != std::string::npos)
-        return answer_cacheable(exchange, kV2Protobuf, v2_protobuf);
-    }
-    answer_cacheable(exchange, "application/json", v2);
-  }
-
-  static constexpr const char* kV2Protobuf =
-      "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
-  std::map<std::string, std::string> v3;  // by prefix: "apis/apps/v1"
-  std::string v2, v2_protobuf;
-};
-
-OpenApi::OpenApi(const schema::Registry& kinds) : kinds_(kinds) {}
-OpenApi::~OpenApi() = default;
-
-const OpenApi::Documents& OpenApi::documents() {
-  uint64_t changes = kinds_.changes();
-  if (!documents_ || changes != changes_) documents_ = std::make_unique<Documents>(kinds_);
-  changes_ = changes;
-  return *documents_;
+std::string_view content_type_of(OpenApiForm form) {
+  return form == OpenApiForm::kV2Protobuf
+             ? "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
+             : "application/json";
 }
 
-bool OpenApi::answer(Exchange& exchange) {
-  const HttpRequest& r = exchange.request();
-  constexpr std::string_view kBase = "/openapi/v3";
-  if (r.path == "/openapi/v2") {
-    documents().answer_v2(exchange);
+std::optional<OpenApiRequest> openapi_request(const HttpRequest& request) {
+  constexpr std::string_view kBase = "/openapi/v3/";
+  if (request.path.starts_with(kBase) && request.path.size() > kBase.size())
+    return OpenApiRequest{OpenApiForm::kV3, request.path.substr(kBase.size())};
+  if (request.path != "/openapi/v2") return std::nullopt;
+  // kubectl reads v2 only as protobuf. It writes the type with an "@", which a Content-Type can't
+  // have.
+  std::string accept = request.header("accept");
+  std::ranges::replace(accept, '@', '.');
+  bool protobuf = accept.find(content_type_of(OpenApiForm::kV2Protobuf)) != std::string::npos;
+  return OpenApiRequest{protobuf ? OpenApiForm::kV2Protobuf : OpenApiForm::kV2, ""};
+}
+
+std::vector<const KindInfo*> kinds_below(std::string_view prefix, const schema::Registry& kinds) {
+  std::vector<const KindInfo*> out = kinds.kinds();
+  std::erase_if(out, [&](const KindInfo* kind) {
+    return !kind->served() || (!prefix.empty() && prefix_of(*kind) != prefix);
+  });
+  return out;
+}
+
+std::string write_openapi(OpenApiForm form, const std::vector<const KindInfo*>& kinds,
+                          const std::map<uint16_t, Object>& definitions) {
+  if (form == OpenApiForm::kV3) return json::serialize(v3_document(kinds, definitions, false));
+  OpenApiV2Writer writer(form == OpenApiForm::kV2Protobuf);
+  for (const auto& [prefix, members] : by_prefix(kinds))
+    writer.add(v3_document(members, definitions, true));
+  return writer.finish();
+}
+
+const OpenApi::Document& OpenApi::builtin(const OpenApiRequest& wanted,
+                                          std::vector<const KindInfo*> kinds) {
+  std::erase_if(kinds, [](const KindInfo* kind) { return kind->custom != nullptr; });
+  // Without built-in kinds, all prefixes have the same document.
+  Document& document = documents_[{wanted.form, kinds.empty() ? "" : wanted.prefix}];
+  if (document.text.empty() || document.kinds != kinds) {
+    document.text = write_openapi(wanted.form, kinds, {});
+    document.hash = std::hash<std::string>()(document.text);
+    document.kinds = std::move(kinds);
+  }
+  return document;
+}
+
+std::string OpenApi::digest(const std::string& prefix, const std::vector<const KindInfo*>& kinds) {
+  OpenApiForm form = prefix.empty() ? OpenApiForm::kV2Protobuf : OpenApiForm::kV3;
+  std::string text = std::to_string(builtin({form, prefix}, kinds).hash);
+  for (const KindInfo* kind : kinds) {
+    if (kind->custom)
+      text += fmt::format(" {} {}", kind->custom->definition_uid, kind->custom->revision.value());
+  }
+  return std::to_string(std::hash<std::string>()(text));
+}
+
+std::string OpenApi::index(std::span<const ForeignVersion> foreign) {
+  json::object paths;
+  for (const auto& [prefix, kinds] : by_prefix(kinds_below("", kinds_))) {
+    std::string url = fmt::format("/openapi/v3/{}?hash={}", prefix, digest(prefix, kinds));
+    paths[prefix] = json::object{{"serverRelativeURL", url}};
+  }
+  for (const ForeignVersion& f : foreign) {
+    std::string prefix = fmt::format("apis/{}/{}", f.group, f.version);
+    if (!f.stale)
+      paths[prefix] = json::object{{"serverRelativeURL", fmt::format("/openapi/v3/{}", prefix)}};
+  }
+  return json::serialize(json::object{{"paths", std::move(paths)}});
+}
+
+bool OpenApi::answer(Exchange& exchange, std::span<const ForeignVersion> foreign) {
+  if (exchange.request().path == "/openapi/v3") {
+    answer_cacheable(exchange, "application/json", index(foreign));
     return true;
   }
-  if (r.path == kBase) {
-    answer_cacheable(exchange, "application/json", index_document(documents().v3));
-    return true;
-  }
-  if (r.path.rfind(std::string(kBase) + "/", 0) != 0) return false;
-  const std::map<std::string, std::string>& all = documents().v3;
-  auto found = all.find(r.path.substr(kBase.size() + 1));
-  if (found == all.end()) return false;
-  answer_cacheable(exchange, "application/json", found->second);
+  std::optional<OpenApiRequest> wanted = openapi_request(exchange.request());
+  if (!wanted) return false;
+  std::vector<const KindInfo*> kinds = kinds_below(wanted->prefix, kinds_);
+  if (kinds.empty()) return false;
+  answer_cacheable(exchange, content_type_of(wanted->form),
+                   builtin(*wanted, std::move(kinds)).text);
   return true;
 }
 

@@ -1,5 +1,8 @@
 #include "services/gateway/api/openapi_v2.h"
 
+#include <fmt/format.h>
+
+#include <bit>
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/json_fields.h"
@@ -19,6 +22,7 @@ json::object each_schema(const json::object& v3) {
 
 // v2 has neither allOf around a reference nor oneOf: what may be a number or a string is a string.
 json::value v2_schema(const json::value& v3) {
+  if (!v3.is_object()) return v3;  // additionalProperties: true
   json::object out;
   for (const auto& [key, value] : v3.as_object()) {
     if (key == "$ref") {
@@ -99,10 +103,17 @@ class Message {
     bytes_.append(value);
   }
   void message(uint32_t field, const Message& value) { text(field, value.bytes()); }
-  void flag(uint32_t field, bool value) {
-    if (!value) return;
+  void integer(uint32_t field, uint64_t value) {
     number(uint64_t{field} << 3);
-    number(1);
+    number(value);
+  }
+  void real(uint32_t field, double value) {
+    number(uint64_t{field} << 3 | 1);
+    auto bits = std::bit_cast<uint64_t>(value);
+    for (int shift = 0; shift < 64; shift += 8) bytes_ += static_cast<char>(bits >> shift);
+  }
+  void flag(uint32_t field, bool value) {
+    if (value) integer(field, 1);
   }
   // A string or a list of strings, if it is there.
   void texts(uint32_t field, const json::object& from, std::string_view name) {
@@ -150,25 +161,49 @@ Message inside(uint32_t field, const Message& value) {
   return out;
 }
 
+void add_limits(const json::object& s, Message* out) {
+  constexpr std::pair<const char*, uint32_t> kBounds[] = {
+      {"multipleOf", 6}, {"maximum", 7}, {"minimum", 9}};
+  constexpr std::pair<const char*, uint32_t> kSizes[] = {
+      {"maxLength", 11}, {"minLength", 12},     {"maxItems", 14},
+      {"minItems", 15},  {"maxProperties", 17}, {"minProperties", 18}};
+  for (auto [name, field] : kBounds) {
+    if (const json::value& v = value_in(s, name); v.is_number())
+      out->real(field, v.to_number<double>());
+  }
+  for (auto [name, field] : kSizes) {
+    if (int64_t size = number_in(s, name); size > 0) out->integer(field, size);
+  }
+  out->flag(8, flag_in(s, "exclusiveMaximum"));
+  out->flag(10, flag_in(s, "exclusiveMinimum"));
+  out->texts(13, s, "pattern");
+}
+
 Message schema_message(const json::object& s) {
   Message out;
   out.texts(1, s, "$ref");
   out.texts(2, s, "format");
+  out.texts(3, s, "title");
   out.texts(4, s, "description");
+  add_limits(s, &out);
   if (const json::value* v = s.if_contains("default")) out.any(5, *v);
   out.texts(19, s, "required");
   if (const json::value* v = s.if_contains("enum")) {
     for (const json::value& one : v->as_array()) out.any(20, one);
   }
-  if (const json::value* v = s.if_contains("additionalProperties"))
-    out.message(21, inside(1, schema_message(v->as_object())));
+  if (const json::value& others = value_in(s, "additionalProperties"); others.is_object()) {
+    out.message(21, inside(1, schema_message(others.get_object())));
+  } else if (others.is_bool()) {
+    Message allowed;
+    allowed.integer(2, others.get_bool() ? 1 : 0);
+    out.message(21, allowed);
+  }
   if (s.contains("type")) {
     Message type;
     type.texts(1, s, "type");
     out.message(22, type);
   }
-  if (const json::value* v = s.if_contains("items"))
-    out.message(23, inside(1, schema_message(v->as_object())));
+  if (s.contains("items")) out.message(23, inside(1, schema_message(object_in(s, "items"))));
   if (const json::value* v = s.if_contains("properties")) {
     Message properties;
     properties.named(1, v->as_object(), schema_message);
@@ -232,29 +267,46 @@ Message path_message(const json::object& path) {
   return out;
 }
 
-}  // namespace
-
-void add_to_openapi_v2(const json::object& v3, json::object* v2) {
-  (*v2)["swagger"] = "2.0";
-  (*v2)["info"] = v3.at("info");
-  json::object& paths = make_object(*v2, "paths");
-  for (const auto& [name, path] : v3.at("paths").as_object())
-    paths[name] = v2_path(path.as_object());
-  json::object& definitions = make_object(*v2, "definitions");  // may move `paths`
-  for (const auto& [name, schema] : v3.at("components").at("schemas").as_object())
-    definitions[name] = v2_schema(schema);
+void append_members(const json::object& members, std::string* out) {
+  if (members.empty()) return;
+  std::string text = json::serialize(members);
+  if (!out->empty()) *out += ',';
+  out->append(text, 1, text.size() - 2);
 }
 
-std::string openapi_v2_protobuf(const json::object& v2) {
-  Message out, info, paths, definitions;
-  out.texts(1, v2, "swagger");
-  info.texts(1, v2.at("info").as_object(), "title");
-  info.texts(2, v2.at("info").as_object(), "version");
+}  // namespace
+
+void OpenApiV2Writer::add(const json::object& v3) {
+  info_ = v3.at("info").as_object();
+  json::object paths, definitions;
+  for (const auto& [name, path] : v3.at("paths").as_object())
+    paths[name] = v2_path(path.as_object());
+  for (const auto& [name, schema] : v3.at("components").at("schemas").as_object()) {
+    if (defined_.emplace(name).second) definitions[name] = v2_schema(schema);
+  }
+  if (!protobuf_) {
+    append_members(paths, &paths_);
+    return append_members(definitions, &definitions_);
+  }
+  Message path_fields, definition_fields;
+  path_fields.named(2, paths, path_message);
+  definition_fields.named(1, definitions, schema_message);
+  paths_ += path_fields.bytes();
+  definitions_ += definition_fields.bytes();
+}
+
+std::string OpenApiV2Writer::finish() const {
+  if (!protobuf_) {
+    return fmt::format(R"({{"swagger":"2.0","info":{},"paths":{{{}}},"definitions":{{{}}}}})",
+                       json::serialize(info_), paths_, definitions_);
+  }
+  Message out, info;
+  out.text(1, "2.0");
+  info.texts(1, info_, "title");
+  info.texts(2, info_, "version");
   out.message(2, info);
-  paths.named(2, v2.at("paths").as_object(), path_message);
-  out.message(8, paths);
-  definitions.named(1, v2.at("definitions").as_object(), schema_message);
-  out.message(9, definitions);
+  out.text(8, paths_);
+  out.text(9, definitions_);
   return out.bytes();
 }
 

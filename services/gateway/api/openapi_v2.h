@@ -2,14 +2,25 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <set>
 #include <string>
 
 namespace kubus::gateway {
 
-// Adds the paths and schemas of a v3 document to a v2 one (empty at first).
-void add_to_openapi_v2(const boost::json::object& v3, boost::json::object* v2);
+// Joins v3 documents into one v2 document. Keeps only its text, which is much smaller than a tree.
+class OpenApiV2Writer {
+ public:
+  // `protobuf`: the form that kubectl reads, message openapi.v2.Document of gnostic.
+  explicit OpenApiV2Writer(bool protobuf) : protobuf_(protobuf) {}
 
-// A v2 document in the form that kubectl reads: message openapi.v2.Document of gnostic.
-std::string openapi_v2_protobuf(const boost::json::object& v2);
+  void add(const boost::json::object& v3);
+  std::string finish() const;
+
+ private:
+  bool protobuf_;
+  boost::json::object info_;
+  std::string paths_, definitions_;  // members of JSON objects, or fields of messages
+  std::set<std::string> defined_;
+};
 
 }  // namespace kubus::gateway

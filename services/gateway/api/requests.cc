@@ -6,6 +6,7 @@
 
 #include "bus/kit/request_group.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/impersonation.h"
@@ -64,7 +65,7 @@ Status set_object(const HttpRequest& request, const ResourcePath& path,
 // The store applies configurations in the storage version.
 void convert_applied(const schema::KindInfo& kind, const schema::KindInfo& storage,
                      json::value* applied) {
-  json::object* o = &kind == &storage ? nullptr : applied->if_object();
+  json::object* o = &kind == &storage || kind.custom ? nullptr : applied->if_object();
   const json::value* version = o ? o->if_contains("apiVersion") : nullptr;
   if (!version || *version != json::string(kind.api_version())) return;
   versions::convert(o, kind, storage);
@@ -213,7 +214,25 @@ std::unique_ptr<wire::OperationT> operation_on(const ResourcePath& path,
   op->namespace_ = path.ns;
   op->name = path.name;
   op->subresource = path.subresource;
+  op->api_version = path.kind->api_version();
   return op;
+}
+
+// Returns the terms that need a conversion webhook, or those that don't.
+selectors::FieldSelector terms_by_conversion(const selectors::FieldSelector& fields,
+                                             const schema::KindInfo& kind, bool needed) {
+  bool webhook = kind.custom && kind.custom->conversion;
+  std::string text;
+  for (const selectors::FieldSelector::Term& term : fields.terms()) {
+    if (needed != (webhook && !term.path.starts_with("metadata."))) continue;
+    text.append(term.path).append(term.equal ? "=" : "!=");
+    for (char c : term.value) {
+      if (c == '\\' || c == ',' || c == '=') text += '\\';
+      text += c;
+    }
+    text += ',';
+  }
+  return selectors::FieldSelector::parse(text).value();
 }
 
 std::string source_of(const HttpRequest& request) {
@@ -309,8 +328,14 @@ Result<selectors::FieldSelector> field_selector(const HttpRequest& request,
   auto fields = selectors::FieldSelector::parse(request.query_value("fieldSelector"));
   if (!fields) return fields.error();
   if (Status known = fields->check(*path.kind); !known) return known.error();
+  if (path.kind->custom) return terms_by_conversion(*fields, *path.kind, false);
   fields->map_paths([&](std::string_view f) { return versions::stored_path(*path.kind, f); });
   return fields;
+}
+
+selectors::FieldSelector converted_fields(const HttpRequest& request, const ResourcePath& path) {
+  auto fields = selectors::FieldSelector::parse(request.query_value("fieldSelector"));
+  return fields ? terms_by_conversion(*fields, *path.kind, true) : selectors::FieldSelector();
 }
 
 wire::RequestT anonymous_request(const HttpRequest& request, const ResourcePath& path,

@@ -34,6 +34,10 @@ wire::RequestT anonymous_request(const HttpRequest& request, const ResourcePath&
 Result<selectors::FieldSelector> field_selector(const HttpRequest& request,
                                                 const ResourcePath& path);
 
+// Returns the terms that field_selector() leaves out, because a conversion webhook must be called
+// before they can be checked.
+selectors::FieldSelector converted_fields(const HttpRequest& request, const ResourcePath& path);
+
 // Sets the client as the user on whose behalf the request is made, and the user that it
 // impersonates. The headers must be valid.
 void set_identity(const HttpRequest& request, wire::RequestT* out);

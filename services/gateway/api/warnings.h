@@ -9,13 +9,14 @@
 
 namespace kubus::gateway {
 
+inline Headers::value_type warning_header(std::string_view text) {
+  return {"Warning", "299 - " + boost::json::serialize(boost::json::string(text))};
+}
+
 inline Headers warning_headers(const wire::Outcome& outcome) {
   Headers headers;
-  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i) {
-    std::string quoted =
-        boost::json::serialize(boost::json::string(outcome.warnings()->Get(i)->c_str()));
-    headers.emplace_back("Warning", "299 - " + quoted);
-  }
+  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i)
+    headers.push_back(warning_header(outcome.warnings()->Get(i)->c_str()));
   return headers;
 }
 

@@ -81,11 +81,13 @@ const wire::Request* verified_request(ByteView bytes) {
 }
 
 // For these the store relies on the gateway: it authorizes a proxy stream for one HTTP method, and
-// answers reads of metrics with the whole Pods and Nodes to measure.
+// answers reads of metrics with the whole Pods and Nodes to measure. It doesn't check the
+// results of conversion webhooks.
 bool is_for_gateway_only(const wire::Request& request) {
   return std::any_of(
       request.operations()->begin(), request.operations()->end(), [](const wire::Operation* op) {
-        return text_of(op->subresource()) == "proxy" || text_of(op->group()) == "metrics.k8s.io";
+        return text_of(op->subresource()) == "proxy" || text_of(op->group()) == "metrics.k8s.io" ||
+               op->converted_old() != nullptr || op->converted_new() != nullptr;
       });
 }
 

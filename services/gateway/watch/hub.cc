@@ -180,10 +180,15 @@ void WatchChannel::skip_to(Revision revision) {
   }
 }
 
-WatchChannel& Hub::channel(const schema::KindInfo& kind, Revision after) {
-  auto& slot = channels_[&kind];
-  if (!slot) slot = std::make_unique<WatchChannel>(ports_, client_, kind, after);
-  return *slot;
+std::shared_ptr<WatchChannel> Hub::channel(const schema::KindInfo& kind, Revision after) {
+  auto& slot = channels_[kind.number];
+  if (!slot) slot = std::make_shared<WatchChannel>(ports_, client_, kind, after);
+  return slot;
+}
+
+void Hub::retire(uint16_t number) {
+  channels_.erase(number);
+  for (const auto& watch : kept_) watch->retire(number);
 }
 
 void Hub::drop(Place place) {

@@ -109,6 +109,8 @@ class Watch {
   virtual ~Watch() = default;
   // Ends the answer as at its timeout: the client can continue with another watch.
   virtual void time_out() = 0;
+  // Calls time_out() soon if this watches the kind with that number.
+  virtual void retire(uint16_t number) = 0;
 };
 
 class Hub {
@@ -117,17 +119,19 @@ class Hub {
 
   Hub(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
   // Returns the kind's channel. The first call starts it after revision `after`.
-  WatchChannel& channel(const schema::KindInfo& kind, Revision after);
+  std::shared_ptr<WatchChannel> channel(const schema::KindInfo& kind, Revision after);
   // Owns a watcher until it is dropped. drop() destroys it in a later turn of the event loop, since
   // the watcher may be the caller.
   Place keep(std::shared_ptr<Watch> watch) { return kept_.insert(kept_.end(), std::move(watch)); }
   void drop(Place place);
   void end_watches();
+  // Ends the watches of a kind whose definition has changed. Later ones get a new channel.
+  void retire(uint16_t number);
 
  private:
   bus::Ports ports_;
   kit::Client& client_;
-  std::map<const schema::KindInfo*, std::unique_ptr<WatchChannel>> channels_;
+  std::map<uint16_t, std::shared_ptr<WatchChannel>> channels_;
   std::list<std::shared_ptr<Watch>> kept_, dropped_;
   std::unique_ptr<bus::Timer> drop_timer_;
 };

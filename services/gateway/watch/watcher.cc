@@ -8,11 +8,14 @@
 #include "schemas/bus/event_generated.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
+#include "services/gateway/custom/custom_events.h"
 
 namespace kubus::gateway {
 namespace {
 
 constexpr auto kBookmarkEvery = std::chrono::seconds(60);
+// The deletions of a kind's objects may arrive after the deletion of its definition.
+constexpr auto kRetireAfter = std::chrono::seconds(1);
 constexpr int kMaxSeconds = 3600;
 
 class Watcher final : public Watch,
@@ -29,8 +32,12 @@ class Watcher final : public Watch,
         format_(format),
         filter_(std::move(filter)) {}
 
-  void start(Revision from) {
+  void start(Revision from, CustomObjects& custom) {
     const HttpRequest& r = exchange_->request();
+    if (path_.kind->custom) {
+      custom_ = std::make_shared<CustomEvents>(client_, custom, format_, converted_fields(r, path_),
+                                               custom_handlers());
+    }
     bookmarks_ = r.query_flag("allowWatchBookmarks");
     send_initial_end_ = r.query_flag("sendInitialEvents");
     place_ = hub_.keep(shared_from_this());
@@ -50,6 +57,11 @@ class Watcher final : public Watch,
     finish();
   }
 
+  void retire(uint16_t number) override {
+    if (over_ || number != path_.kind->number || std::exchange(retired_, true)) return;
+    end_timer_ = ports_.clock.after(kRetireAfter, [this] { time_out(); });
+  }
+
   void on_event(SharedEvent& event, WatchEventType type) override {
     if (!live_ || event.revision() <= position_) return;
     write_event(event, type);
@@ -64,6 +76,25 @@ class Watcher final : public Watch,
  private:
   const schema::KindInfo& stored_kind() const { return ports_.kinds.storage_version(*path_.kind); }
 
+  CustomEvents::Handlers custom_handlers() {
+    return {.event =
+                [this](WatchEventType type, const Object& object) {
+                  if (!over_) write_object_event(type, object);
+                },
+            .frame =
+                [this](Payload frame) {
+                  if (!over_) exchange_->write(std::move(frame));
+                },
+            .drained =
+                [this] {
+                  if (!over_ && has_room()) on_room();
+                },
+            .failed =
+                [this](const Error& error) {
+                  if (!over_) fail(error);
+                }};
+  }
+
   wire::RequestT request(wire::Verb verb) const {
     wire::RequestT request;
     set_identity(exchange_->request(), &request);
@@ -72,6 +103,7 @@ class Watcher final : public Watch,
     op->group = stored_kind().group;
     op->resource = stored_kind().resource;
     op->namespace_ = path_.ns;
+    op->api_version = path_.kind->api_version();
     request.operations.push_back(std::move(op));
     return request;
   }
@@ -108,27 +140,36 @@ class Watcher final : public Watch,
       if (!bytes) continue;
       auto object =
           Object::from(stored_kind(), answer.payload().part({bytes->data(), bytes->size()}));
-      if (object)
-        write_frame("ADDED", write_frame_object(*object, format_, take_columns(),
-                                                kit::age_reference(ports_.clock)));
+      if (!object) continue;
+      if (custom_ && !custom_->can_bypass(*object)) {
+        custom_->add(WatchEventType::kAdded, *object, {});
+        if (over_) return;
+      } else {
+        write_object_event(WatchEventType::kAdded, *object);
+      }
     }
     std::string token = outcome.continue_token() ? outcome.continue_token()->str() : "";
     if (!token.empty()) return continue_with_room([this, token] { list(token); });
     position_ = Revision(outcome.revision());
-    if (send_initial_end_) write_frame("BOOKMARK", write_bookmark(position_, true, format_));
+    if (send_initial_end_) send_bookmark(position_, true);
     authorize_and_catch_up();
   }
 
   // Requests the next page once the client has taken the last one: until then the store keeps it.
   void continue_with_room(std::function<void()> next) {
-    if (exchange_->queued_bytes() < kRoomBytes) return next();
+    if (has_room()) return next();
     waiting_ = std::move(next);
     exchange_->on_room([weak = weak_from_this()] {
       if (auto self = weak.lock()) self->on_room();
     });
   }
 
+  bool has_room() const {
+    return exchange_->queued_bytes() < kRoomBytes && (!custom_ || custom_->empty());
+  }
+
   void on_room() {
+    if (custom_ && !custom_->empty()) return;
     if (auto next = std::exchange(waiting_, nullptr)) next();
   }
 
@@ -149,8 +190,8 @@ class Watcher final : public Watch,
   void on_missed(const kit::Answer& answer) {
     begin_stream();
     catching_up_ = false;
-    WatchChannel& channel = hub_.channel(stored_kind(), position_);
-    channel_ = &channel;
+    if (!channel_) channel_ = hub_.channel(stored_kind(), position_);
+    WatchChannel& channel = *channel_;
     if (!listening_) {
       restarts_ = channel.restarts();
       listening_ = channel.listen(filter_, this);
@@ -223,9 +264,25 @@ class Watcher final : public Watch,
   }
 
   void write_event(SharedEvent& event, WatchEventType type) {
-    if (!take_columns()) return exchange_->write(event.frame(type, format_, ports_.clock));
-    write_frame(name_of(type), write_frame_object(event.object(), format_, true,
+    if (custom_ && !custom_->can_bypass(event.object())) {
+      const wire::Event& e = event.event().event();
+      bool modified = e.type() == wire::EventType::Modified;
+      return custom_->add(type, event.object(), Revision(modified ? e.previous_object() : 0));
+    }
+    if (format_.shape == Shape::kTable && !columns_sent_)
+      return write_object_event(type, event.object());
+    exchange_->write(event.frame(type, format_, ports_.clock));
+  }
+
+  void write_object_event(WatchEventType type, const Object& object) {
+    write_frame(name_of(type), write_frame_object(object, format_, take_columns(),
                                                   kit::age_reference(ports_.clock)));
+  }
+
+  void send_bookmark(Revision revision, bool initial_end) {
+    Payload frame = watch_frame("BOOKMARK", write_bookmark(revision, initial_end, format_));
+    if (custom_) return custom_->add(std::move(frame));
+    exchange_->write(std::move(frame));
   }
 
   void write_frame(std::string_view type, std::string_view object) {
@@ -255,7 +312,7 @@ class Watcher final : public Watch,
   }
   void on_bookmark_timeout() {
     arm_bookmark();
-    if (listening_) write_frame("BOOKMARK", write_bookmark(position(), false, format_));
+    if (listening_) send_bookmark(position(), false);
   }
 
   void fail(const Error& error) {
@@ -272,7 +329,8 @@ class Watcher final : public Watch,
   }
   // The end of a finished answer would wait for the slow client too.
   void disconnect_if_slow() {
-    if (exchange_->queued_bytes() <= kSlowestClientBytes) return;
+    size_t waiting = custom_ ? custom_->queued_bytes() : 0;
+    if (over_ || exchange_->queued_bytes() + waiting <= kSlowestClientBytes) return;
     end();
     exchange_.reset();
   }
@@ -294,19 +352,20 @@ class Watcher final : public Watch,
   Format format_;
   WatchFilter filter_;
   Hub::Place place_;
-  WatchChannel* channel_ = nullptr;
-  Revision position_;              // not updated while live_: see position()
-  uint64_t restarts_ = 0;          // of the channel, when last checked
-  std::function<void()> waiting_;  // requests the next page
+  std::shared_ptr<WatchChannel> channel_;
+  std::shared_ptr<CustomEvents> custom_;  // null for a built-in kind
+  Revision position_;                     // not updated while live_: see position()
+  uint64_t restarts_ = 0;                 // of the channel, when last checked
+  std::function<void()> waiting_;         // requests the next page
   std::shared_ptr<void> listening_;
   std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_;
   bool bookmarks_ = false, send_initial_end_ = false, streaming_ = false, columns_sent_ = false,
-       catching_up_ = false, live_ = false, over_ = false;
+       catching_up_ = false, live_ = false, over_ = false, retired_ = false;
 };
 
 }  // namespace
 
-void start_watch(bus::Ports ports, kit::Client& client, Hub& hub,
+void start_watch(bus::Ports ports, kit::Client& client, Hub& hub, CustomObjects& custom,
                  std::shared_ptr<Exchange> exchange, ResourcePath path, Format format) {
   auto filter = WatchFilter::of(exchange->request(), path);
   if (!filter) return answer_error(*exchange, filter.error(), path);
@@ -314,7 +373,7 @@ void start_watch(bus::Ports ports, kit::Client& client, Hub& hub,
   if (!from) return answer_error(*exchange, from.error(), path);
   std::make_shared<Watcher>(ports, client, hub, std::move(exchange), std::move(path), format,
                             *std::move(filter))
-      ->start(*from);
+      ->start(*from, custom);
 }
 
 }  // namespace kubus::gateway

@@ -7,6 +7,7 @@
 
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/path.h"
+#include "services/gateway/custom/custom_objects.h"
 #include "services/gateway/http/http.h"
 #include "services/gateway/watch/hub.h"
 
@@ -16,7 +17,7 @@ namespace kubus::gateway {
 constexpr size_t kSlowestClientBytes = 16 << 20;
 
 // Answers the exchange with a watch.
-void start_watch(bus::Ports ports, kit::Client& client, Hub& hub,
+void start_watch(bus::Ports ports, kit::Client& client, Hub& hub, CustomObjects& custom,
                  std::shared_ptr<Exchange> exchange, ResourcePath path, Format format);
 
 }  // namespace kubus::gateway

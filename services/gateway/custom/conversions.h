@@ -1,0 +1,34 @@
+// Calls the conversion webhooks of custom kinds. Loop thread only.
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <functional>
+#include <list>
+#include <memory>
+
+#include "bus/ports/ports.h"
+#include "schemas/lib/schema/registry.h"
+#include "services/common/reach/https.h"
+
+namespace kubus::gateway {
+
+class Conversions {
+ public:
+  using Done = std::function<void(Result<boost::json::array>)>;
+
+  explicit Conversions(bus::Ports ports) : ports_(ports) {}
+  // Until this is called, every conversion fails. `https` must outlive this.
+  void use(reach::Https& https) { https_ = &https; }
+
+  // Converts objects with apiVersion and kind to the version `to`, which has a webhook. The results
+  // have the metadata of the originals, except for labels and annotations, and are not pruned.
+  // Errors are kInternal and name the kind and the cause. `done` may be called at once.
+  void convert(boost::json::array objects, const schema::KindInfo& to, Done done);
+
+ private:
+  bus::Ports ports_;
+  reach::Https* https_ = nullptr;
+  std::list<std::unique_ptr<reach::Call>> calls_;
+};
+
+}  // namespace kubus::gateway
