@@ -42,6 +42,13 @@ inline const schema::TypeInfo& type_of(const Scope& s, const schema::KindInfo& k
 // Returns the version of its kind in which the draft is encoded.
 const schema::KindInfo& stored_as(const Scope& s, const Draft& draft);
 
+// The gateway calls conversion webhooks. For its requests, these two fail with Outcome.convert_to
+// until the request carries the conversion. Other callers write an object in its own version.
+// Returns a stored object in the version of the request.
+Result<Payload> in_request_version(const Scope& s, const Stored& stored);
+// Returns the bytes that are stored for the draft.
+Result<Buffer> encode_draft(const Scope& s, const Draft& draft);
+
 // Adds those that the outcome doesn't have yet.
 void add_new_warnings(const Scope& s, const std::vector<std::string>& warnings);
 

@@ -34,7 +34,7 @@ const KindInfo* version_named(const Scope& s, const KindInfo& kind, std::string_
 
 // Returns the version of a request that names none: that of its object.
 std::string implied_version(const Scope& s) {
-  if (s.op.verb() == wire::Verb::Apply) {
+  if (s.op.verb() != wire::Verb::Patch && s.op.patch() != nullptr) {
     auto applied = codec::parse_json(as_text(bytes_of(s.op.patch())), nullptr, s.memory);
     return applied ? string_in(*applied, "apiVersion") : "";
   }
@@ -59,6 +59,25 @@ void check_typed_fields(const KindInfo& builtin, const json::object& object, Fie
   }
 }
 
+bool can_convert(const Scope& s) {
+  return s.caller.actor == "gateway" && !text_of(s.op.api_version()).empty();
+}
+
+// Returns the conversion in a request if it is that of the object at this revision.
+std::optional<Object> conversion_in(ByteView field, const KindInfo& to, Revision revision) {
+  auto object = field.empty() ? std::nullopt : Object::from(to, Payload::copy_of(field));
+  bool fits = object && object->revision() == revision && object->api_version() == to.api_version();
+  return fits ? object : std::nullopt;
+}
+
+Error request_conversion(const Scope& s, Payload object, const KindInfo& to) {
+  s.out->object = std::move(object);
+  s.out->convert_to = to.api_version();
+  return {Code::kBadRequest,
+          fmt::format("the object must be converted to {}, which needs the Kubernetes API",
+                      to.api_version())};
+}
+
 class CustomObjectWrite final : public CustomWrite {
  public:
   CustomObjectWrite(const Scope& s, std::shared_ptr<const structural::Schema> schema)
@@ -69,14 +88,11 @@ class CustomObjectWrite final : public CustomWrite {
   }
 
   Status adopt(Draft* draft) const override {
-    if (kind_.custom->conversion) {
-      std::string written = draft->before.object(kind_).api_version();
-      if (written != kind_.api_version()) {
-        return Error(Code::kBadRequest,
-                     fmt::format("the object is stored as {}; write it in that version, or through "
-                                 "the Kubernetes API, which converts it",
-                                 written));
-      }
+    if (kind_.custom->conversion &&
+        draft->before.object(kind_).api_version() != kind_.api_version()) {
+      Result<Payload> converted = in_request_version(s_, draft->before);
+      if (!converted) return converted.error();
+      draft->old = codec::to_value(kind_, converted->view(), s_.memory);
     }
     // What a newer schema finds malformed must not prevent the write that repairs it.
     if (!conform(draft->old, nullptr)) schema_->fill_defaults(draft->old);
@@ -237,6 +253,47 @@ const KindInfo& stored_as(const Scope& s, const Draft& draft) {
   // A delete changes the metadata alone, which needs no conversion.
   const KindInfo* written = version_named(s, kind, draft.before.object(kind).api_version());
   return written != nullptr ? *written : kind;
+}
+
+Result<Payload> in_request_version(const Scope& s, const Stored& stored) {
+  const KindInfo& kind = *s.kind;
+  if (!kind.custom || !kind.custom->conversion) return stored.bytes;
+  std::string written = stored.object(kind).api_version();
+  if (written == kind.api_version()) return stored.bytes;
+  if (!can_convert(s)) {
+    // A read names no version, and takes the object as it is.
+    if (s.custom == nullptr) return stored.bytes;
+    return Error(Code::kBadRequest,
+                 fmt::format("the object is stored as {}; write it in that version, or through "
+                             "the Kubernetes API, which converts it",
+                             written));
+  }
+  auto converted = conversion_in(bytes_of(s.op.converted_old()), kind, stored.revision);
+  if (!converted) return request_conversion(s, stored.bytes, kind);
+  return converted->payload();
+}
+
+Result<Buffer> encode_draft(const Scope& s, const Draft& draft) {
+  const KindInfo& kind = stored_as(s, draft);
+  if (!kind.custom || kind.stored || custom_write(s, kind) == nullptr || !can_convert(s))
+    return codec::from_value(kind, draft.now, nullptr);
+  const KindInfo& storage = s.env.ports.kinds.storage_version(kind);
+  json::object metadata = object_in(draft.now, "metadata");
+  Revision revision = draft.before ? draft.before.revision : Revision();
+  auto converted = conversion_in(bytes_of(s.op.converted_new()), storage, revision);
+  if (!converted) {
+    json::value result = draft.now;
+    if (!draft.before) result.at("metadata").as_object().erase("resourceVersion");
+    Result<Buffer> bytes = codec::from_value(kind, result, nullptr);
+    if (!bytes) return bytes;
+    return request_conversion(s, Payload(*std::move(bytes)), storage);
+  }
+  // This run of the write has its own uid, name and times.
+  json::value result = codec::to_value(storage, converted->bytes(), s.memory);
+  for (const char* key : {"labels", "annotations"})
+    kinds::carry(object_in(result, "metadata"), metadata, key);
+  result.as_object()["metadata"] = std::move(metadata);
+  return codec::from_value(storage, result, nullptr);
 }
 
 void add_new_warnings(const Scope& s, const std::vector<std::string>& warnings) {

@@ -106,7 +106,7 @@ Status run_apply(Scope& s) {
   who.apply = true;
   // The applied object keeps its empty structs, because they are owned, too.
   Draft draft(s.memory);
-  if (Status st = load(s, &draft); !st) return apply_new(s, *given, who);
+  if (Status st = load(s, &draft); !st) return draft.before ? st : apply_new(s, *given, who);
   Status held = check_preconditions(s, *s.kind, s.name, draft.before, &*applied);
   if (!held) return held;
   auto managers = patch::managers_of(draft.old);

@@ -1,3 +1,4 @@
+#include "services/store/custom/custom_write.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/write.h"
 
@@ -38,7 +39,9 @@ Status run_get(Scope& s) {
     s.out->object = std::move(found->bytes);
     return {};
   }
-  json::value value = codec::to_value(*s.kind, found->bytes.view(), s.memory);
+  Result<Payload> object = in_request_version(s, *found);
+  if (!object) return object.error();
+  json::value value = codec::to_value(*s.kind, object->view(), s.memory);
   auto scale = kinds::scale_of(*s.kind, value.get_object());
   if (!scale) return scale.error();
   auto bytes = codec::from_value(**body, json::value(*std::move(scale)), nullptr);

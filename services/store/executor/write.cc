@@ -208,10 +208,15 @@ Result<json::value> decode(Scope& s, const schema::KindInfo& kind) {
 }
 
 Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind) {
-  Result<json::value> value = decode(s, kind);
-  if (!value) return value;
   std::vector<codec::Problem> problems;
-  if (const CustomWrite* custom = custom_write(s, kind)) {
+  // Programs can send a custom object as JSON, and then needn't write FlexBuffers.
+  bool text = kind.custom && bytes_of(s.op.object()).empty() && s.op.patch() != nullptr;
+  Result<json::value> value =
+      text ? codec::parse_json(as_text(bytes_of(s.op.patch())), &problems, s.memory)
+           : decode(s, kind);
+  if (value && text) value = canonical(s, kind, *value, &problems);
+  if (!value) return value;
+  if (const CustomWrite* custom = text ? nullptr : custom_write(s, kind)) {
     if (Status st = custom->conform(*value, &problems); !st) return st.error();
   }
   if (Status st = judge(s, problems); !st) return st.error();
@@ -310,14 +315,14 @@ Status create_object(Scope& s, Draft* draft) {
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   Revision next = s.tx->next_revision();
   meta["resourceVersion"] = std::to_string(next.value());
-  Result<Buffer> bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
+  Result<Buffer> bytes = encode_draft(s, *draft);
   if (!bytes) return bytes.error();
   Result<Revision> revision = emit(s, ChangeType::kAdded, *draft, *bytes);
   if (!revision) return revision.error();
   if (Status st = create_companions(s, draft->now.get_object()); !st) return st;
   if (s.dry_run) {
     meta.erase("resourceVersion");
-    bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
+    bytes = encode_draft(s, *draft);
     if (!bytes) return bytes.error();
   }
   s.out->created = true;
@@ -385,7 +390,7 @@ Status store_change(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   json::object& meta = make_object(draft->now.get_object(), "metadata");
   meta["resourceVersion"] = std::to_string(draft->before.revision.value());
-  Result<Buffer> bytes = codec::from_value(stored_as(s, *draft), draft->now, nullptr);
+  Result<Buffer> bytes = encode_draft(s, *draft);
   if (!bytes) return bytes.error();
   ByteView was = draft->before.bytes.view();
   if (std::equal(was.begin(), was.end(), bytes->begin(), bytes->end())) {
@@ -410,6 +415,11 @@ void answer_with(Scope& s, const Draft& draft, Buffer bytes, Revision revision) 
     return;
   }
   json::value now = codec::to_value(*draft.kind, bytes, s.memory);
+  // A conversion may have moved the fields of the scale.
+  if (draft.kind->custom) {
+    for (const char* key : {"spec", "status"})
+      kinds::carry(draft.now.get_object(), now.get_object(), key);
+  }
   auto scale = kinds::scale_of(*draft.kind, now.get_object());
   auto body = body_kind(*draft.kind, s.subresource);
   if (!scale || !body) return;
