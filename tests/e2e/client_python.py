@@ -153,6 +153,18 @@ class Calls(unittest.IsolatedAsyncioTestCase):
             feed = self.cluster.follow("cm", namespace="many", position=position)
             self.assertEqual([(await anext(feed)).name or "Reset" for _ in range(6)], ["Reset", *"abcde"])
 
+    async def test_custom_objects(self) -> None:
+        spec = {"all": [None, True, -1, 70000, -2**40, 0.5, 0.1, "ü" * 300, [], {}], "": {"a.b": ""}}
+        cactus = {"apiVersion": "example.org/v1", "kind": "Cactus", "metadata": {"name": "py"}, "spec": spec}
+        created = await self.cluster.create(cactus)
+        self.assertEqual((created.object or {})["spec"], spec)
+        async with self.fails("BadRequest", 'unknown field "sepc"'):
+            await self.cluster.create(cactus | {"sepc": {}})
+        await self.cluster.apply(cactus | {"spec": {"more": 1}}, manager="test")
+        event = await anext(self.cluster.follow("cacti.example.org", after=created.revision))
+        self.assertEqual(((event.object or {})["kind"], (event.object or {})["spec"]), ("Cactus", spec | {"more": 1}))
+        self.assertEqual((await self.cluster.get("cacti.example.org", "py", namespace="default"))["spec"]["more"], 1)
+
     async def test_bad_files(self) -> None:
         path = WORK / "bad"
         for text, problem in (("{", "is not a position"), ('{"revision": 1, "lane": "pods.//"}', "a file of its own")):

@@ -85,6 +85,7 @@ for language in node python go; do
 done
 
 say "the Python library's calls and types"
+expect created kubus apply -f "$here/client_calls/definition.yaml"
 (in_python -P "$here/client_python.py" "$bin/kubus" "$credentials" "$work")
 if command -v mypy >/dev/null; then
   (cd "$here/../../bus/clients/python" && mypy --strict --cache-dir /dev/null --python-executable "$work/installed/venv/bin/python" \

@@ -37,7 +37,7 @@ type Event struct {
 	// Causes are the revisions that led to the write.
 	Causes []uint64
 	// Object is the state after the change, or the last one for Deleted. Changes of Secrets have only metadata.
-	// It is nil in changes of kinds that package api lacks, and if the history no longer has it.
+	// It is nil in changes of built-in kinds that package api lacks, and if the history no longer has it.
 	Object api.Object
 }
 

@@ -52,7 +52,7 @@ type WriteOptions struct {
 
 // Result is the outcome of a write.
 type Result struct {
-	// Object is nil if the kind is unknown to package api, or the cluster returned no object.
+	// Object is nil if the kind is built in and newer than package api, or the cluster returned no object.
 	Object   api.Object
 	Revision uint64
 	Warnings []string
@@ -109,8 +109,11 @@ func List[T api.Object](ctx context.Context, c *Cluster, options ListOptions) (i
 	return items, revision, nil
 }
 
-// Create creates an object of a kind that package api has. Use Apply for others.
+// Create creates an object of a kind that package api has, or a custom object from the JSON of an *api.Unknown.
 func (c *Cluster) Create(ctx context.Context, object api.Object, options WriteOptions) (*Result, error) {
+	if custom, ok := object.(*api.Unknown); ok {
+		return c.createCustom(ctx, custom, options)
+	}
 	kind := api.KindOf(object)
 	if !kind.Known() {
 		return nil, errorf("BadRequest", "can't create a %T; use Apply", object)
@@ -149,6 +152,9 @@ func (c *Cluster) Apply(ctx context.Context, ref Ref, configuration any, options
 		}
 	}
 	op := operation(wire.VerbApply, kind, ref)
+	if !kind.Known() && json.Unmarshal(fields["apiVersion"], &op.APIVersion) != nil {
+		return nil, errorf("BadRequest", "the configuration needs an apiVersion")
+	}
 	if op.Patch, err = json.Marshal(fields); err != nil {
 		return nil, err
 	}
@@ -260,10 +266,13 @@ func objectsOf(kind api.Kind, page *wire.Outcome) (objects []api.Object, err err
 	return objects, nil
 }
 
-// decode returns nil if there is no object, or its kind is unknown.
+// decode returns nil if there is no object, or its kind is built in and newer than package api.
 func decode(kind api.Kind, data []byte) (api.Object, error) {
-	if len(data) == 0 || !kind.Known() {
+	if len(data) == 0 {
 		return nil, nil
+	}
+	if !kind.Known() {
+		return decodeCustom(kind, data)
 	}
 	object := kind.New()
 	return object, flat.Unmarshal(data, object)

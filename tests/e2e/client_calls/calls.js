@@ -35,6 +35,16 @@ for await (const event of cluster.follow('*', { after: secret.revision - 1 })) {
 }
 await assert.rejects(cluster.list('widgets.example.org'), { reason: 'NotFound' });
 
+const all = { all: [null, true, -1, 70000, -(2 ** 40), 0.5, 0.1, 'ü'.repeat(300), [], {}], '': { 'a.b': '' } };
+const cactus = { apiVersion: 'example.org/v1', kind: 'Cactus', metadata: { name: 'ts', namespace: 'default' }, spec: all };
+const planted = await cluster.create('cacti.example.org', cactus);
+assert.deepEqual(planted.object.spec, all);
+await cluster.apply('cacti.example.org', { ...cactus, spec: { more: 1 } }, { manager: 'test' });
+for await (const event of cluster.follow('cacti.example.org', { after: planted.revision })) {
+  assert.deepEqual([event.object.kind, event.object.spec], ['Cactus', { ...all, more: 1 }]);
+  break;
+}
+
 const weak = await connect(process.argv[3]);
 await assert.rejects(weak.delete('pods', 'a'), { reason: 'Forbidden' });
 await assert.rejects(weak.follow('pods')[Symbol.asyncIterator]().next(), { reason: 'Forbidden' });

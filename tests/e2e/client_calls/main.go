@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 
 	"kubus.local/kubus"
 	"kubus.local/kubus/api"
@@ -48,6 +49,7 @@ func main() {
 	expect("NotFound", reason(kubus.Get[*api.Deployment](ctx, cluster, kubus.Ref{Name: "go"})))
 
 	followOne(cluster)
+	useCustomKind(cluster)
 
 	secret := must(cluster.Create(ctx, &api.Secret{Metadata: api.ObjectMeta{GenerateName: "go-"}, Data: map[string][]byte{"k": {0, 255}}}, none))
 	name := secret.Object.Meta().Name
@@ -64,6 +66,20 @@ func main() {
 		expect("Forbidden", reason(event, err))
 	}
 	expect("Forbidden", kubus.Reason(weak.Admit(ctx, "other", nil)))
+}
+
+func useCustomKind(cluster *kubus.Cluster) {
+	spec := `"spec":{"":{"a.b":""},"all":[null,true,-1,70000,-1099511627776,0.5,0.1,"` + strings.Repeat("ü", 300) + `",[],{}]`
+	head := `{"apiVersion":"example.org/v1","kind":"Cactus","metadata":{"name":"go"},`
+	created := must(cluster.Create(ctx, &api.Unknown{JSON: []byte(head + spec + "}}")}, none))
+	ref := kubus.Ref{Kind: "cacti.example.org", Namespace: "default", Name: "go"}
+	must(cluster.Apply(ctx, ref, json.RawMessage(head+`"spec":{"more":1}}`), kubus.WriteOptions{Manager: "test"}))
+	for event, err := range cluster.Follow(ref.Kind, kubus.FollowOptions{After: &created.Revision}).Events(ctx) {
+		object := must(event, err).Object.(*api.Unknown)
+		_, got, _ := strings.Cut(string(object.JSON), `"spec":`)
+		expect("Cactus "+spec+`,"more":1}}`, object.Kind, `"spec":`+got)
+		break
+	}
 }
 
 func followOne(cluster *kubus.Cluster) {

@@ -23,7 +23,7 @@ type TypeMeta struct {
 
 func (t *TypeMeta) typeMeta() *TypeMeta { return t }
 
-// Unknown is an object of a kind that is newer than this package.
+// Unknown is a custom object, or one of a built-in kind that is newer than this package.
 type Unknown struct {
 	TypeMeta
 	Metadata ObjectMeta `json:"metadata"`

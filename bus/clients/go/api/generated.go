@@ -24,6 +24,14 @@ var kinds = []Kind{
 	{"", "v1", "secrets", "Secret", true, "secret", (*Secret)(nil)},
 	{"", "v1", "serviceaccounts", "ServiceAccount", true, "serviceaccount sa", (*ServiceAccount)(nil)},
 	{"", "v1", "services", "Service", true, "service svc", (*Service)(nil)},
+	{"admissionregistration.k8s.io", "v1", "mutatingadmissionpolicies", "MutatingAdmissionPolicy", false, "mutatingadmissionpolicy", (*MutatingAdmissionPolicy)(nil)},
+	{"admissionregistration.k8s.io", "v1", "mutatingadmissionpolicybindings", "MutatingAdmissionPolicyBinding", false, "mutatingadmissionpolicybinding", (*MutatingAdmissionPolicyBinding)(nil)},
+	{"admissionregistration.k8s.io", "v1", "mutatingwebhookconfigurations", "MutatingWebhookConfiguration", false, "mutatingwebhookconfiguration", (*MutatingWebhookConfiguration)(nil)},
+	{"admissionregistration.k8s.io", "v1", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", false, "validatingadmissionpolicy", (*ValidatingAdmissionPolicy)(nil)},
+	{"admissionregistration.k8s.io", "v1", "validatingadmissionpolicybindings", "ValidatingAdmissionPolicyBinding", false, "validatingadmissionpolicybinding", (*ValidatingAdmissionPolicyBinding)(nil)},
+	{"admissionregistration.k8s.io", "v1", "validatingwebhookconfigurations", "ValidatingWebhookConfiguration", false, "validatingwebhookconfiguration", (*ValidatingWebhookConfiguration)(nil)},
+	{"apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition", false, "customresourcedefinition crd crds", (*CustomResourceDefinition)(nil)},
+	{"apiregistration.k8s.io", "v1", "apiservices", "APIService", false, "apiservice", (*APIService)(nil)},
 	{"apps", "v1", "controllerrevisions", "ControllerRevision", true, "controllerrevision", (*ControllerRevision)(nil)},
 	{"apps", "v1", "daemonsets", "DaemonSet", true, "daemonset ds", (*DaemonSet)(nil)},
 	{"apps", "v1", "deployments", "Deployment", true, "deployment deploy", (*Deployment)(nil)},
@@ -50,6 +58,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "addresssets", "AddressSet", true, "addressset", (*AddressSet)(nil)},
 	{"kubus.io", "v1", "admissionsubscribers", "AdmissionSubscriber", false, "admissionsubscriber", (*AdmissionSubscriber)(nil)},
 	{"kubus.io", "v1", "clusterproblems", "ClusterProblem", false, "clusterproblem", (*ClusterProblem)(nil)},
+	{"kubus.io", "v1", "customkinds", "CustomKind", false, "customkind", (*CustomKind)(nil)},
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
 	{"kubus.io", "v1", "lastoutputs", "LastOutput", true, "lastoutput", (*LastOutput)(nil)},
 	{"kubus.io", "v1", "loadbalanceraddresses", "LoadBalancerAddress", false, "loadbalanceraddress lba", (*LoadBalancerAddress)(nil)},
@@ -175,6 +184,366 @@ type AdmissionSubscriberSpec struct {
 	Rules          []AdmissionRule `json:"rules,omitempty" fb:"1"`
 	FailurePolicy  string          `json:"failurePolicy,omitempty" fb:"2"`
 	TimeoutSeconds int32           `json:"timeoutSeconds,omitempty" fb:"3"`
+	Phase          string          `json:"phase,omitempty" fb:"4"`
+	Order          int32           `json:"order,omitempty" fb:"5"`
+}
+
+type ApplyConfiguration struct {
+	Expression string `json:"expression,omitempty" fb:"0"`
+}
+
+type AuditAnnotation struct {
+	Key             string `json:"key" fb:"0"`
+	ValueExpression string `json:"valueExpression" fb:"1"`
+}
+
+type ExpressionWarning struct {
+	FieldRef string `json:"fieldRef" fb:"0"`
+	Warning  string `json:"warning" fb:"1"`
+}
+
+type JSONPatch struct {
+	Expression string `json:"expression,omitempty" fb:"0"`
+}
+
+type MatchCondition struct {
+	Name       string `json:"name" fb:"0"`
+	Expression string `json:"expression" fb:"1"`
+}
+
+type MatchResources struct {
+	NamespaceSelector    *LabelSelector            `json:"namespaceSelector,omitempty" fb:"0"`
+	ObjectSelector       *LabelSelector            `json:"objectSelector,omitempty" fb:"1"`
+	ResourceRules        []NamedRuleWithOperations `json:"resourceRules,omitempty" fb:"2"`
+	ExcludeResourceRules []NamedRuleWithOperations `json:"excludeResourceRules,omitempty" fb:"3"`
+	MatchPolicy          *string                   `json:"matchPolicy,omitempty" fb:"4"`
+}
+
+type MutatingAdmissionPolicy struct {
+	TypeMeta
+	Metadata ObjectMeta                  `json:"metadata" fb:"0"`
+	Spec     MutatingAdmissionPolicySpec `json:"spec" fb:"1"`
+}
+
+func (o *MutatingAdmissionPolicy) Meta() *ObjectMeta { return &o.Metadata }
+
+type MutatingAdmissionPolicyBinding struct {
+	TypeMeta
+	Metadata ObjectMeta                         `json:"metadata" fb:"0"`
+	Spec     MutatingAdmissionPolicyBindingSpec `json:"spec" fb:"1"`
+}
+
+func (o *MutatingAdmissionPolicyBinding) Meta() *ObjectMeta { return &o.Metadata }
+
+type MutatingAdmissionPolicyBindingSpec struct {
+	PolicyName     string          `json:"policyName,omitempty" fb:"0"`
+	ParamRef       *ParamRef       `json:"paramRef,omitempty" fb:"1"`
+	MatchResources *MatchResources `json:"matchResources,omitempty" fb:"2"`
+}
+
+type MutatingAdmissionPolicySpec struct {
+	ParamKind          *ParamKind       `json:"paramKind,omitempty" fb:"0"`
+	MatchConstraints   *MatchResources  `json:"matchConstraints,omitempty" fb:"1"`
+	Variables          []Variable       `json:"variables,omitempty" fb:"2"`
+	Mutations          []Mutation       `json:"mutations,omitempty" fb:"3"`
+	FailurePolicy      string           `json:"failurePolicy,omitempty" fb:"4"`
+	MatchConditions    []MatchCondition `json:"matchConditions,omitempty" fb:"5"`
+	ReinvocationPolicy string           `json:"reinvocationPolicy,omitempty" fb:"6"`
+}
+
+type MutatingWebhook struct {
+	Name                    string               `json:"name" fb:"0"`
+	ClientConfig            WebhookClientConfig  `json:"clientConfig" fb:"1"`
+	Rules                   []RuleWithOperations `json:"rules,omitempty" fb:"2"`
+	FailurePolicy           *string              `json:"failurePolicy,omitempty" fb:"3"`
+	MatchPolicy             *string              `json:"matchPolicy,omitempty" fb:"4"`
+	NamespaceSelector       *LabelSelector       `json:"namespaceSelector,omitempty" fb:"5"`
+	ObjectSelector          *LabelSelector       `json:"objectSelector,omitempty" fb:"6"`
+	SideEffects             *string              `json:"sideEffects,omitempty" fb:"7"`
+	TimeoutSeconds          *int32               `json:"timeoutSeconds,omitempty" fb:"8"`
+	AdmissionReviewVersions []string             `json:"admissionReviewVersions,omitempty" fb:"9"`
+	MatchConditions         []MatchCondition     `json:"matchConditions,omitempty" fb:"10"`
+	ReinvocationPolicy      *string              `json:"reinvocationPolicy,omitempty" fb:"11"`
+}
+
+type MutatingWebhookConfiguration struct {
+	TypeMeta
+	Metadata ObjectMeta        `json:"metadata" fb:"0"`
+	Webhooks []MutatingWebhook `json:"webhooks,omitempty" fb:"1"`
+}
+
+func (o *MutatingWebhookConfiguration) Meta() *ObjectMeta { return &o.Metadata }
+
+type Mutation struct {
+	PatchType          string              `json:"patchType" fb:"0"`
+	ApplyConfiguration *ApplyConfiguration `json:"applyConfiguration,omitempty" fb:"1"`
+	JSONPatch          *JSONPatch          `json:"jsonPatch,omitempty" fb:"2"`
+}
+
+type NamedRuleWithOperations struct {
+	ResourceNames []string `json:"resourceNames,omitempty" fb:"0"`
+	Operations    []string `json:"operations,omitempty" fb:"1"`
+	APIGroups     []string `json:"apiGroups,omitempty" fb:"2"`
+	APIVersions   []string `json:"apiVersions,omitempty" fb:"3"`
+	Resources     []string `json:"resources,omitempty" fb:"4"`
+	Scope         *string  `json:"scope,omitempty" fb:"5"`
+}
+
+type ParamKind struct {
+	APIVersion string `json:"apiVersion,omitempty" fb:"0"`
+	Kind       string `json:"kind,omitempty" fb:"1"`
+}
+
+type ParamRef struct {
+	Name                    string         `json:"name,omitempty" fb:"0"`
+	Namespace               string         `json:"namespace,omitempty" fb:"1"`
+	Selector                *LabelSelector `json:"selector,omitempty" fb:"2"`
+	ParameterNotFoundAction string         `json:"parameterNotFoundAction,omitempty" fb:"3"`
+}
+
+type RuleWithOperations struct {
+	Operations  []string `json:"operations,omitempty" fb:"0"`
+	APIGroups   []string `json:"apiGroups,omitempty" fb:"1"`
+	APIVersions []string `json:"apiVersions,omitempty" fb:"2"`
+	Resources   []string `json:"resources,omitempty" fb:"3"`
+	Scope       *string  `json:"scope,omitempty" fb:"4"`
+}
+
+type ServiceReference struct {
+	Namespace string  `json:"namespace" fb:"0"`
+	Name      string  `json:"name" fb:"1"`
+	Path      *string `json:"path,omitempty" fb:"2"`
+	Port      *int32  `json:"port,omitempty" fb:"3"`
+}
+
+type TypeChecking struct {
+	ExpressionWarnings []ExpressionWarning `json:"expressionWarnings,omitempty" fb:"0"`
+}
+
+type ValidatingAdmissionPolicy struct {
+	TypeMeta
+	Metadata ObjectMeta                      `json:"metadata" fb:"0"`
+	Spec     ValidatingAdmissionPolicySpec   `json:"spec" fb:"1"`
+	Status   ValidatingAdmissionPolicyStatus `json:"status" fb:"2"`
+}
+
+func (o *ValidatingAdmissionPolicy) Meta() *ObjectMeta { return &o.Metadata }
+
+type ValidatingAdmissionPolicyBinding struct {
+	TypeMeta
+	Metadata ObjectMeta                           `json:"metadata" fb:"0"`
+	Spec     ValidatingAdmissionPolicyBindingSpec `json:"spec" fb:"1"`
+}
+
+func (o *ValidatingAdmissionPolicyBinding) Meta() *ObjectMeta { return &o.Metadata }
+
+type ValidatingAdmissionPolicyBindingSpec struct {
+	PolicyName        string          `json:"policyName,omitempty" fb:"0"`
+	ParamRef          *ParamRef       `json:"paramRef,omitempty" fb:"1"`
+	MatchResources    *MatchResources `json:"matchResources,omitempty" fb:"2"`
+	ValidationActions []string        `json:"validationActions,omitempty" fb:"3"`
+}
+
+type ValidatingAdmissionPolicySpec struct {
+	ParamKind        *ParamKind        `json:"paramKind,omitempty" fb:"0"`
+	MatchConstraints *MatchResources   `json:"matchConstraints,omitempty" fb:"1"`
+	Validations      []Validation      `json:"validations,omitempty" fb:"2"`
+	FailurePolicy    string            `json:"failurePolicy,omitempty" fb:"3"`
+	AuditAnnotations []AuditAnnotation `json:"auditAnnotations,omitempty" fb:"4"`
+	MatchConditions  []MatchCondition  `json:"matchConditions,omitempty" fb:"5"`
+	Variables        []Variable        `json:"variables,omitempty" fb:"6"`
+}
+
+type ValidatingAdmissionPolicyStatus struct {
+	ObservedGeneration int64         `json:"observedGeneration,omitempty" fb:"0"`
+	TypeChecking       *TypeChecking `json:"typeChecking,omitempty" fb:"1"`
+	Conditions         []Condition   `json:"conditions,omitempty" fb:"2"`
+}
+
+type ValidatingWebhook struct {
+	Name                    string               `json:"name" fb:"0"`
+	ClientConfig            WebhookClientConfig  `json:"clientConfig" fb:"1"`
+	Rules                   []RuleWithOperations `json:"rules,omitempty" fb:"2"`
+	FailurePolicy           *string              `json:"failurePolicy,omitempty" fb:"3"`
+	MatchPolicy             *string              `json:"matchPolicy,omitempty" fb:"4"`
+	NamespaceSelector       *LabelSelector       `json:"namespaceSelector,omitempty" fb:"5"`
+	ObjectSelector          *LabelSelector       `json:"objectSelector,omitempty" fb:"6"`
+	SideEffects             *string              `json:"sideEffects,omitempty" fb:"7"`
+	TimeoutSeconds          *int32               `json:"timeoutSeconds,omitempty" fb:"8"`
+	AdmissionReviewVersions []string             `json:"admissionReviewVersions,omitempty" fb:"9"`
+	MatchConditions         []MatchCondition     `json:"matchConditions,omitempty" fb:"10"`
+}
+
+type ValidatingWebhookConfiguration struct {
+	TypeMeta
+	Metadata ObjectMeta          `json:"metadata" fb:"0"`
+	Webhooks []ValidatingWebhook `json:"webhooks,omitempty" fb:"1"`
+}
+
+func (o *ValidatingWebhookConfiguration) Meta() *ObjectMeta { return &o.Metadata }
+
+type Validation struct {
+	Expression        string  `json:"expression" fb:"0"`
+	Message           string  `json:"message,omitempty" fb:"1"`
+	Reason            *string `json:"reason,omitempty" fb:"2"`
+	MessageExpression string  `json:"messageExpression,omitempty" fb:"3"`
+}
+
+type Variable struct {
+	Name       string `json:"name" fb:"0"`
+	Expression string `json:"expression" fb:"1"`
+}
+
+type WebhookClientConfig struct {
+	URL      *string           `json:"url,omitempty" fb:"0"`
+	Service  *ServiceReference `json:"service,omitempty" fb:"1"`
+	CaBundle []byte            `json:"caBundle,omitempty" fb:"2"`
+}
+
+type CustomResourceColumnDefinition struct {
+	Name        string `json:"name" fb:"0"`
+	Type        string `json:"type" fb:"1"`
+	Format      string `json:"format,omitempty" fb:"2"`
+	Description string `json:"description,omitempty" fb:"3"`
+	Priority    int32  `json:"priority,omitempty" fb:"4"`
+	JSONPath    string `json:"jsonPath" fb:"5"`
+}
+
+type CustomResourceConversion struct {
+	Strategy string             `json:"strategy" fb:"0"`
+	Webhook  *WebhookConversion `json:"webhook,omitempty" fb:"1"`
+}
+
+type CustomResourceDefinition struct {
+	TypeMeta
+	Metadata ObjectMeta                     `json:"metadata" fb:"0"`
+	Spec     CustomResourceDefinitionSpec   `json:"spec" fb:"1"`
+	Status   CustomResourceDefinitionStatus `json:"status" fb:"2"`
+}
+
+func (o *CustomResourceDefinition) Meta() *ObjectMeta { return &o.Metadata }
+
+type CustomResourceDefinitionCondition struct {
+	Type               string     `json:"type" fb:"0"`
+	Status             string     `json:"status" fb:"1"`
+	LastTransitionTime *time.Time `json:"lastTransitionTime,omitempty" fb:"2"`
+	Reason             string     `json:"reason,omitempty" fb:"3"`
+	Message            string     `json:"message,omitempty" fb:"4"`
+	ObservedGeneration int64      `json:"observedGeneration,omitempty" fb:"5"`
+}
+
+type CustomResourceDefinitionNames struct {
+	Plural     string   `json:"plural" fb:"0"`
+	Singular   string   `json:"singular,omitempty" fb:"1"`
+	ShortNames []string `json:"shortNames,omitempty" fb:"2"`
+	Kind       string   `json:"kind" fb:"3"`
+	ListKind   string   `json:"listKind,omitempty" fb:"4"`
+	Categories []string `json:"categories,omitempty" fb:"5"`
+}
+
+type CustomResourceDefinitionSpec struct {
+	Group                 string                            `json:"group" fb:"0"`
+	Names                 CustomResourceDefinitionNames     `json:"names" fb:"1"`
+	Scope                 string                            `json:"scope" fb:"2"`
+	Versions              []CustomResourceDefinitionVersion `json:"versions,omitempty" fb:"3"`
+	Conversion            *CustomResourceConversion         `json:"conversion,omitempty" fb:"4"`
+	PreserveUnknownFields bool                              `json:"preserveUnknownFields,omitempty" fb:"5"`
+}
+
+type CustomResourceDefinitionStatus struct {
+	Conditions         []CustomResourceDefinitionCondition `json:"conditions,omitempty" fb:"0"`
+	AcceptedNames      CustomResourceDefinitionNames       `json:"acceptedNames" fb:"1"`
+	StoredVersions     []string                            `json:"storedVersions,omitempty" fb:"2"`
+	ObservedGeneration int64                               `json:"observedGeneration,omitempty" fb:"3"`
+}
+
+type CustomResourceDefinitionVersion struct {
+	Name                     string                           `json:"name" fb:"0"`
+	Served                   bool                             `json:"served" fb:"1"`
+	Storage                  bool                             `json:"storage" fb:"2"`
+	Deprecated               bool                             `json:"deprecated,omitempty" fb:"3"`
+	DeprecationWarning       *string                          `json:"deprecationWarning,omitempty" fb:"4"`
+	Schema                   *CustomResourceValidation        `json:"schema,omitempty" fb:"5"`
+	Subresources             *CustomResourceSubresources      `json:"subresources,omitempty" fb:"6"`
+	AdditionalPrinterColumns []CustomResourceColumnDefinition `json:"additionalPrinterColumns,omitempty" fb:"7"`
+	SelectableFields         []SelectableField                `json:"selectableFields,omitempty" fb:"8"`
+}
+
+type CustomResourceSubresourceScale struct {
+	SpecReplicasPath   string  `json:"specReplicasPath" fb:"0"`
+	StatusReplicasPath string  `json:"statusReplicasPath" fb:"1"`
+	LabelSelectorPath  *string `json:"labelSelectorPath,omitempty" fb:"2"`
+}
+
+type CustomResourceSubresourceStatus struct {
+}
+
+type CustomResourceSubresources struct {
+	Status *CustomResourceSubresourceStatus `json:"status,omitempty" fb:"0"`
+	Scale  *CustomResourceSubresourceScale  `json:"scale,omitempty" fb:"1"`
+}
+
+type CustomResourceValidation struct {
+	OpenAPIV3Schema json.RawMessage `json:"openAPIV3Schema,omitempty" fb:"0,json"`
+}
+
+type SelectableField struct {
+	JSONPath string `json:"jsonPath" fb:"0"`
+}
+
+type ApiextensionsServiceReference struct {
+	Namespace string  `json:"namespace" fb:"0"`
+	Name      string  `json:"name" fb:"1"`
+	Path      *string `json:"path,omitempty" fb:"2"`
+	Port      *int32  `json:"port,omitempty" fb:"3"`
+}
+
+type ApiextensionsWebhookClientConfig struct {
+	URL      *string                        `json:"url,omitempty" fb:"0"`
+	Service  *ApiextensionsServiceReference `json:"service,omitempty" fb:"1"`
+	CaBundle []byte                         `json:"caBundle,omitempty" fb:"2"`
+}
+
+type WebhookConversion struct {
+	ClientConfig             *ApiextensionsWebhookClientConfig `json:"clientConfig,omitempty" fb:"0"`
+	ConversionReviewVersions []string                          `json:"conversionReviewVersions,omitempty" fb:"1"`
+}
+
+type APIService struct {
+	TypeMeta
+	Metadata ObjectMeta       `json:"metadata" fb:"0"`
+	Spec     APIServiceSpec   `json:"spec" fb:"1"`
+	Status   APIServiceStatus `json:"status" fb:"2"`
+}
+
+func (o *APIService) Meta() *ObjectMeta { return &o.Metadata }
+
+type APIServiceCondition struct {
+	Type               string     `json:"type" fb:"0"`
+	Status             string     `json:"status" fb:"1"`
+	LastTransitionTime *time.Time `json:"lastTransitionTime,omitempty" fb:"2"`
+	Reason             string     `json:"reason,omitempty" fb:"3"`
+	Message            string     `json:"message,omitempty" fb:"4"`
+}
+
+type APIServiceSpec struct {
+	Service               *ApiregistrationServiceReference `json:"service,omitempty" fb:"0"`
+	Group                 string                           `json:"group,omitempty" fb:"1"`
+	Version               string                           `json:"version,omitempty" fb:"2"`
+	InsecureSkipTLSVerify bool                             `json:"insecureSkipTLSVerify,omitempty" fb:"3"`
+	CaBundle              []byte                           `json:"caBundle,omitempty" fb:"4"`
+	GroupPriorityMinimum  int32                            `json:"groupPriorityMinimum" fb:"5"`
+	VersionPriority       int32                            `json:"versionPriority" fb:"6"`
+}
+
+type APIServiceStatus struct {
+	Conditions []APIServiceCondition `json:"conditions,omitempty" fb:"0"`
+}
+
+type ApiregistrationServiceReference struct {
+	Namespace string `json:"namespace,omitempty" fb:"0"`
+	Name      string `json:"name,omitempty" fb:"1"`
+	Port      *int32 `json:"port,omitempty" fb:"2"`
 }
 
 type ControllerRevision struct {
@@ -2429,6 +2798,69 @@ type WindowsSecurityContextOptions struct {
 	GmsaCredentialSpec     *string `json:"gmsaCredentialSpec,omitempty" fb:"1"`
 	RunAsUserName          *string `json:"runAsUserName,omitempty" fb:"2"`
 	HostProcess            *bool   `json:"hostProcess,omitempty" fb:"3"`
+}
+
+type CustomColumn struct {
+	Name        string `json:"name,omitempty" fb:"0"`
+	Type        string `json:"type,omitempty" fb:"1"`
+	Format      string `json:"format,omitempty" fb:"2"`
+	Description string `json:"description,omitempty" fb:"3"`
+	Priority    int32  `json:"priority,omitempty" fb:"4"`
+	JSONPath    string `json:"jsonPath,omitempty" fb:"5"`
+}
+
+type CustomConversion struct {
+	URL              string   `json:"url,omitempty" fb:"0"`
+	ServiceNamespace string   `json:"serviceNamespace,omitempty" fb:"1"`
+	ServiceName      string   `json:"serviceName,omitempty" fb:"2"`
+	ServicePath      string   `json:"servicePath,omitempty" fb:"3"`
+	ServicePort      int32    `json:"servicePort,omitempty" fb:"4"`
+	CaBundle         []byte   `json:"caBundle,omitempty" fb:"5"`
+	ReviewVersions   []string `json:"reviewVersions,omitempty" fb:"6"`
+}
+
+type CustomKind struct {
+	TypeMeta
+	Metadata ObjectMeta     `json:"metadata" fb:"0"`
+	Spec     CustomKindSpec `json:"spec" fb:"1"`
+}
+
+func (o *CustomKind) Meta() *ObjectMeta { return &o.Metadata }
+
+type CustomKindSpec struct {
+	Number               int32             `json:"number,omitempty" fb:"0"`
+	Group                string            `json:"group,omitempty" fb:"1"`
+	Plural               string            `json:"plural,omitempty" fb:"2"`
+	Singular             string            `json:"singular,omitempty" fb:"3"`
+	Kind                 string            `json:"kind,omitempty" fb:"4"`
+	ListKind             string            `json:"listKind,omitempty" fb:"5"`
+	ShortNames           []string          `json:"shortNames,omitempty" fb:"6"`
+	Categories           []string          `json:"categories,omitempty" fb:"7"`
+	Namespaced           bool              `json:"namespaced,omitempty" fb:"8"`
+	Served               bool              `json:"served" fb:"9"`
+	Terminating          bool              `json:"terminating,omitempty" fb:"10"`
+	Versions             []CustomVersion   `json:"versions,omitempty" fb:"11"`
+	Conversion           *CustomConversion `json:"conversion,omitempty" fb:"12"`
+	DefinitionUID        string            `json:"definitionUid,omitempty" fb:"13"`
+	DefinitionGeneration int64             `json:"definitionGeneration,omitempty" fb:"14"`
+}
+
+type CustomScale struct {
+	SpecReplicasPath   string `json:"specReplicasPath,omitempty" fb:"0"`
+	StatusReplicasPath string `json:"statusReplicasPath,omitempty" fb:"1"`
+	LabelSelectorPath  string `json:"labelSelectorPath,omitempty" fb:"2"`
+}
+
+type CustomVersion struct {
+	Name               string         `json:"name,omitempty" fb:"0"`
+	Served             bool           `json:"served,omitempty" fb:"1"`
+	Storage            bool           `json:"storage,omitempty" fb:"2"`
+	Deprecated         bool           `json:"deprecated,omitempty" fb:"3"`
+	DeprecationWarning string         `json:"deprecationWarning,omitempty" fb:"4"`
+	Columns            []CustomColumn `json:"columns,omitempty" fb:"5"`
+	SelectableFields   []string       `json:"selectableFields,omitempty" fb:"6"`
+	Status             bool           `json:"status,omitempty" fb:"7"`
+	Scale              *CustomScale   `json:"scale,omitempty" fb:"8"`
 }
 
 type Endpoint struct {

@@ -3,7 +3,7 @@ import asyncio
 import json
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
 
@@ -33,7 +33,7 @@ class Listing(Generic[T]):
 
 @dataclass(frozen=True)
 class Written:
-    object: Object | None  # None if the kind is unknown
+    object: Object | None  # None if the kind is built in and newer than the library
     revision: int
     warnings: list[str]
 
@@ -43,6 +43,7 @@ class Cluster:
 
     def __init__(self, store: Store) -> None:
         self._store, self._bus = store, store.bus
+        self._custom: dict[tuple[str, str], Kind] = {}  # by group and kind
 
     @overload
     def follow(self, kind: str, *, namespace: str = "", name: str = "", position: FilePath | None = None,
@@ -84,14 +85,15 @@ class Cluster:
         return Listing([item for items, _ in pages for item in items], pages[-1][1])
 
     async def create(self, value: Mapping[str, Any], *, cause: Cause = None) -> Written:
-        kind, meta = kind_of(value), value.get("metadata", {})
-        return await self._write("Create", kind, meta.get("namespace", ""), meta.get("name", ""), cause, object=kind.encode(value))
+        kind, meta = await self._kind_of(value), value.get("metadata", {})
+        content = {"object": kind.encode(value)} if kind.table else {"patch": json.dumps(value).encode(), "apiVersion": value["apiVersion"]}
+        return await self._write("Create", kind, meta.get("namespace", ""), meta.get("name", ""), cause, **content)
 
     async def apply(self, value: Mapping[str, Any], *, manager: str, force: bool = False, cause: Cause = None) -> Written:
         """Creates the object or sets the given fields, by server-side apply. `force` takes fields from other managers."""
-        kind, meta = kind_of(value), value.get("metadata", {})
+        kind, meta = await self._kind_of(value), value.get("metadata", {})
         return await self._write("Apply", kind, meta.get("namespace", ""), meta.get("name", ""), cause,
-                                 patch=json.dumps(value).encode(), fieldManager=manager, force=force)
+                                 patch=json.dumps(value).encode(), apiVersion=value["apiVersion"], fieldManager=manager, force=force)
 
     async def patch(self, kind: str | type, name: str, patch: Mapping[str, Any] | Sequence[Mapping[str, Any]], *, namespace: str = "",
                     subresource: str = "", uid: str = "", manager: str = "", cause: Cause = None) -> Written:
@@ -123,6 +125,15 @@ class Cluster:
         await self._bus.ended.wait()
         if self._bus.failure and self._bus.failure.reason != "Closed":
             raise self._bus.failure
+
+    async def _kind_of(self, value: Mapping[str, Any]) -> Kind:
+        """The resource of a custom kind can't be derived from its name."""
+        guessed = kind_of(value)
+        if not guessed.table and (guessed.group, value["kind"]) not in self._custom:
+            with suppress(Error):  # a cluster of an earlier release has no custom kinds
+                specs = [item["spec"] for item in (await self.list("customkinds")).items if item["spec"]["served"]]
+                self._custom = {(s["group"], s["kind"]): Kind(s["group"], s["plural"], namespaced=s.get("namespaced", False)) for s in specs}
+        return guessed if guessed.table else self._custom.get((guessed.group, value["kind"]), guessed)
 
     async def _write(self, verb: str, kind: Kind, namespace: str, name: str, cause: Cause, **operation: Any) -> Written:
         given = [] if cause is None else [cause] if isinstance(cause, Event | int) else cause

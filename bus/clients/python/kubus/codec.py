@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from importlib import resources
 from typing import Any
 
-from flatbuffers import Builder  # type: ignore
+from flatbuffers import Builder, flexbuffers  # type: ignore
 
 from .errors import Error
 
@@ -16,7 +16,9 @@ SCHEMA = json.loads(resources.files("kubus").joinpath("schema.json").read_bytes(
 Field = dict[str, Any]
 _ENUMS: dict[str, list[str]] = SCHEMA["enums"]
 _TABLES: dict[str, list[Field]] = SCHEMA["tables"] | {
-    "intorstring": [{"id": 0, "name": "number", "type": "i32"}, {"id": 1, "name": "text", "type": "string"}]}
+    "intorstring": [{"id": 0, "name": "number", "type": "i32"}, {"id": 1, "name": "text", "type": "string"}],
+    "custom": [{"id": 1, "name": "apiVersion", "type": "string"}, {"id": 2, "name": "kind", "type": "string"},
+               {"id": 0, "name": "metadata", "type": "meta.v1.ObjectMeta"}, {"id": 3, "name": "body", "type": "bytes"}]}
 # For each type of scalars: its format in `struct`, and its name in the methods of Builder.
 _SCALARS = {"bool": ("<?", "Bool"), "u8": ("<B", "Uint8"), "u16": ("<H", "Uint16"), "i32": ("<i", "Int32"), "u32": ("<I", "Uint32"),
             "i64": ("<q", "Int64"), "u64": ("<Q", "Uint64"), "f64": ("<d", "Float64"), "decimal": ("<Q", "Uint64"),
@@ -31,6 +33,18 @@ def decode(table: str, data: bytes) -> dict[str, Any]:
         return _Reader(data, table.startswith("wire.")).table(table, struct.unpack_from("<I", data)[0])
     except (struct.error, ValueError, OverflowError, RecursionError) as problem:
         raise Error("InternalError", f"a message of the bus is not a {table}: {problem}") from None
+
+
+def decode_custom(group: str, data: bytes) -> dict[str, Any] | None:
+    """Returns None for an object of a built-in kind that is newer than the library."""
+    try:
+        table = decode("custom", data)
+    except Error:
+        return None
+    if not table.get("apiVersion", "").startswith(f"{group}/"):
+        return None
+    body: dict[str, Any] = flexbuffers.Loads(base64.b64decode(table.pop("body")))
+    return table | body
 
 
 def encode(table: str, value: Mapping[str, Any]) -> bytes:

@@ -13,7 +13,7 @@ Object = dict[str, Any]
 class Kind:
     group: str
     resource: str
-    # The rest is empty for a kind of a newer cluster.
+    # The rest is empty for a custom kind, and for a kind of a newer cluster.
     version: str = ""
     kind: str = ""
     table: str = ""
@@ -24,14 +24,14 @@ class Kind:
         return "" if self.namespaced is False else given or ("default" if self.namespaced else "")
 
     def decode(self, data: bytes | None) -> Any:
-        """Returns None if there is no object, or if the kind is unknown."""
-        if not data or not self.table:
+        """Returns None if there is no object, or if the kind is built in and newer than the library."""
+        if not data:
             return None
+        if not self.table:
+            return codec.decode_custom(self.group, data)
         return {"apiVersion": f"{self.group}/{self.version}".lstrip("/"), "kind": self.kind} | codec.decode(self.table, data)
 
     def encode(self, value: Mapping[str, Any]) -> bytes:
-        if not self.table:
-            raise Error("BadRequest", f"this version of the library can't create {self.resource}: use apply()")
         if value.get("apiVersion", "").rpartition("/")[2] != self.version:
             raise Error("BadRequest", f"create() takes {self.resource} in version {self.version} only")
         body = {key: part for key, part in value.items() if key not in ("apiVersion", "kind")}

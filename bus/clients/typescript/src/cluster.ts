@@ -44,7 +44,7 @@ export interface WriteOptions {
 }
 
 export interface WriteResult<T> {
-  /** Absent if the library lacks the kind, or the cluster returned no object. */
+  /** Absent if the library lacks the built-in kind, or the cluster returned no object. */
   object?: T;
   revision: number;
   warnings: string[];
@@ -103,22 +103,22 @@ export class Cluster {
     return list;
   }
 
-  /** Creates an object of a kind that the library has. Use `apply` for others. */
+  /** A custom object needs apiVersion and kind. */
   async create<K extends KindName>(
     kindName: K,
     object: Input<ObjectOf<K>>,
     options: WriteOptions = {},
   ): Promise<WriteResult<ObjectOf<K>>> {
     const kind = findKind(kindName);
-    if (!kind.known) throw new KubusError('BadRequest', `the library lacks the kind ${kindName}; use apply`);
-    const { kind: stated = kind.known.kind } = object as { kind?: string };
-    if (stated !== kind.known.kind) throw new KubusError('BadRequest', `kind is ${stated}, not ${kind.known.kind}`);
-    const { name, namespace } = (object as Input<AnyObject>).metadata ?? {};
+    const { known } = kind;
+    const { apiVersion, kind: stated = known?.kind, metadata } = object as Input<AnyObject>;
+    if (known && stated !== known.kind) throw new KubusError('BadRequest', `kind is ${stated}, not ${known.kind}`);
+    const content = known ? { object: objects.encode(known.table, object) } : { patch: json(object), apiVersion };
     return this.write(
       kind,
-      name,
-      { verb: 'Create', object: objects.encode(kind.known.table, object) },
-      { ...options, namespace: options.namespace ?? namespace },
+      metadata?.name,
+      { verb: 'Create', ...content },
+      { ...options, namespace: options.namespace ?? metadata?.namespace },
     );
   }
 
@@ -134,7 +134,7 @@ export class Cluster {
     return this.write(
       kind,
       name,
-      { verb: 'Apply', patch: json(complete), force: options.force },
+      { verb: 'Apply', patch: json(complete), apiVersion: complete.apiVersion, force: options.force },
       { ...options, namespace: options.namespace ?? namespace },
     );
   }

@@ -29,7 +29,7 @@ export interface FeedEvent<T = AnyObject> {
   causes: number[];
   /**
    * The state after the change, or the last one for Deleted. Changes of Secrets have only metadata.
-   * Absent in changes of kinds that the library lacks, and if the history no longer has it.
+   * Absent in changes of built-in kinds that the library lacks, and if the history no longer has it.
    */
   object?: T;
 }

@@ -1,5 +1,6 @@
 // Names of kinds, and the objects in the store's answers.
 import { type Input, objects } from './codec.js';
+import { decodeCustom } from './custom.js';
 import { KubusError } from './errors.js';
 import { kinds, type ObjectMeta, type Resources } from './generated/api.js';
 import type { Operation, Outcome } from './generated/wire.js';
@@ -21,7 +22,7 @@ export type ObjectOf<K extends KindName> = K extends keyof Resources ? Resources
 export interface Kind {
   group: string;
   resource: string;
-  /** Absent if the kind is newer than the library. */
+  /** Absent if the kind is custom, or newer than the library. */
   known?: { kind: string; apiVersion: string; namespaced: boolean; table: string };
 }
 
@@ -57,9 +58,10 @@ export function namespaceFor({ known }: Kind, namespace = '', fallback = ''): st
 
 export const byName = (name: string) => `metadata.name=${name.replace(/[\\,=]/g, '\\$&')}`;
 
-/** Returns undefined if there is no object, or its kind is unknown. */
-export function decodeObject({ known }: Kind, data?: Uint8Array): AnyObject | undefined {
-  if (!known || !data?.length) return undefined;
+/** Returns undefined if there is no object, or its kind is built in and newer than the library. */
+export function decodeObject({ group, known }: Kind, data?: Uint8Array): AnyObject | undefined {
+  if (!data?.length) return undefined;
+  if (!known) return decodeCustom(group, data);
   return {
     apiVersion: known.apiVersion,
     kind: known.kind,

@@ -114,6 +114,7 @@ type AdmissionRequest struct {
 	Object       []byte   `fb:"14"`
 	OldObject    []byte   `fb:"15"`
 	Confidential bool     `fb:"16"`
+	Phase        string   `fb:"17"`
 }
 
 type AdmissionResponse struct {
@@ -163,32 +164,36 @@ type ErrorCause struct {
 }
 
 type Event struct {
-	Version           *uint16   `fb:"0"`
-	Type              EventType `fb:"1"`
-	Revision          uint64    `fb:"2"`
-	Time              int64     `fb:"3"`
-	Actor             string    `fb:"4"`
-	User              string    `fb:"5"`
-	RequestID         string    `fb:"6"`
-	Cause             *Cause    `fb:"7"`
-	Group             string    `fb:"8"`
-	Resource          string    `fb:"9"`
-	Namespace         string    `fb:"10"`
-	Name              string    `fb:"11"`
-	UID               string    `fb:"12"`
-	Object            []byte    `fb:"13"`
-	Metadata          []byte    `fb:"14"`
-	Changed           []string  `fb:"15"`
-	Before            *Before   `fb:"16"`
-	PreviousResource  uint64    `fb:"17"`
-	PreviousNamespace uint64    `fb:"18"`
-	PreviousObject    uint64    `fb:"19"`
-	PreviousNode      uint64    `fb:"20"`
-	Node              string    `fb:"21"`
-	Subresource       string    `fb:"22"`
-	Manager           string    `fb:"23"`
-	Source            string    `fb:"24"`
-	Purged            []string  `fb:"25"`
+	Version           *uint16    `fb:"0"`
+	Type              EventType  `fb:"1"`
+	Revision          uint64     `fb:"2"`
+	Time              int64      `fb:"3"`
+	Actor             string     `fb:"4"`
+	User              string     `fb:"5"`
+	RequestID         string     `fb:"6"`
+	Cause             *Cause     `fb:"7"`
+	Group             string     `fb:"8"`
+	Resource          string     `fb:"9"`
+	Namespace         string     `fb:"10"`
+	Name              string     `fb:"11"`
+	UID               string     `fb:"12"`
+	Object            []byte     `fb:"13"`
+	Metadata          []byte     `fb:"14"`
+	Changed           []string   `fb:"15"`
+	Before            *Before    `fb:"16"`
+	PreviousResource  uint64     `fb:"17"`
+	PreviousNamespace uint64     `fb:"18"`
+	PreviousObject    uint64     `fb:"19"`
+	PreviousNode      uint64     `fb:"20"`
+	Node              string     `fb:"21"`
+	Subresource       string     `fb:"22"`
+	Manager           string     `fb:"23"`
+	Source            string     `fb:"24"`
+	Purged            []string   `fb:"25"`
+	KindNumber        uint16     `fb:"26"`
+	Kind              string     `fb:"27"`
+	KindVersion       string     `fb:"28"`
+	Mutations         []Mutation `fb:"29"`
 }
 
 type Extra struct {
@@ -233,6 +238,11 @@ type LaneHead struct {
 	Revision uint64 `fb:"1"`
 }
 
+type Mutation struct {
+	By    string   `fb:"0"`
+	Paths []string `fb:"1"`
+}
+
 type Operation struct {
 	Verb                 Verb            `fb:"0"`
 	Group                string          `fb:"1"`
@@ -273,6 +283,8 @@ type Operation struct {
 	Form                 ListForm        `fb:"36"`
 	Include              RowObject       `fb:"37"`
 	APIVersion           string          `fb:"38"`
+	ConvertedOld         []byte          `fb:"39"`
+	ConvertedNew         []byte          `fb:"40"`
 }
 
 type Outcome struct {
@@ -296,6 +308,7 @@ type Outcome struct {
 	Oldest        uint64     `fb:"17"`
 	Count         uint64     `fb:"18"`
 	Text          []byte     `fb:"19"`
+	ConvertTo     string     `fb:"20"`
 }
 
 type Refusal struct {

@@ -12,7 +12,57 @@ export interface LoadBalancerAddress { apiVersion: string; kind: string; metadat
 export interface LoadBalancerAddressSpec { service?: string; serviceUID?: string; node?: string }
 export interface AdmissionRule { groups?: Array<string>; resources?: Array<string>; operations?: Array<string>; namespaces?: Array<string> }
 export interface AdmissionSubscriber { apiVersion: string; kind: string; metadata: ObjectMeta; spec?: AdmissionSubscriberSpec }
-export interface AdmissionSubscriberSpec { subject?: string; rules?: Array<AdmissionRule>; failurePolicy?: string; timeoutSeconds?: number }
+export interface AdmissionSubscriberSpec { subject?: string; rules?: Array<AdmissionRule>; failurePolicy?: string; timeoutSeconds?: number; phase?: string; order?: number }
+export interface ApplyConfiguration { expression?: string }
+export interface AuditAnnotation { key: string; valueExpression: string }
+export interface ExpressionWarning { fieldRef: string; warning: string }
+export interface JSONPatch { expression?: string }
+export interface MatchCondition { name: string; expression: string }
+export interface MatchResources { namespaceSelector?: LabelSelector; objectSelector?: LabelSelector; resourceRules?: Array<NamedRuleWithOperations>; excludeResourceRules?: Array<NamedRuleWithOperations>; matchPolicy?: string }
+export interface MutatingAdmissionPolicy { apiVersion: string; kind: string; metadata: ObjectMeta; spec: MutatingAdmissionPolicySpec }
+export interface MutatingAdmissionPolicyBinding { apiVersion: string; kind: string; metadata: ObjectMeta; spec: MutatingAdmissionPolicyBindingSpec }
+export interface MutatingAdmissionPolicyBindingSpec { policyName?: string; paramRef?: ParamRef; matchResources?: MatchResources }
+export interface MutatingAdmissionPolicySpec { paramKind?: ParamKind; matchConstraints?: MatchResources; variables?: Array<Variable>; mutations?: Array<Mutation>; failurePolicy?: string; matchConditions?: Array<MatchCondition>; reinvocationPolicy?: string }
+export interface MutatingWebhook { name: string; clientConfig: WebhookClientConfig; rules?: Array<RuleWithOperations>; failurePolicy?: string; matchPolicy?: string; namespaceSelector?: LabelSelector; objectSelector?: LabelSelector; sideEffects?: string; timeoutSeconds?: number; admissionReviewVersions?: Array<string>; matchConditions?: Array<MatchCondition>; reinvocationPolicy?: string }
+export interface MutatingWebhookConfiguration { apiVersion: string; kind: string; metadata: ObjectMeta; webhooks?: Array<MutatingWebhook> }
+export interface Mutation { patchType: string; applyConfiguration?: ApplyConfiguration; jsonPatch?: JSONPatch }
+export interface NamedRuleWithOperations { resourceNames?: Array<string>; operations?: Array<string>; apiGroups?: Array<string>; apiVersions?: Array<string>; resources?: Array<string>; scope?: string }
+export interface ParamKind { apiVersion?: string; kind?: string }
+export interface ParamRef { name?: string; namespace?: string; selector?: LabelSelector; parameterNotFoundAction?: string }
+export interface RuleWithOperations { operations?: Array<string>; apiGroups?: Array<string>; apiVersions?: Array<string>; resources?: Array<string>; scope?: string }
+export interface ServiceReference { namespace: string; name: string; path?: string; port?: number }
+export interface TypeChecking { expressionWarnings?: Array<ExpressionWarning> }
+export interface ValidatingAdmissionPolicy { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ValidatingAdmissionPolicySpec; status: ValidatingAdmissionPolicyStatus }
+export interface ValidatingAdmissionPolicyBinding { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ValidatingAdmissionPolicyBindingSpec }
+export interface ValidatingAdmissionPolicyBindingSpec { policyName?: string; paramRef?: ParamRef; matchResources?: MatchResources; validationActions?: Array<string> }
+export interface ValidatingAdmissionPolicySpec { paramKind?: ParamKind; matchConstraints?: MatchResources; validations?: Array<Validation>; failurePolicy?: string; auditAnnotations?: Array<AuditAnnotation>; matchConditions?: Array<MatchCondition>; variables?: Array<Variable> }
+export interface ValidatingAdmissionPolicyStatus { observedGeneration?: number; typeChecking?: TypeChecking; conditions?: Array<Condition> }
+export interface ValidatingWebhook { name: string; clientConfig: WebhookClientConfig; rules?: Array<RuleWithOperations>; failurePolicy?: string; matchPolicy?: string; namespaceSelector?: LabelSelector; objectSelector?: LabelSelector; sideEffects?: string; timeoutSeconds?: number; admissionReviewVersions?: Array<string>; matchConditions?: Array<MatchCondition> }
+export interface ValidatingWebhookConfiguration { apiVersion: string; kind: string; metadata: ObjectMeta; webhooks?: Array<ValidatingWebhook> }
+export interface Validation { expression: string; message?: string; reason?: string; messageExpression?: string }
+export interface Variable { name: string; expression: string }
+export interface WebhookClientConfig { url?: string; service?: ServiceReference; caBundle?: string }
+export interface CustomResourceColumnDefinition { name: string; type: string; format?: string; description?: string; priority?: number; jsonPath: string }
+export interface CustomResourceConversion { strategy: string; webhook?: WebhookConversion }
+export interface CustomResourceDefinition { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CustomResourceDefinitionSpec; status: CustomResourceDefinitionStatus }
+export interface CustomResourceDefinitionCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string; observedGeneration?: number }
+export interface CustomResourceDefinitionNames { plural: string; singular?: string; shortNames?: Array<string>; kind: string; listKind?: string; categories?: Array<string> }
+export interface CustomResourceDefinitionSpec { group: string; names: CustomResourceDefinitionNames; scope: string; versions?: Array<CustomResourceDefinitionVersion>; conversion?: CustomResourceConversion; preserveUnknownFields?: boolean }
+export interface CustomResourceDefinitionStatus { conditions?: Array<CustomResourceDefinitionCondition>; acceptedNames: CustomResourceDefinitionNames; storedVersions?: Array<string>; observedGeneration?: number }
+export interface CustomResourceDefinitionVersion { name: string; served: boolean; storage: boolean; deprecated?: boolean; deprecationWarning?: string; schema?: CustomResourceValidation; subresources?: CustomResourceSubresources; additionalPrinterColumns?: Array<CustomResourceColumnDefinition>; selectableFields?: Array<SelectableField> }
+export interface CustomResourceSubresourceScale { specReplicasPath: string; statusReplicasPath: string; labelSelectorPath?: string }
+export interface CustomResourceSubresourceStatus {  }
+export interface CustomResourceSubresources { status?: CustomResourceSubresourceStatus; scale?: CustomResourceSubresourceScale }
+export interface CustomResourceValidation { openAPIV3Schema?: unknown }
+export interface SelectableField { jsonPath: string }
+export interface ApiextensionsServiceReference { namespace: string; name: string; path?: string; port?: number }
+export interface ApiextensionsWebhookClientConfig { url?: string; service?: ApiextensionsServiceReference; caBundle?: string }
+export interface WebhookConversion { clientConfig?: ApiextensionsWebhookClientConfig; conversionReviewVersions?: Array<string> }
+export interface APIService { apiVersion: string; kind: string; metadata: ObjectMeta; spec: APIServiceSpec; status: APIServiceStatus }
+export interface APIServiceCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string }
+export interface APIServiceSpec { service?: ApiregistrationServiceReference; group?: string; version?: string; insecureSkipTLSVerify?: boolean; caBundle?: string; groupPriorityMinimum: number; versionPriority: number }
+export interface APIServiceStatus { conditions?: Array<APIServiceCondition> }
+export interface ApiregistrationServiceReference { namespace?: string; name?: string; port?: number }
 export interface ControllerRevision { apiVersion: string; kind: string; metadata: ObjectMeta; data?: unknown; revision: number }
 export interface DaemonSet { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DaemonSetSpec; status: DaemonSetStatus }
 export interface DaemonSetCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string }
@@ -308,6 +358,12 @@ export interface VolumeStatus { image?: ImageVolumeStatus }
 export interface VsphereVirtualDiskVolumeSource { volumePath: string; fsType?: string; storagePolicyName?: string; storagePolicyID?: string }
 export interface WeightedPodAffinityTerm { weight: number; podAffinityTerm: PodAffinityTerm }
 export interface WindowsSecurityContextOptions { gmsaCredentialSpecName?: string; gmsaCredentialSpec?: string; runAsUserName?: string; hostProcess?: boolean }
+export interface CustomColumn { name?: string; type?: string; format?: string; description?: string; priority?: number; jsonPath?: string }
+export interface CustomConversion { url?: string; serviceNamespace?: string; serviceName?: string; servicePath?: string; servicePort?: number; caBundle?: string; reviewVersions?: Array<string> }
+export interface CustomKind { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CustomKindSpec }
+export interface CustomKindSpec { number?: number; group?: string; plural?: string; singular?: string; kind?: string; listKind?: string; shortNames?: Array<string>; categories?: Array<string>; namespaced?: boolean; served: boolean; terminating?: boolean; versions?: Array<CustomVersion>; conversion?: CustomConversion; definitionUid?: string; definitionGeneration?: number }
+export interface CustomScale { specReplicasPath?: string; statusReplicasPath?: string; labelSelectorPath?: string }
+export interface CustomVersion { name?: string; served?: boolean; storage?: boolean; deprecated?: boolean; deprecationWarning?: string; columns?: Array<CustomColumn>; selectableFields?: Array<string>; status?: boolean; scale?: CustomScale }
 export interface Endpoint { addresses?: Array<string>; conditions: EndpointConditions; hostname?: string; targetRef?: ObjectReference; deprecatedTopology?: Record<string, string>; nodeName?: string; zone?: string; hints?: EndpointHints }
 export interface EndpointConditions { ready?: boolean; serving?: boolean; terminating?: boolean }
 export interface EndpointHints { forZones?: Array<ForZone>; forNodes?: Array<ForNode> }
@@ -519,7 +575,57 @@ export const layouts = {
   LoadBalancerAddressSpec: '0:service:string 1:serviceUID:string 2:node:string',
   AdmissionRule: '0:groups:*string 1:resources:*string 2:operations:*string 3:namespaces:*string',
   AdmissionSubscriber: '0:metadata:ObjectMeta:0 1:spec:AdmissionSubscriberSpec',
-  AdmissionSubscriberSpec: '0:subject:string 1:rules:*AdmissionRule 2:failurePolicy:string 3:timeoutSeconds:i32',
+  AdmissionSubscriberSpec: '0:subject:string 1:rules:*AdmissionRule 2:failurePolicy:string 3:timeoutSeconds:i32 4:phase:string 5:order:i32',
+  ApplyConfiguration: '0:expression:string',
+  AuditAnnotation: '0:key:string:0 1:valueExpression:string:0',
+  ExpressionWarning: '0:fieldRef:string:0 1:warning:string:0',
+  JSONPatch: '0:expression:string',
+  MatchCondition: '0:name:string:0 1:expression:string:0',
+  MatchResources: '0:namespaceSelector:LabelSelector 1:objectSelector:LabelSelector 2:resourceRules:*NamedRuleWithOperations 3:excludeResourceRules:*NamedRuleWithOperations 4:matchPolicy:string',
+  MutatingAdmissionPolicy: '0:metadata:ObjectMeta:0 1:spec:MutatingAdmissionPolicySpec:0',
+  MutatingAdmissionPolicyBinding: '0:metadata:ObjectMeta:0 1:spec:MutatingAdmissionPolicyBindingSpec:0',
+  MutatingAdmissionPolicyBindingSpec: '0:policyName:string 1:paramRef:ParamRef 2:matchResources:MatchResources',
+  MutatingAdmissionPolicySpec: '0:paramKind:ParamKind 1:matchConstraints:MatchResources 2:variables:*Variable 3:mutations:*Mutation 4:failurePolicy:string 5:matchConditions:*MatchCondition 6:reinvocationPolicy:string',
+  MutatingWebhook: '0:name:string:0 1:clientConfig:WebhookClientConfig:0 2:rules:*RuleWithOperations 3:failurePolicy:string 4:matchPolicy:string 5:namespaceSelector:LabelSelector 6:objectSelector:LabelSelector 7:sideEffects:string 8:timeoutSeconds:i32 9:admissionReviewVersions:*string 10:matchConditions:*MatchCondition 11:reinvocationPolicy:string',
+  MutatingWebhookConfiguration: '0:metadata:ObjectMeta:0 1:webhooks:*MutatingWebhook',
+  Mutation: '0:patchType:string:0 1:applyConfiguration:ApplyConfiguration 2:jsonPatch:JSONPatch',
+  NamedRuleWithOperations: '0:resourceNames:*string 1:operations:*string 2:apiGroups:*string 3:apiVersions:*string 4:resources:*string 5:scope:string',
+  ParamKind: '0:apiVersion:string 1:kind:string',
+  ParamRef: '0:name:string 1:namespace:string 2:selector:LabelSelector 3:parameterNotFoundAction:string',
+  RuleWithOperations: '0:operations:*string 1:apiGroups:*string 2:apiVersions:*string 3:resources:*string 4:scope:string',
+  ServiceReference: '0:namespace:string:0 1:name:string:0 2:path:string 3:port:i32',
+  TypeChecking: '0:expressionWarnings:*ExpressionWarning',
+  ValidatingAdmissionPolicy: '0:metadata:ObjectMeta:0 1:spec:ValidatingAdmissionPolicySpec:0 2:status:ValidatingAdmissionPolicyStatus:0',
+  ValidatingAdmissionPolicyBinding: '0:metadata:ObjectMeta:0 1:spec:ValidatingAdmissionPolicyBindingSpec:0',
+  ValidatingAdmissionPolicyBindingSpec: '0:policyName:string 1:paramRef:ParamRef 2:matchResources:MatchResources 3:validationActions:*string',
+  ValidatingAdmissionPolicySpec: '0:paramKind:ParamKind 1:matchConstraints:MatchResources 2:validations:*Validation 3:failurePolicy:string 4:auditAnnotations:*AuditAnnotation 5:matchConditions:*MatchCondition 6:variables:*Variable',
+  ValidatingAdmissionPolicyStatus: '0:observedGeneration:i64 1:typeChecking:TypeChecking 2:conditions:*Condition',
+  ValidatingWebhook: '0:name:string:0 1:clientConfig:WebhookClientConfig:0 2:rules:*RuleWithOperations 3:failurePolicy:string 4:matchPolicy:string 5:namespaceSelector:LabelSelector 6:objectSelector:LabelSelector 7:sideEffects:string 8:timeoutSeconds:i32 9:admissionReviewVersions:*string 10:matchConditions:*MatchCondition',
+  ValidatingWebhookConfiguration: '0:metadata:ObjectMeta:0 1:webhooks:*ValidatingWebhook',
+  Validation: '0:expression:string:0 1:message:string 2:reason:string 3:messageExpression:string',
+  Variable: '0:name:string:0 1:expression:string:0',
+  WebhookClientConfig: '0:url:string 1:service:ServiceReference 2:caBundle:bytes',
+  CustomResourceColumnDefinition: '0:name:string:0 1:type:string:0 2:format:string 3:description:string 4:priority:i32 5:jsonPath:string:0',
+  CustomResourceConversion: '0:strategy:string:0 1:webhook:WebhookConversion',
+  CustomResourceDefinition: '0:metadata:ObjectMeta:0 1:spec:CustomResourceDefinitionSpec:0 2:status:CustomResourceDefinitionStatus:0',
+  CustomResourceDefinitionCondition: '0:type:string:0 1:status:string:0 2:lastTransitionTime:time 3:reason:string 4:message:string 5:observedGeneration:i64',
+  CustomResourceDefinitionNames: '0:plural:string:0 1:singular:string 2:shortNames:*string 3:kind:string:0 4:listKind:string 5:categories:*string',
+  CustomResourceDefinitionSpec: '0:group:string:0 1:names:CustomResourceDefinitionNames:0 2:scope:string:0 3:versions:*CustomResourceDefinitionVersion 4:conversion:CustomResourceConversion 5:preserveUnknownFields:bool',
+  CustomResourceDefinitionStatus: '0:conditions:*CustomResourceDefinitionCondition 1:acceptedNames:CustomResourceDefinitionNames:0 2:storedVersions:*string 3:observedGeneration:i64',
+  CustomResourceDefinitionVersion: '0:name:string:0 1:served:bool:0 2:storage:bool:0 3:deprecated:bool 4:deprecationWarning:string 5:schema:CustomResourceValidation 6:subresources:CustomResourceSubresources 7:additionalPrinterColumns:*CustomResourceColumnDefinition 8:selectableFields:*SelectableField',
+  CustomResourceSubresourceScale: '0:specReplicasPath:string:0 1:statusReplicasPath:string:0 2:labelSelectorPath:string',
+  CustomResourceSubresourceStatus: '',
+  CustomResourceSubresources: '0:status:CustomResourceSubresourceStatus 1:scale:CustomResourceSubresourceScale',
+  CustomResourceValidation: '0:openAPIV3Schema:json',
+  SelectableField: '0:jsonPath:string:0',
+  ApiextensionsServiceReference: '0:namespace:string:0 1:name:string:0 2:path:string 3:port:i32',
+  ApiextensionsWebhookClientConfig: '0:url:string 1:service:ApiextensionsServiceReference 2:caBundle:bytes',
+  WebhookConversion: '0:clientConfig:ApiextensionsWebhookClientConfig 1:conversionReviewVersions:*string',
+  APIService: '0:metadata:ObjectMeta:0 1:spec:APIServiceSpec:0 2:status:APIServiceStatus:0',
+  APIServiceCondition: '0:type:string:0 1:status:string:0 2:lastTransitionTime:time 3:reason:string 4:message:string',
+  APIServiceSpec: '0:service:ApiregistrationServiceReference 1:group:string 2:version:string 3:insecureSkipTLSVerify:bool 4:caBundle:bytes 5:groupPriorityMinimum:i32:0 6:versionPriority:i32:0',
+  APIServiceStatus: '0:conditions:*APIServiceCondition',
+  ApiregistrationServiceReference: '0:namespace:string 1:name:string 2:port:i32',
   ControllerRevision: '0:metadata:ObjectMeta:0 1:data:json 2:revision:i64:0',
   DaemonSet: '0:metadata:ObjectMeta:0 1:spec:DaemonSetSpec:0 2:status:DaemonSetStatus:0',
   DaemonSetCondition: '0:type:string:0 1:status:string:0 2:lastTransitionTime:time 3:reason:string 4:message:string',
@@ -815,6 +921,12 @@ export const layouts = {
   VsphereVirtualDiskVolumeSource: '0:volumePath:string:0 1:fsType:string 2:storagePolicyName:string 3:storagePolicyID:string',
   WeightedPodAffinityTerm: '0:weight:i32:0 1:podAffinityTerm:PodAffinityTerm:0',
   WindowsSecurityContextOptions: '0:gmsaCredentialSpecName:string 1:gmsaCredentialSpec:string 2:runAsUserName:string 3:hostProcess:bool',
+  CustomColumn: '0:name:string 1:type:string 2:format:string 3:description:string 4:priority:i32 5:jsonPath:string',
+  CustomConversion: '0:url:string 1:serviceNamespace:string 2:serviceName:string 3:servicePath:string 4:servicePort:i32 5:caBundle:bytes 6:reviewVersions:*string',
+  CustomKind: '0:metadata:ObjectMeta:0 1:spec:CustomKindSpec:0',
+  CustomKindSpec: '0:number:i32 1:group:string 2:plural:string 3:singular:string 4:kind:string 5:listKind:string 6:shortNames:*string 7:categories:*string 8:namespaced:bool 9:served:bool:0 10:terminating:bool 11:versions:*CustomVersion 12:conversion:CustomConversion 13:definitionUid:string 14:definitionGeneration:i64',
+  CustomScale: '0:specReplicasPath:string 1:statusReplicasPath:string 2:labelSelectorPath:string',
+  CustomVersion: '0:name:string 1:served:bool 2:storage:bool 3:deprecated:bool 4:deprecationWarning:string 5:columns:*CustomColumn 6:selectableFields:*string 7:status:bool 8:scale:CustomScale',
   Endpoint: '0:addresses:*string 1:conditions:EndpointConditions:0 2:hostname:string 3:targetRef:ObjectReference 4:deprecatedTopology:%string 5:nodeName:string 6:zone:string 7:hints:EndpointHints',
   EndpointConditions: '0:ready:bool 1:serving:bool 2:terminating:bool',
   EndpointHints: '0:forZones:*ForZone 1:forNodes:*ForNode',
@@ -1030,6 +1142,22 @@ export interface Resources {
   'secrets': Secret;
   'serviceaccounts': ServiceAccount;
   'services': Service;
+  'mutatingadmissionpolicies': MutatingAdmissionPolicy;
+  'mutatingadmissionpolicies.admissionregistration.k8s.io': MutatingAdmissionPolicy;
+  'mutatingadmissionpolicybindings': MutatingAdmissionPolicyBinding;
+  'mutatingadmissionpolicybindings.admissionregistration.k8s.io': MutatingAdmissionPolicyBinding;
+  'mutatingwebhookconfigurations': MutatingWebhookConfiguration;
+  'mutatingwebhookconfigurations.admissionregistration.k8s.io': MutatingWebhookConfiguration;
+  'validatingadmissionpolicies': ValidatingAdmissionPolicy;
+  'validatingadmissionpolicies.admissionregistration.k8s.io': ValidatingAdmissionPolicy;
+  'validatingadmissionpolicybindings': ValidatingAdmissionPolicyBinding;
+  'validatingadmissionpolicybindings.admissionregistration.k8s.io': ValidatingAdmissionPolicyBinding;
+  'validatingwebhookconfigurations': ValidatingWebhookConfiguration;
+  'validatingwebhookconfigurations.admissionregistration.k8s.io': ValidatingWebhookConfiguration;
+  'customresourcedefinitions': CustomResourceDefinition;
+  'customresourcedefinitions.apiextensions.k8s.io': CustomResourceDefinition;
+  'apiservices': APIService;
+  'apiservices.apiregistration.k8s.io': APIService;
   'controllerrevisions': ControllerRevision;
   'controllerrevisions.apps': ControllerRevision;
   'daemonsets': DaemonSet;
@@ -1082,6 +1210,8 @@ export interface Resources {
   'admissionsubscribers.kubus.io': AdmissionSubscriber;
   'clusterproblems': ClusterProblem;
   'clusterproblems.kubus.io': ClusterProblem;
+  'customkinds': CustomKind;
+  'customkinds.kubus.io': CustomKind;
   'images': Image;
   'images.kubus.io': Image;
   'lastoutputs': LastOutput;
@@ -1164,6 +1294,14 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["", "secrets", "Secret", "v1", true, "Secret", ["secret"]],
   ["", "serviceaccounts", "ServiceAccount", "v1", true, "ServiceAccount", ["serviceaccount", "sa"]],
   ["", "services", "Service", "v1", true, "Service", ["service", "svc"]],
+  ["admissionregistration.k8s.io", "mutatingadmissionpolicies", "MutatingAdmissionPolicy", "admissionregistration.k8s.io/v1", false, "MutatingAdmissionPolicy", ["mutatingadmissionpolicy"]],
+  ["admissionregistration.k8s.io", "mutatingadmissionpolicybindings", "MutatingAdmissionPolicyBinding", "admissionregistration.k8s.io/v1", false, "MutatingAdmissionPolicyBinding", ["mutatingadmissionpolicybinding"]],
+  ["admissionregistration.k8s.io", "mutatingwebhookconfigurations", "MutatingWebhookConfiguration", "admissionregistration.k8s.io/v1", false, "MutatingWebhookConfiguration", ["mutatingwebhookconfiguration"]],
+  ["admissionregistration.k8s.io", "validatingadmissionpolicies", "ValidatingAdmissionPolicy", "admissionregistration.k8s.io/v1", false, "ValidatingAdmissionPolicy", ["validatingadmissionpolicy"]],
+  ["admissionregistration.k8s.io", "validatingadmissionpolicybindings", "ValidatingAdmissionPolicyBinding", "admissionregistration.k8s.io/v1", false, "ValidatingAdmissionPolicyBinding", ["validatingadmissionpolicybinding"]],
+  ["admissionregistration.k8s.io", "validatingwebhookconfigurations", "ValidatingWebhookConfiguration", "admissionregistration.k8s.io/v1", false, "ValidatingWebhookConfiguration", ["validatingwebhookconfiguration"]],
+  ["apiextensions.k8s.io", "customresourcedefinitions", "CustomResourceDefinition", "apiextensions.k8s.io/v1", false, "CustomResourceDefinition", ["customresourcedefinition", "crd", "crds"]],
+  ["apiregistration.k8s.io", "apiservices", "APIService", "apiregistration.k8s.io/v1", false, "APIService", ["apiservice"]],
   ["apps", "controllerrevisions", "ControllerRevision", "apps/v1", true, "ControllerRevision", ["controllerrevision"]],
   ["apps", "daemonsets", "DaemonSet", "apps/v1", true, "DaemonSet", ["daemonset", "ds"]],
   ["apps", "deployments", "Deployment", "apps/v1", true, "Deployment", ["deployment", "deploy"]],
@@ -1190,6 +1328,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "addresssets", "AddressSet", "kubus.io/v1", true, "AddressSet", ["addressset"]],
   ["kubus.io", "admissionsubscribers", "AdmissionSubscriber", "kubus.io/v1", false, "AdmissionSubscriber", ["admissionsubscriber"]],
   ["kubus.io", "clusterproblems", "ClusterProblem", "kubus.io/v1", false, "ClusterProblem", ["clusterproblem"]],
+  ["kubus.io", "customkinds", "CustomKind", "kubus.io/v1", false, "CustomKind", ["customkind"]],
   ["kubus.io", "images", "Image", "kubus.io/v1", false, "Image", ["image"]],
   ["kubus.io", "lastoutputs", "LastOutput", "kubus.io/v1", true, "LastOutput", ["lastoutput"]],
   ["kubus.io", "loadbalanceraddresses", "LoadBalancerAddress", "kubus.io/v1", false, "LoadBalancerAddress", ["loadbalanceraddress", "lba"]],
