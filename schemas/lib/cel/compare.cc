@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cmath>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -145,12 +146,16 @@ bool KeyLess::operator()(const Value& a, const Value& b) const {
 }
 
 Value MapBuilder::insert(Value key, Value value, Meter& meter) {
-  if (!key.is(Kind::kString) && !key.is(Kind::kInt) && !key.is(Kind::kUint) && !key.is(Kind::kBool))
+  bool fraction = lenient_ && key.is(Kind::kDouble) && !std::isnan(key.as_double());
+  if (!fraction && !key.is(Kind::kString) && !key.is(Kind::kInt) && !key.is(Kind::kUint) &&
+      !key.is(Kind::kBool))
     return Value::error(fmt::format("unsupported key type: {}", key.type_name()));
   if (!meter.allocate_values(4) || !meter.work(20 + (is_text(key) ? key.text().size() / 4 : 0)))
     return meter.error();
-  if (!keys_.insert(key).second) return Value::error("insert failed: the key already exists");
-  entries_.emplace_back(std::move(key), std::move(value));
+  auto [position, added] = positions_.emplace(key, entries_.size());
+  if (!added && !lenient_) return Value::error("insert failed: the key already exists");
+  if (added) entries_.emplace_back(std::move(key), Value());
+  entries_[position->second].second = std::move(value);
   return {};
 }
 

@@ -1,8 +1,8 @@
 // Equality and order of values. Internal to this library.
 #pragma once
 
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "schemas/lib/cel/meter.h"
@@ -34,6 +34,9 @@ struct KeyLess {
 
 class MapBuilder {
  public:
+  // With `lenient`, the last value of a repeated key counts, and keys can be doubles.
+  explicit MapBuilder(bool lenient = false) : lenient_(lenient) {}
+
   // Returns an error for a repeated key or one of an unsupported type, and null otherwise.
   Value insert(Value key, Value value, Meter& meter);
   // Returns a map, or with a name an object.
@@ -43,7 +46,8 @@ class MapBuilder {
 
  private:
   Value::Entries entries_;
-  std::set<Value, KeyLess> keys_;
+  std::map<Value, size_t, KeyLess> positions_;
+  bool lenient_;
 };
 
 }  // namespace kubus::cel

@@ -202,7 +202,7 @@ class Evaluator {
 
   Value map(const Node& node) {
     if (node.constant.is_error()) return node.constant;
-    MapBuilder entries;
+    MapBuilder entries(kubernetes_);
     for (size_t i = 0; i < node.children.size(); i += 2) {
       Value key = visit(node.children[i]);
       if (key.is_error()) return key;

@@ -17,6 +17,11 @@ bool is_reserved_word(std::string_view word) {
   return std::ranges::binary_search(kWords, word);
 }
 
+bool is_identifier(std::string_view text) {
+  return !text.empty() && !is_digit(text[0]) && std::ranges::all_of(text, is_word_character) &&
+         !is_reserved_word(text);
+}
+
 Token Lexer::next() {
   skip_spaces();
   Token token{.offset = static_cast<uint32_t>(at_)};

@@ -1,4 +1,4 @@
-// Splits an expression into tokens. Internal to this library.
+// Splits an expression into tokens.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,8 @@
 namespace kubus::cel {
 
 bool is_reserved_word(std::string_view word);
+// Returns whether expressions can use the text as a name.
+bool is_identifier(std::string_view text);
 
 struct Token {
   enum class Class : uint8_t {

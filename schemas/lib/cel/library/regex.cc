@@ -16,6 +16,23 @@ RE2::Options quiet_options() {
   return options;
 }
 
+// Go reads (?<name>…) as (?P<name>…); Debian 12's RE2 knows only the latter.
+std::string with_old_group_names(std::string_view text) {
+  std::string out;
+  bool in_class = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    out += text[i];
+    if (text[i] == '[' || text[i] == ']') in_class = text[i] == '[';
+    if (text[i] == '\\' && i + 1 < text.size()) {
+      out += text[++i];
+    } else if (!in_class && text.substr(i).starts_with("(?<")) {
+      out += "?P";
+      ++i;
+    }
+  }
+  return out;
+}
+
 struct Pattern : Opaque {
   explicit Pattern(std::string_view text) : regex({text.data(), text.size()}, quiet_options()) {}
   std::string_view type_name() const override { return "pattern"; }
@@ -80,6 +97,8 @@ Value find_first(const Call& c) {
 
 Value compile_pattern(std::string_view text) {
   Value pattern = make_opaque<Pattern>(text);
+  if (!regex_in(pattern).ok() && text.find("(?<") != text.npos)
+    pattern = make_opaque<Pattern>(with_old_group_names(text));
   if (regex_in(pattern).ok()) return pattern;
   return Value::error(fmt::format("error parsing regexp: {}", regex_in(pattern).error()));
 }

@@ -68,7 +68,8 @@ const char* parse_authority(std::string_view text, Url* out) {
   return nullptr;
 }
 
-const char* parse_url(std::string_view text, Url* out) {
+// In a request's URL, "//a/b" is a path; otherwise it has a host.
+const char* parse_url(std::string_view text, bool of_request, Url* out) {
   if (text.empty()) return "empty url";
   if (std::ranges::any_of(text, [](char c) { return (c >= 0 && c < ' ') || c == 0x7F; }))
     return "net/url: invalid control character in URL";
@@ -85,7 +86,8 @@ const char* parse_url(std::string_view text, Url* out) {
   text = parts[0];
   if (!text.starts_with('/'))
     return out->scheme.empty() && text != "*" ? "invalid URI for request" : nullptr;
-  if (!out->scheme.empty() && text.starts_with("//")) {
+  bool may_have_host = !out->scheme.empty() || (!of_request && !text.starts_with("///"));
+  if (may_have_host && text.starts_with("//")) {
     size_t slash = std::min(text.find('/', 2), text.size());
     if (const char* error = parse_authority(text.substr(2, slash - 2), out)) return error;
     text.remove_prefix(slash);
@@ -101,7 +103,8 @@ Value to_url(const Call& c) {
     return Value::error(fmt::format("URL parse error during conversion from string: {}", error));
   Url url;
   url.text = text;
-  parse_url(text.substr(0, text.find('#')), &url);
+  if (const char* error = parse_url(text.substr(0, text.find('#')), false, &url))
+    return Value::error(error);
   return make_opaque<Url>(std::move(url));
 }
 
@@ -154,7 +157,7 @@ Value part_of_url(const Call& c) {
 
 std::string url_error(std::string_view text) {
   Url ignored;
-  const char* error = parse_url(text, &ignored);
+  const char* error = parse_url(text, true, &ignored);
   return error ? fmt::format("parse {}: {}", in_quotes(text), error) : "";
 }
 
