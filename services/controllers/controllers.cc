@@ -21,6 +21,7 @@
   X(podgc)                   \
   X(lastoutputs)             \
   X(volumes)                 \
+  X(volumeattachments)       \
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/storage/csi.h"
 #include "services/common/storage/kept.h"
 #include "services/common/storage/provisioning.h"
 #include "services/controllers/values.h"
@@ -23,6 +24,9 @@ using core::v1::PersistentVolumeClaim;
 
 constexpr std::string_view kOldExternalProvisioner =
     "volume.beta.kubernetes.io/storage-provisioner";
+
+// Of a volume whose file system a node has yet to expand.
+constexpr std::string_view kSizeBeforeResize = "volume.alpha.kubernetes.io/pre-resize-capacity";
 
 std::string in_quotes(std::string_view name) {
   return "\"" + std::string(name) + "\"";
@@ -41,16 +45,6 @@ json::object bound_status(json::array access_modes, const Quantity& capacity) {
   return {{"phase", "Bound"},
           {"accessModes", std::move(access_modes)},
           {"capacity", {{"storage", capacity.str()}}}};
-}
-
-Quantity capacity_in_status(const Object& claim) {
-  const auto* status = claim.as<PersistentVolumeClaim>()->status();
-  if (!status || !status->capacity()) return {};
-  for (const auto* e : *status->capacity()) {
-    if (text_of(e->key()) == "storage")
-      return Quantity::parse(text_of(e->value())).value_or(Quantity());
-  }
-  return {};
 }
 
 Object object_in_cache(const storage::Objects& objects, const std::string& name) {
@@ -126,16 +120,27 @@ class ClaimPlanner {
             .report = Report{"VolumeResizeSuccessful", "the volume has " + size.str() + " now"}};
   }
 
+  // The resizer and the node report the new size of a CSI volume, once its file system has it.
+  Quantity size_for_status(const Object& volume) const {
+    if (!storage::csi_handle_of(volume)) return storage::capacity_of(volume);
+    if (storage::phase_of(claim_) == "Bound") return storage::capacity_in_status(claim_);
+    return Quantity::parse(volume.annotation(kSizeBeforeResize).value_or(""))
+        .value_or(storage::capacity_of(volume));
+  }
+
   bool has_status_of(const Object& volume) const {
     const auto* status = claim_.as<PersistentVolumeClaim>()->status();
     return storage::phase_of(claim_) == "Bound" && status &&
-           capacity_in_status(claim_) == storage::capacity_of(volume) &&
+           storage::capacity_in_status(claim_) == size_for_status(volume) &&
            strings_of(status->access_modes()) ==
                strings_of(volume.as<PersistentVolume>()->spec()->access_modes());
   }
   Write status_like(const Object& volume) const {
-    return patch_status(claim_,
-                        bound_status(access_modes_of(volume), storage::capacity_of(volume)));
+    json::object status = bound_status(access_modes_of(volume), size_for_status(volume));
+    const auto* attributes = volume.as<PersistentVolume>()->spec()->volume_attributes_class_name();
+    if (attributes && storage::phase_of(claim_) == "Pending")
+      status["currentVolumeAttributesClassName"] = text_of(attributes);
+    return patch_status(claim_, std::move(status));
   }
 
   // ---- claims that name their volume ----

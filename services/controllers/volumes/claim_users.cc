@@ -29,6 +29,14 @@ ClaimUsers::ClaimUsers(kit::Informer& pods) {
   });
 }
 
+std::vector<Object> ClaimUsers::pods_of(std::string_view claim) const {
+  std::vector<Object> out;
+  auto at = users_.find(claim);
+  if (at == users_.end()) return out;
+  for (const auto& [name, pod] : at->second) out.push_back(pod);
+  return out;
+}
+
 std::string ClaimUsers::node_of_any(std::string_view claim) const {
   auto at = users_.find(claim);
   if (at == users_.end()) return "";

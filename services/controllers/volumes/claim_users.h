@@ -18,6 +18,7 @@ class ClaimUsers {
 
   // By "namespace/name". Pods count until they are deleted, also finished ones.
   bool any_of(std::string_view claim) const { return users_.contains(claim); }
+  std::vector<Object> pods_of(std::string_view claim) const;
   // Returns the node of one that isn't finished; "" : there is none.
   std::string node_of_any(std::string_view claim) const;
 

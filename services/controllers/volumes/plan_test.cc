@@ -227,6 +227,13 @@ TEST_F(ClaimPlans, ExpandsTheVolumeWithTheClaim) {
   EXPECT_TRUE(plan(claim(R"(,"volumeName":"v")", kWasBound, R"("phase":"Bound")")).writes.empty());
 }
 
+TEST_F(ClaimPlans, LeavesTheNewSizeOfACsiVolumeToItsResizerAndNode) {
+  add(volume({.spec = kOfClaim + R"(,"csi":{"driver":"d","volumeHandle":"h"})"}));
+  const char* status =
+      R"("phase":"Bound","accessModes":["ReadWriteOnce"],"capacity":{"storage":"1Gi"})";
+  EXPECT_TRUE(plan(claim(R"(,"volumeName":"v")", kWasBound, status)).writes.empty());
+}
+
 TEST_F(ClaimPlans, EphemeralClaimsBelongToTheirPod) {
   Object pod =
       make("", "pods",
