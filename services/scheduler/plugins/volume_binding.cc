@@ -82,6 +82,10 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
         return out->push_back("node(s) didn't find available persistent volumes to bind");
       case VolumeClaims::Verdict::kInUse:
         return out->push_back(std::string(kInUseReason));
+      case VolumeClaims::Verdict::kNoRoom:
+        return out->push_back("node(s) did not have enough free storage");
+      case VolumeClaims::Verdict::kTooMany:
+        return out->push_back("node(s) exceed max volume count");
     }
   }
 
@@ -90,7 +94,11 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
     return {&schema::builtin_kind("", "persistentvolumeclaims"),
             &schema::builtin_kind("", "persistentvolumes"),
             &schema::builtin_kind("storage.k8s.io", "storageclasses"),
-            &schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "pods")};
+            &schema::builtin_kind("storage.k8s.io", "csidrivers"),
+            &schema::builtin_kind("storage.k8s.io", "csinodes"),
+            &schema::builtin_kind("storage.k8s.io", "csistoragecapacities"),
+            &schema::builtin_kind("", "nodes"),
+            &schema::builtin_kind("", "pods")};
   }
   void on_object(const Object& before, const Object& now) override {
     if (claims_.on_object(before, now)) state_changed();

@@ -119,6 +119,46 @@ TEST_F(VolumeBindingTest, SelectsTheNodeAndWaitsForTheBinding) {
   EXPECT_EQ(where("p"), "b");
 }
 
+TEST_F(VolumeBindingTest, ANodeGetsNoMoreVolumesThanItsDriverAllows) {
+  c.store.put(kit::testing::kind("csinodes", "storage.k8s.io"), "",
+              kit::testing::parse(R"({"metadata":{"name":"a"},"spec":{"drivers":[{"name":"d",)"
+                                  R"("nodeID":"1","allocatable":{"count":1}}]}})"));
+  volume("v", "a", R"(,"csi":{"driver":"d","volumeHandle":"v"})");
+  volume("w", "a", R"(,"csi":{"driver":"d","volumeHandle":"w"})");
+  bind("first", "v");
+  bind("second", "w");
+  pod("p", "first");
+  c.world.run_for(seconds(2));
+  pod("q", "second");
+  pod("same", "first");
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(where("same"), "a");
+  EXPECT_NE(where("q").find("1 node(s) exceed max volume count"), std::string::npos) << where("q");
+  for (const char* name : {"p", "same"}) c.store.erase(kit::testing::key("pods", "d", name));
+  c.world.run_for(seconds(12));
+  EXPECT_EQ(where("q"), "a");
+}
+
+TEST_F(VolumeBindingTest, ANewVolumeGoesWhereItsDriverReportsRoom) {
+  auto room = [&](const std::string& node, const std::string& size) {
+    c.store.put(kit::testing::kind("csistoragecapacities", "storage.k8s.io"), "d",
+                {{"metadata", {{"name", node}}},
+                 {"storageClassName", "disks"},
+                 {"capacity", size},
+                 {"nodeTopology", {{"matchLabels", {{"kubernetes.io/hostname", node}}}}}});
+    c.world.run_for(seconds(12));
+  };
+  storage_class("disks", "WaitForFirstConsumer", "d");
+  c.store.put(kit::testing::kind("csidrivers", "storage.k8s.io"), "",
+              kit::testing::parse(R"({"metadata":{"name":"d"},"spec":{"storageCapacity":true}})"));
+  claim("data", R"("storageClassName":"disks")");
+  pod("p", "data");
+  room("a", "1Mi");
+  EXPECT_NE(where("p").find("2 node(s) did not have enough free storage"), std::string::npos);
+  room("b", "1Gi");
+  EXPECT_EQ(annotation("data", kSelected), "b");
+}
+
 TEST_F(VolumeBindingTest, PodsOfOneClaimGoToOneNode) {
   claim("data", R"("storageClassName":"wait")");
   pod("p", "data");

@@ -5,6 +5,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/pods/pods.h"
+#include "services/common/storage/csi.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -42,7 +43,7 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
   bool concerns = true;
   if (resource == "pods") {
     concerns = on_pod(before, now);
-  } else {
+  } else if (!drivers_.on_object(before, now)) {
     storage::Objects& objects = resource == "persistentvolumeclaims" ? claims_
                                 : resource == "persistentvolumes"    ? volumes_
                                 : resource == "nodes"                ? nodes_
@@ -59,14 +60,23 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
   return concerns;
 }
 
-// Only the users of claims for a single Pod matter.
+// Only the users of claims for a single Pod matter, and Pods that come to or leave a node with
+// limits.
 bool VolumeClaims::on_pod(const Object& before, const Object& now) {
   bool concerns = false;
+  bool moves =
+      !before || !now || before.uid() != now.uid() || occupies_node(before) != occupies_node(now);
   auto each = [&](const Object& pod, auto&& change) {
     if (!pod || !occupies_node(pod)) return;
     for (const storage::PodClaim& c : storage::claims_of(pod)) {
       std::string key = std::string(pod.ns()) + "/" + c.name;
       change(users_[key]);
+      std::string node = pod.field("spec.nodeName").value_or("");
+      std::multiset<std::string>& here = on_node_[node];
+      if (&pod == &now) here.insert(key);
+      if (&pod != &now) here.extract(key);
+      if (here.empty()) on_node_.erase(node);
+      concerns |= moves && drivers_.limits_of(node) != nullptr;
       if (users_[key].empty()) users_.erase(key);
       Object found = claim(key);
       concerns |= found && storage::has_access_mode(found, "ReadWriteOncePod");
@@ -191,6 +201,34 @@ Result<std::vector<VolumeClaims::Choice>> VolumeClaims::choose(const Resolved& c
   return out;
 }
 
+void VolumeClaims::count(const std::string& key, DriverVolumes* out) const {
+  Object found = claim(key);
+  if (!found) return;
+  if (Object volume = find_in(volumes_, "", storage::volume_of(found))) {
+    if (auto csi = storage::csi_handle_of(volume)) (*out)[csi.driver].insert(csi.handle);
+  } else if (Object c = find_in(classes_, "", storage::class_of_claim(found).value_or(""))) {
+    (*out)[storage::provisioner_of(c)].insert(key);
+  }
+}
+
+// A volume counts once, however many Pods of the node use it.
+bool VolumeClaims::exceeds_limits(const VolumeNeeds& needs, const std::string& node) const {
+  const VolumeDrivers::Limits* limits = drivers_.limits_of(node);
+  if (!limits) return false;
+  DriverVolumes present;
+  if (auto here = on_node_.find(node); here != on_node_.end()) {
+    for (const std::string& key : here->second) count(key, &present);
+  }
+  for (const auto& [uid, r] : reservations_) {
+    for (size_t i = 0; r.node == node && i < r.claims.size(); ++i) count(r.claims[i], &present);
+  }
+  DriverVolumes all = present;
+  for (const std::string& key : needs.claims) count(key, &all);
+  return std::ranges::any_of(*limits, [&](const auto& limit) {
+    return all[limit.first].size() > std::max(limit.second, present[limit.first].size());
+  });
+}
+
 const std::string& VolumeClaims::refusal(const VolumeNeeds& needs, uint64_t demand) const {
   return resolved(needs, demand).refusal;
 }
@@ -208,7 +246,16 @@ VolumeClaims::Verdict VolumeClaims::check(const VolumeNeeds& needs, uint64_t dem
   for (const Object& volume : claims.bound) {
     if (!storage::is_reachable(volume, node)) return Verdict::kConflict;
   }
-  return choose(claims, node) ? Verdict::kFits : Verdict::kNoVolume;
+  auto chosen = choose(claims, node);
+  if (!chosen) return Verdict::kNoVolume;
+  for (size_t i = 0; i < chosen->size(); ++i) {
+    // The capacity may have shrunk for this very volume.
+    const Unbound& u = claims.unbound[i];
+    if (!(*chosen)[i].volume && u.node.empty() &&
+        !drivers_.has_room(u.claim, u.storage_class, node))
+      return Verdict::kNoRoom;
+  }
+  return exceeds_limits(needs, std::string(node.name)) ? Verdict::kTooMany : Verdict::kFits;
 }
 
 Result<std::vector<VolumeClaims::Choice>> VolumeClaims::reserve(const VolumeNeeds& needs,
@@ -217,6 +264,7 @@ Result<std::vector<VolumeClaims::Choice>> VolumeClaims::reserve(const VolumeNeed
   Resolved claims = resolve(needs);
   if (!claims.refusal.empty()) return Error(Code::kConflict, claims.refusal);
   if (claims.in_use) return Error(Code::kConflict, std::string(kInUseReason));
+  if (exceeds_limits(needs, node)) return Error(Code::kConflict, "node(s) exceed max volume count");
   Object object = find_in(nodes_, "", node);
   auto label = [&](std::string_view key) { return object ? object.label(key) : std::nullopt; };
   auto chosen = choose(claims, {node, label});

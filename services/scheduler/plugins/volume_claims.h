@@ -9,6 +9,7 @@
 
 #include "services/common/storage/storage.h"
 #include "services/scheduler/plugins/plugin.h"
+#include "services/scheduler/plugins/volume_drivers.h"
 
 namespace kubus::scheduler {
 
@@ -30,7 +31,7 @@ class VolumeClaims {
     Object claim;
     Object volume;  // empty: a new one is created there
   };
-  enum class Verdict : uint8_t { kFits, kConflict, kNoVolume, kInUse };
+  enum class Verdict : uint8_t { kFits, kConflict, kNoVolume, kInUse, kNoRoom, kTooMany };
 
   // Returns whether the change concerns scheduling.
   bool on_object(const Object& before, const Object& now);
@@ -72,11 +73,17 @@ class VolumeClaims {
   std::string add(const std::string& key, const std::string& owner, Resolved* out) const;
   std::string add_unbound(const Object& claim, Resolved* out) const;
   bool is_reserved(const std::string& volume) const;
+  // The volumes of CSI drivers: their handles or claims, by driver.
+  using DriverVolumes = std::map<std::string, std::set<std::string>>;
+  void count(const std::string& claim_key, DriverVolumes* out) const;
+  bool exceeds_limits(const VolumeNeeds& needs, const std::string& node) const;
   static Result<std::vector<Choice>> choose(const Resolved& claims, const storage::NodeView& node);
 
   storage::Objects claims_, volumes_, classes_, nodes_;
-  std::map<std::string, std::set<std::string>> users_;  // uids of Pods on nodes, by claim
-  std::map<std::string, Reservation> reservations_;     // by uid of the Pod
+  std::map<std::string, std::set<std::string>> users_;         // uids of Pods on nodes, by claim
+  std::map<std::string, std::multiset<std::string>> on_node_;  // the claims of Pods, by node
+  VolumeDrivers drivers_;
+  std::map<std::string, Reservation> reservations_;  // by uid of the Pod
   uint64_t version_ = 0;
   // Views check all nodes for one Pod at a time.
   mutable Resolved last_;
