@@ -14,6 +14,7 @@
 #include "services/common/queues/names.h"
 #include "services/common/storage/kept.h"
 #include "services/store/auth/certificates.h"
+#include "services/store/auth/node_restriction.h"
 #include "services/store/auth/outside.h"
 #include "services/store/errors/errors.h"
 
@@ -213,8 +214,8 @@ class FixedRoles final : public Authorizer {
       return a.verb == Verb::Get;
     bool token = r == "serviceaccounts" && a.subresource == "token" && a.verb == Verb::Create;
     bool refers = a.verb == Verb::Get && a.subresource.empty() && one_of(r, kNodeReferences);
-    if (!token && !refers) return false;
-    return view.refers(node, *a.kind, a.ns, a.name);
+    if ((token || refers) && view.refers(node, *a.kind, a.ns, a.name)) return true;
+    return may_mount_csi(a, node, view);
   }
 
   // A kubelet maintains the volumes on its own disk, and reads those whose claims its Pods use. It

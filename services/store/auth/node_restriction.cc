@@ -5,7 +5,15 @@
 #include <set>
 
 #include "bus/actors.h"
+#include "schemas/core/v1/persistentvolume_generated.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/storage/v1/storage_generated.h"
 #include "services/common/pods/last_output.h"
+#include "services/common/storage/storage.h"
+#include "services/store/auth/authorizer.h"
 #include "services/store/auth/roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
@@ -99,10 +107,25 @@ std::string forbidden_on_volume(const NodeWrite& w) {
       object_in(object_in(w.after, "metadata"), "labels"))
     return "modify the labels of volumes";
   if (w.of_status) return "";
-  for (const char* key : {"accessModes", "capacity", "claimRef", "nodeAffinity",
+  for (const char* key : {"accessModes", "capacity", "claimRef", "csi", "nodeAffinity",
                           "persistentVolumeReclaimPolicy", "storageClassName"}) {
     if (!kinds::same(object_in(*w.before, "spec"), object_in(w.after, "spec"), key))
       return std::string("modify spec.") + key;
+  }
+  return "";
+}
+
+// A kubelet only reports the end of an expansion.
+std::string forbidden_on_claim(const NodeWrite& w) {
+  if (w.before == nullptr || !w.of_status) return "modify claims, except for their status";
+  for (const char* key : {"labels", "annotations", "finalizers", "ownerReferences"}) {
+    if (!kinds::same(object_in(*w.before, "metadata"), object_in(w.after, "metadata"), key))
+      return std::string("modify metadata.") + key;
+  }
+  for (const char* key :
+       {"accessModes", "currentVolumeAttributesClassName", "modifyVolumeStatus", "phase"}) {
+    if (!kinds::same(object_in(*w.before, "status"), object_in(w.after, "status"), key))
+      return std::string("modify status.") + key;
   }
   return "";
 }
@@ -112,6 +135,7 @@ std::string forbidden_action(const NodeWrite& w) {
   if (resource == "nodes") return forbidden_on_node(w);
   if (resource == "pods") return forbidden_on_pod(w);
   if (resource == "persistentvolumes") return forbidden_on_volume(w);
+  if (resource == "persistentvolumeclaims") return forbidden_on_claim(w);
   if (resource == "leases" &&
       kinds::text_in(object_in(w.after, "metadata"), "namespace") != "kube-node-lease")
     return "modify leases outside of kube-node-lease";
@@ -119,7 +143,70 @@ std::string forbidden_action(const NodeWrite& w) {
   return named_as_node && w.name != w.node ? "modify the objects of another node" : "";
 }
 
+// ---- CSI volumes ----
+
+Object core_object(const View& view, std::string_view resource, std::string_view ns,
+                   std::string_view name) {
+  const schema::KindInfo& kind = schema::builtin_kind("", resource);
+  Stored stored = name.empty() ? Stored() : view.find(kind, ns, name);
+  return stored ? stored.object(kind) : Object();
+}
+
+// A claim can name any volume; it counts only if the volume names the claim, too.
+bool volume_names_secret(const Object& claim, const Access& a, const View& view) {
+  Object volume = core_object(view, "persistentvolumes", "", storage::volume_of(claim));
+  if (!volume || !storage::is_reserved_for(volume, claim)) return false;
+  const auto* csi = volume.as<core::v1::PersistentVolume>()->spec()->csi();
+  if (!csi) return false;
+  for (const auto* ref : {csi->node_stage_secret_ref(), csi->node_publish_secret_ref(),
+                          csi->node_expand_secret_ref()}) {
+    if (ref && text_of(ref->namespace_()) == a.ns && text_of(ref->name()) == a.name) return true;
+  }
+  return false;
+}
+
+bool pod_needs_secret(const Object& pod, const Access& a, const View& view) {
+  for (const auto* volume : Elements(pod.as<core::v1::Pod>()->spec()->volumes())) {
+    const auto* ref = volume->csi() ? volume->csi()->node_publish_secret_ref() : nullptr;
+    if (ref && pod.ns() == a.ns && text_of(ref->name()) == a.name) return true;
+  }
+  for (const storage::PodClaim& used : storage::claims_of(pod)) {
+    Object claim = core_object(view, "persistentvolumeclaims", pod.ns(), used.name);
+    if (claim && volume_names_secret(claim, a, view)) return true;
+  }
+  return false;
+}
+
+bool node_needs_secret(const Access& a, std::string_view node, const View& view) {
+  static const uint16_t kPods = schema::builtin_kind("", "pods").number;
+  for (const View::Name& each : view.on_node(node, SIZE_MAX)) {
+    Object pod = each.kind == kPods ? core_object(view, "pods", each.ns, each.name) : Object();
+    if (pod && pod_needs_secret(pod, a, view)) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+bool may_mount_csi(const Access& a, std::string_view node, const View& view) {
+  using wire::Verb;
+  std::string_view resource = a.kind->builtin_resource();
+  if (a.name.empty()) return false;
+  if (resource == "persistentvolumeclaims")
+    return a.verb == Verb::Patch && a.subresource == "status" &&
+           view.refers(node, *a.kind, a.ns, a.name);
+  if (!a.subresource.empty()) return false;
+  if (resource == "csinodes")
+    return a.name == node &&
+           (a.verb == Verb::Get || a.verb == Verb::Create || a.verb == Verb::Patch);
+  if (a.verb != Verb::Get) return false;
+  if (resource == "secrets") return node_needs_secret(a, node, view);
+  if (resource != "volumeattachments") return resource == "csidrivers";
+  Stored stored = view.find(*a.kind, "", a.name);
+  if (!stored) return true;
+  Object attachment = stored.object(*a.kind);
+  return text_of(attachment.as<storage::v1::VolumeAttachment>()->spec()->node_name()) == node;
+}
 
 std::string_view node_of_user(const wire::Identity& user) {
   constexpr std::string_view kPrefix = "system:node:";

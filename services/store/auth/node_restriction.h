@@ -34,4 +34,11 @@ struct NodeWrite {
 // plane may set: the taints, owners and reserved labels of its Node, the labels and claims of Pods.
 Status check_node_write(const NodeWrite& write);
 
+struct Access;
+class View;
+// Permits a kubelet to read CSIDrivers, its VolumeAttachments and the Secrets that its Pods'
+// volumes name for a node's calls; to maintain its CSINode; and to patch the status of its Pods'
+// claims.
+bool may_mount_csi(const Access& access, std::string_view node, const View& view);
+
 }  // namespace kubus::store

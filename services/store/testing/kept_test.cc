@@ -1,4 +1,5 @@
-// What outlives its object: the output of failed containers, and the files of deleted claims.
+// What outlives its object: the output of failed containers, and the files of deleted claims. What
+// nodes may do with volumes.
 #include <fmt/format.h>
 
 #include "schemas/lib/codec/scalars.h"
@@ -149,6 +150,49 @@ TEST_F(KeptFiles, AreDeletedByTheirOwnNodeOnly) {
   Got dropped = drop("kubelet:n1");
   EXPECT_TRUE(dropped) << dropped.message();
   EXPECT_EQ(restore("default", "data").code(), Code::kConflict);
+}
+
+struct CsiRights : ::testing::Test {
+  CsiRights() {
+    for (const char* name : {"stage", "controller", "other"})
+      w.create("secrets", "kube-system", fmt::format(R"({{"metadata":{{"name":"{}"}}}})", name));
+    EXPECT_TRUE(w.create("persistentvolumes", "", R"({"metadata":{"name":"v"},"spec":{
+      "capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+      "claimRef":{"namespace":"default","name":"n1"},"csi":{"driver":"d","volumeHandle":"h",
+      "nodeStageSecretRef":{"namespace":"kube-system","name":"stage"},
+      "controllerPublishSecretRef":{"namespace":"kube-system","name":"controller"}}}})"));
+    // Each node has a Pod whose claim names the volume.
+    for (const char* node : {"n1", "n2"}) {
+      EXPECT_TRUE(w.create("persistentvolumeclaims", "default",
+                           fmt::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"volumeName":"v",
+        "accessModes":["ReadWriteOnce"],"resources":{{"requests":{{"storage":"1Gi"}}}}}}}})",
+                                       node)));
+      EXPECT_TRUE(w.create("pods", "default",
+                           fmt::format(R"({{"metadata":{{"name":"{0}"}},
+        "spec":{{"nodeName":"{0}","containers":[{{"name":"c","image":"i"}}],
+        "volumes":[{{"name":"v","persistentVolumeClaim":{{"claimName":"{0}"}}}}]}}}})",
+                                       node)));
+    }
+  }
+  StoreWorld w;
+};
+
+TEST_F(CsiRights, ANodeReadsOnlyTheSecretsForItsOwnCalls) {
+  EXPECT_TRUE(w.get("secrets", "kube-system", "stage", "kubelet:n1"));
+  EXPECT_EQ(w.get("secrets", "kube-system", "stage", "kubelet:n2").code(), Code::kForbidden);
+  for (const char* name : {"controller", "other"})
+    EXPECT_EQ(w.get("secrets", "kube-system", name, "kubelet:n1").code(), Code::kForbidden);
+}
+
+TEST_F(CsiRights, ANodeReportsOnlyTheSizeOfItsOwnClaims) {
+  auto report = [&](const char* claim, const char* patch) {
+    return w.patch("persistentvolumeclaims", "default", claim, patch, "status", "kubelet:n1");
+  };
+  const char* size = R"({"status":{"capacity":{"storage":"2Gi"}}})";
+  EXPECT_TRUE(report("n1", size));
+  EXPECT_EQ(report("n2", size).code(), Code::kForbidden);
+  EXPECT_EQ(report("n1", R"({"status":{"phase":"Lost"}})").code(), Code::kForbidden);
+  EXPECT_EQ(report("n1", R"({"metadata":{"finalizers":null}})").code(), Code::kForbidden);
 }
 
 }  // namespace
