@@ -164,6 +164,18 @@ TEST_F(Diagnosis, FollowsAClaimToItsMissingClass) {
   EXPECT_EQ(of(waits), "Unschedulable: The Pod fits on no node");
 }
 
+TEST_F(Diagnosis, NamesTheProvisionerOfAClaimWithoutAVolume) {
+  put("storageclasses", "fast", R"("volumeBindingMode":"Immediate")");
+  Object claim = put("pvc", "data", R"("spec":{"storageClassName":"fast"})",
+                     R"("annotations":{"volume.kubernetes.io/storage-provisioner":"disks.io"},)");
+  pass(61);
+  of(claim);
+  EXPECT_TRUE(found_.message.starts_with("the provisioner disks.io hasn't created a volume"));
+  warn(claim, "ProvisioningFailed", "no space");
+  of(claim);
+  EXPECT_EQ(found_.message, "the provisioner disks.io fails: no space");
+}
+
 TEST_F(Diagnosis, ReportsRefusedPodsAndStuckRollouts) {
   Object web = workload("deployments", "web", 3, condition("Progressing", "False"));
   Object set = workload("replicasets", "v1", 3, "", part_of(web));

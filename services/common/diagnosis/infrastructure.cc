@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/diagnosis/checks.h"
 #include "services/common/pki/pki.h"
+#include "services/common/storage/provisioning.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::diagnosis {
@@ -89,6 +90,14 @@ Verdict check_claim(View& view, const Object& claim) {
   if (!view.moment().lasted(last_write_of(claim), kProvisionSeconds)) return {};
   auto failed = latest_warning(view, claim, "ProvisioningFailed");
   out.message = failed ? failed->message : "no volume suits the claim, and none was created for it";
+  if (auto provisioner = claim.annotation(storage::kClaimProvisioner)) {
+    out.message = failed
+                      ? fmt::format("the provisioner {} fails: {}", *provisioner, failed->message)
+                      : fmt::format(
+                            "the provisioner {} hasn't created a volume: check that its "
+                            "driver is installed and runs",
+                            *provisioner);
+  }
   return out;
 }
 
@@ -115,6 +124,10 @@ void blame_claims(View& view, Finding* finding) {
     finding->reason = Reason::kVolumeMissing;
     return;
   }
+  // Only the controller knows which node has the volume.
+  if (finding->message.find("isn't attached yet") == std::string::npos) return;
+  if (auto refused = latest_warning(view, finding->pod, "FailedAttachVolume"))
+    finding->message = refused->message;
 }
 
 Verdict check_node(View& view, const Object& node) {

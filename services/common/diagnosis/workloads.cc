@@ -182,6 +182,9 @@ class WorkloadReader {
       out->reason = Reason::kNodeLost;
       out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
       out->message = fmt::format("its node {} isn't ready", out->related->name);
+    } else if (out->reason == Reason::kDeletionStuck) {
+      auto failed = latest_warning(view_, out->pod, "FailedUnmount");
+      if (failed && Elements(out->pod.meta().finalizers()).empty()) out->message = failed->message;
     } else if (out->reason == Reason::kProbeFailing) {
       if (auto failed = latest_warning(view_, out->pod, "Unhealthy"))
         out->message = failed->message;
