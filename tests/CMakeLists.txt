@@ -71,6 +71,7 @@ e2e_test(e2e_pod ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod.sh SKIP)
 e2e_test(e2e_pod_settings ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_settings.sh SKIP)
 e2e_test(e2e_devices ${CMAKE_CURRENT_SOURCE_DIR}/e2e/devices.sh SKIP)
 e2e_test(e2e_collectors ${CMAKE_CURRENT_SOURCE_DIR}/e2e/collectors.sh SKIP)
+e2e_test(e2e_csi ${CMAKE_CURRENT_SOURCE_DIR}/e2e/csi.sh SKIP)
 e2e_test(e2e_autoscaling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/autoscaling.sh SKIP)
 e2e_test(e2e_pod_files ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_files.sh SKIP)
 e2e_test(e2e_images ${CMAKE_CURRENT_SOURCE_DIR}/e2e/images.sh SKIP)
@@ -124,7 +125,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_client_faults e2e_collectors e2e_compose e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
+  e2e_client_faults e2e_collectors e2e_compose e2e_csi e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

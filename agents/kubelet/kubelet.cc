@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/ownership.h"
@@ -58,11 +59,12 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       known_(ports, options_.state_dir.empty() ? "" : options_.state_dir + "/known",
              options_.key_file),
       devices_(make_devices()),
+      csi_(make_csi()),
       workers_(
           ports,
           {runtime, network, client_, known_, devices_.get(),
            [this](const Object& pod) { return rejection_of(pod); },
-           [this](Revision seen) { return node_.view(seen); }},
+           [this](Revision seen) { return node_.view(seen); }, csi_.get()},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir),
@@ -87,6 +89,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   node_.start([this] { return pods_checked(); });
   start_reclaimer();
   if (devices_) devices_->start();
+  if (csi_) csi_->start();
   prepare_runtime();
   if (!streams) return;
   web_pages_ = std::make_unique<WebPages>(
@@ -108,6 +111,17 @@ std::unique_ptr<DeviceManager> Kubelet::make_devices() {
       [this](const DeviceCounts& counts) { node_.set_devices(counts); });
 }
 
+std::unique_ptr<CsiVolumes> Kubelet::make_csi() {
+  if (!options_.csi_plugins || options_.state_dir.empty()) return nullptr;
+  node_.on_progress([this] { csi_->on_node(); });
+  return std::make_unique<CsiVolumes>(
+      ports_,
+      CsiVolumes::Edges{client_, recorder_, *options_.csi_plugins,
+                        [this] { return node_.view({}).first; },
+                        [this](const std::string& uid) { workers_.retry_volumes(uid); }},
+      options_.node.name, options_.state_dir);
+}
+
 void Kubelet::start_reclaimer() {
   if (!options_.gauges) return;
   auto pods = [this] {
@@ -127,7 +141,7 @@ void Kubelet::start_reclaimer() {
 // the machine's other users out.
 void Kubelet::protect_state() {
   if (options_.state_dir.empty()) return;
-  for (const char* name : {"/pods", "/volumes", "/mounts"}) {
+  for (const char* name : {"/pods", "/volumes", "/mounts", "/plugins", "/plugins_registry"}) {
     if (Status s = create_directory(options_.state_dir + name, 0700); !s)
       ports_.log.error(s.error().message);
   }

@@ -24,6 +24,8 @@
 
 namespace kubus::kubelet {
 
+class CsiPlugins;
+
 struct KubeletOptions {
   kit::ClientOptions client;
   NodeOptions node;
@@ -39,6 +41,7 @@ struct KubeletOptions {
   std::string log_root;            // see PublicLogs
   bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs; needs root
   std::string key_file;            // encrypts the copies of Secrets and tokens; "" : in state_dir
+  std::shared_ptr<CsiPlugins> csi_plugins = {};  // null: none
 };
 
 class WebAccess;
@@ -73,6 +76,7 @@ class Kubelet {
   boost::json::object status_now(const Object& pod, const PodWorkers::View& view) const;
   bool pods_checked() const;
   std::unique_ptr<DeviceManager> make_devices();
+  std::unique_ptr<CsiVolumes> make_csi();
   void start_reclaimer();
   void prepare_runtime();
   void find_pause_image();
@@ -93,6 +97,7 @@ class Kubelet {
   kit::Reconciler reconciler_;
   LastKnown known_;
   std::unique_ptr<DeviceManager> devices_;
+  std::unique_ptr<CsiVolumes> csi_;  // null without plugins
   PodWorkers workers_;
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;

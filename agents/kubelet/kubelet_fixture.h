@@ -56,6 +56,7 @@ class KubeletTest : public testing::Test {
     o.gauges = gauges_;
     o.reclaim = reclaim_;
     o.device_plugins = plugins_;
+    o.csi_plugins = csi_;
     kubelet_ = std::make_unique<Kubelet>(host_.ports(), runtime_, network_, o);
   }
 
@@ -126,6 +127,7 @@ class KubeletTest : public testing::Test {
   // Null until a test sets them and starts the kubelet again.
   std::shared_ptr<Gauges> gauges_;
   std::shared_ptr<DevicePlugins> plugins_;
+  std::shared_ptr<CsiPlugins> csi_;
   ReclaimOptions reclaim_;
   bool secrets_in_memory_ = false;
   std::unique_ptr<Kubelet> kubelet_;

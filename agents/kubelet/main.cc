@@ -1,6 +1,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/cri/cri_runtime.h"
+#include "agents/kubelet/cri/csi_plugins.h"
 #include "agents/kubelet/hollow/hollow_nodes.h"
 #include "agents/kubelet/kubelet.h"
 #include "agents/kubelet/options.h"
@@ -74,7 +75,7 @@ int main(int argc, char** argv) {
   if (options->hollow > 0) return run_hollow(program, *options);
   bus::Host host(program.host_options());
   auto post = [&host](auto f) { host.post(std::move(f)); };
-  // Ends before the host, whose loop the device plugins use.
+  // Ends before the host, whose loop the plugins use.
   kubelet::KubeletOptions settings = std::move(options->kubelet);
   if (settings.key_file.empty()) {
     std::filesystem::path credentials = program.values().text("credentials");
@@ -93,6 +94,7 @@ int main(int argc, char** argv) {
   settings.node.stream_key = (*streams)->public_key();
   settings.device_plugins =
       kubelet::make_device_plugins(host.loop(), settings.state_dir + "/device-plugins", post);
+  settings.csi_plugins = kubelet::make_csi_plugins(settings.state_dir + "/plugins_registry", post);
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
   StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);

@@ -1,10 +1,10 @@
-# The protocols of runtimes and device plugins, generated: protobuf's and gRPC's own plug-ins, warnings of their output off.
+# The protocols of runtimes and plugins, generated: protobuf's and gRPC's own plug-ins, warnings of their output off.
 find_package(Protobuf REQUIRED)
 find_program(KUBUS_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
 pkg_check_modules(GRPCPP_UNSECURE REQUIRED IMPORTED_TARGET grpc++_unsecure)
 set(out ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${out})
-foreach(proto cri device_plugin)
+foreach(proto cri csi device_plugin plugin_registration)
   add_custom_command(
     OUTPUT ${out}/${proto}.pb.h ${out}/${proto}.pb.cc ${out}/${proto}.grpc.pb.h ${out}/${proto}.grpc.pb.cc
     COMMAND ${Protobuf_PROTOC_EXECUTABLE} -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${out} --grpc_out=${out}
@@ -18,6 +18,6 @@ target_compile_options(kubus_cri_proto PRIVATE -w)
 target_link_libraries(kubus_cri_proto PUBLIC PkgConfig::GRPCPP_UNSECURE protobuf::libprotobuf-lite)
 
 component(cri
-  SRCS calls.cc convert.cc cri_runtime.cc device_plugins.cc health.cc stop_signal.cc streaming.cc unified.cc
+  SRCS calls.cc convert.cc cri_runtime.cc csi_plugins.cc device_plugins.cc health.cc stop_signal.cc streaming.cc unified.cc
   TESTS cri_runtime_test.cc device_plugins_test.cc health_test.cc stop_signal_test.cc streaming_test.cc unified_test.cc
-  DEPS kubus_os kubus_base kubus_bus_metrics kubus_bytestream Boost::json kubus_cri_proto Threads::Threads)
+  DEPS kubus_os kubus_base kubus_bus_metrics kubus_bytestream Boost::json fmt::fmt kubus_cri_proto Threads::Threads)

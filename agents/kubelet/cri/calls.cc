@@ -30,9 +30,11 @@ Error error_of(const grpc::Status& status, const char* what) {
       break;
     case grpc::StatusCode::UNAVAILABLE:
     case grpc::StatusCode::CANCELLED:
+    case grpc::StatusCode::ABORTED:  // another operation is in progress
       code = Code::kUnavailable;
       break;
     case grpc::StatusCode::INVALID_ARGUMENT:
+    case grpc::StatusCode::OUT_OF_RANGE:
     case grpc::StatusCode::UNIMPLEMENTED:
       code = Code::kInvalid;
       break;

@@ -176,6 +176,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   if (!huge_pages) return huge_pages.error();
   out.resources.huge_page_bytes = *std::move(huge_pages);
   if (in.devices) add_devices(*in.devices, &out);
+  add_volume_devices(in.pod, *c, in.volumes, &out.devices);
   out.security = *std::move(security);
   out.security.sharing.pid_of = in.target;
   apply_pod_options(in.pod, *c, &out);

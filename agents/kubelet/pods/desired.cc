@@ -86,7 +86,6 @@ void look_at(const Security* security, const std::string& at, std::vector<std::s
 
 void look_at(const Container& c, std::vector<std::string>* out) {
   std::string at = "container " + string_of(c.name()) + ": ";
-  if (any(c.volume_devices())) out->push_back(at + "volumeDevices");
   look_at(c.security_context(), at, out);
 }
 

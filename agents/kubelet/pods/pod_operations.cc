@@ -234,6 +234,8 @@ void PodWorkers::resolve(const std::string& uid, const std::string& container) {
 
 void PodWorkers::on_resolved(const std::string& uid, const std::string& container,
                              Result<Supplies> supplies) {
+  // What was mounted after the Pod's removal is removed like an orphan's volumes.
+  if (identity_.on_disk() && supply_.has_volumes(uid)) workers_.try_emplace(uid);
   Worker* worker = find(uid);
   if (!worker || !worker->pod) return settle(uid, container, {}, "");
   if (!supplies) return settle(uid, container, supplies.error(), "CreateContainerConfigError");
@@ -309,6 +311,7 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
     config->annotations[kRound] = std::to_string(round);
   Status s = write_files(uid, action);
   if (s && identity_.on_disk()) s = create_mount_points(config->mounts, identity_.volumes_dir(uid));
+  if (s && identity_.on_disk()) s = allow_propagation(config->mounts);
   if (s) s = protect_mounts(uid, &*config);
   if (!s) return settle(uid, action.container, s, "CreateContainerError");
   std::string container = action.container;

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/resize.h"
@@ -72,14 +73,15 @@ Environment read_links(const std::string& path) {
 }  // namespace
 
 PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-                     Identity identity, FactsOf facts_of)
+                     CsiVolumes* csi, Identity identity, FactsOf facts_of)
     : ports_(ports),
       runtime_(runtime),
       known_(known),
+      csi_(csi),
       identity_(std::move(identity)),
       facts_of_(std::move(facts_of)),
       references_(ports, client, known),
-      mounts_(ports, references_, identity_.state_dir),
+      mounts_(ports, references_, csi, identity_.state_dir),
       tokens_(ports, client),
       services_(ports, client) {}
 
@@ -144,7 +146,7 @@ Result<std::map<std::string, std::string>> PodSupply::prepare(const Object& pod)
   auto tokens = [&](const TokenKey& key) { return token_of(pod, key); };
   return prepare_volumes(pod, identity_.volumes_dir(uid), facts_of_(uid),
                          references_.lookup(std::string(pod.ns())), tokens,
-                         identity_.secrets_in_memory);
+                         identity_.secrets_in_memory, identity_.state_dir);
 }
 
 // Keeps an encrypted copy: after a reboot the volume is empty, and the store may be unavailable.
@@ -250,6 +252,7 @@ void PodSupply::try_pull(std::shared_ptr<Pull> pull) {
 // ---- volumes of Pods that run ----
 
 void PodSupply::track(const Object& before, const Object& now) {
+  if (now && csi_) csi_->on_pod(now);
   if (now) references_.hold(std::string(now.ns()), references_of(now));
   if (before) references_.release(std::string(before.ns()), references_of(before));
 }
@@ -265,18 +268,28 @@ void PodSupply::follow(const Object& pod) {
   refresh_soon();
 }
 
-void PodSupply::drop(const std::string& uid) {
+bool PodSupply::drop(const std::string& uid) {
   followed_.erase(uid);
   tokens_.forget(uid);
-  if (!identity_.on_disk()) return;
-  mounts_.unmount(uid);
+  if (!identity_.on_disk()) return true;
+  if (!mounts_.unmount(uid)) return false;
   remove_volumes(identity_.volumes_dir(uid));
+  return true;
+}
+
+bool PodSupply::has_volumes(const std::string& uid) const {
+  return exists(identity_.volumes_dir(uid)) || (csi_ && csi_->has_volumes(uid));
+}
+
+std::set<std::string> PodSupply::users_of_plugins() const {
+  return csi_ ? csi_->pods() : std::set<std::string>();
 }
 
 void PodSupply::drop_reference(std::string_view resource, std::string_view ns,
                                std::string_view name) {
   RefKey gone{std::string(resource), std::string(name)};
   references_.invalidate(std::string(ns), gone);
+  if (csi_ && resource == "persistentvolumeclaims") csi_->on_claim(ns, name);
   for (auto& [uid, followed] : followed_) {
     if (followed.pod.ns() != ns) continue;
     std::set<RefKey> keys;
@@ -288,6 +301,7 @@ void PodSupply::drop_reference(std::string_view resource, std::string_view ns,
 
 void PodSupply::drop_old() {
   references_.invalidate_all();
+  if (csi_) csi_->on_claim("", "");
   for (auto& [uid, followed] : followed_) followed.stale = true;
   refresh_soon();
 }

@@ -31,8 +31,9 @@ class PodSupply {
  public:
   using FactsOf = std::function<PodFacts(const std::string& uid)>;
 
+  // `csi` null: the node has no CSI plugins.
   PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-            Identity identity, FactsOf facts_of);
+            CsiVolumes* csi, Identity identity, FactsOf facts_of);
   void start();
 
   // Gets everything that the container refers to, its Pod's volumes and the variables of Services
@@ -58,8 +59,11 @@ class PodSupply {
   void track(const Object& before, const Object& now);
   // Keeps existing volumes of the Pod up to date with its labels and sources.
   void follow(const Object& pod);
-  // Unmounts and removes its volumes.
-  void drop(const std::string& uid);
+  // Unmounts and removes its volumes. False: a CSI plugin still has one, and nothing was removed.
+  bool drop(const std::string& uid);
+  bool has_volumes(const std::string& uid) const;
+  // The uids of the Pods with CSI volumes.
+  std::set<std::string> users_of_plugins() const;
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
   // Notices may have been missed: reads all references again.
   void drop_old();
@@ -111,6 +115,7 @@ class PodSupply {
   bus::Ports ports_;
   Runtime& runtime_;
   LastKnown& known_;
+  CsiVolumes* csi_;
   Identity identity_;
   FactsOf facts_of_;
   ReferenceCache references_;

@@ -79,7 +79,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
                .changed = [this](const Prober::Key& key) { mark(key.uid); }}),
       runtime_view_(ports, edges.runtime, identity_.labels(),
                     [this](const std::string& uid) { on_runtime_change(uid); }),
-      supply_(ports, edges.runtime, edges.client, edges.known, identity_,
+      supply_(ports, edges.runtime, edges.client, edges.known, edges.csi, identity_,
               [this](const std::string& uid) { return facts_of(uid); }) {}
 
 void PodWorkers::start(bus::Duration patience, bus::Duration list_every) {
@@ -150,6 +150,15 @@ void PodWorkers::drop_references() {
   }
 }
 
+void PodWorkers::retry_volumes(const std::string& uid) {
+  Worker* worker = find(uid);
+  if (!worker) return;
+  for (auto& [container, memory] : worker->memory.containers) {
+    if (memory.reason == "ContainerCreating") memory.retry_at = 0;
+  }
+  mark(uid);
+}
+
 void PodWorkers::evict(const std::string& uid, Eviction eviction) {
   Worker* worker = find(uid);
   if (!worker || !worker->pod) return;
@@ -174,6 +183,7 @@ void PodWorkers::on_runtime_change(const std::string& uid) {
   std::filesystem::directory_iterator left;
   if (identity_.on_disk()) left = std::filesystem::directory_iterator(identity_.pod_dir(""), code);
   for (const auto& entry : left) workers_.try_emplace(entry.path().filename().string());
+  for (const std::string& user : supply_.users_of_plugins()) workers_.try_emplace(user);
   for (const auto& [each, worker] : workers_) mark(each);
 }
 
@@ -287,19 +297,23 @@ void PodWorkers::step(const std::string& uid) {
     worker->timer = ports_.clock.after(delay, [this, uid] { mark(uid); });
   }
   on_dirty_(uid);
-  std::error_code code;
+  clean_up(uid, *worker, observed);
+}
+
+// Removes the volumes of a Pod that has ended, and all files of one that is gone.
+void PodWorkers::clean_up(const std::string& uid, Worker& worker, const ObservedPod& observed) {
   // The scheduler counts nothing for a finished Pod, so its volumes must not hold memory or disk.
-  bool finished = desired && desired->finished && identity_.on_disk() &&
+  bool finished = worker.pod && worker.desired.finished && identity_.on_disk() &&
                   std::none_of(observed.containers.begin(), observed.containers.end(), may_run);
-  if (next.gone || (finished && std::filesystem::exists(identity_.volumes_dir(uid), code)))
-    supply_.drop(uid);
-  if (!next.gone) return;
+  if (worker.gone || (finished && supply_.has_volumes(uid))) worker.gone &= supply_.drop(uid);
+  if (!worker.gone) return;
   if (identity_.on_disk()) {
     public_logs_.remove(uid);
+    std::error_code code;
     std::filesystem::remove_all(identity_.pod_dir(uid), code);
     remove_pod_cgroup(uid);
   }
-  if (!worker->pod) workers_.erase(uid);
+  if (!worker.pod) workers_.erase(uid);
 }
 
 int64_t PodWorkers::grace_of(const Worker& worker, const ObservedPod& observed) const {

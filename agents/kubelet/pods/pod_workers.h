@@ -50,6 +50,7 @@ class PodWorkers {
     std::function<std::optional<Eviction>(const Object&)> refusal = {};
     // Returns the Node, and whether all its changes up to that revision are known.
     std::function<std::pair<Object, bool>(Revision)> node_view = {};
+    CsiVolumes* csi = nullptr;  // null: the node has no CSI plugins
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -67,6 +68,8 @@ class PodWorkers {
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
   // Notices may have been missed: all references are read again.
   void drop_references();
+  // A volume of the Pod may be available or gone now, or fails for another reason.
+  void retry_volumes(const std::string& uid);
   // The Node may have changed: Pods that wait for admission are checked again.
   void retry_admissions();
   // Stops the Pod's containers; then its phase is Failed, with that reason. Does nothing if
@@ -83,7 +86,7 @@ class PodWorkers {
     DesiredPod desired;
     ObservedPod observed;
     const PodMemory* memory = nullptr;
-    bool gone = false;   // the runtime has nothing of it
+    bool gone = false;   // the runtime and the plugins have nothing of it
     bool known = false;  // it was planned against a complete list of the runtime
   };
   View view(const Object& pod) const;
@@ -126,6 +129,7 @@ class PodWorkers {
   void step_soon();
   void on_dirty_timeout();
   void step(const std::string& uid);
+  void clean_up(const std::string& uid, Worker& worker, const ObservedPod& observed);
   void act(const std::string& uid, const Action& action);
   int64_t grace_of(const Worker& worker, const ObservedPod& observed) const;
 

@@ -62,10 +62,15 @@ std::set<TokenKey> token_keys(const Object& pod) {
 }
 
 void TokenCache::fetch(const Object& pod, std::function<void()> done) {
+  fetch(pod, token_keys(pod), done);
+}
+
+void TokenCache::fetch(const Object& pod, const std::set<TokenKey>& keys,
+                       const std::function<void()>& done) {
   std::set<TokenKey> missing;
   std::string uid(pod.uid());
   int64_t now = ports_.clock.wall_ns();
-  for (const TokenKey& key : token_keys(pod)) {
+  for (const TokenKey& key : keys) {
     auto known = tokens_[uid].find(key);
     if (known == tokens_[uid].end() || known->second.text.empty() || known->second.due <= now)
       missing.insert(key);

@@ -24,6 +24,12 @@ class TokenCache {
   // Requests tokens that are missing or due. Calls `done` in a later turn, or at once if there are
   // none. If a request fails, the old tokens stay.
   void fetch(const Object& pod, std::function<void()> done);
+  // The same for other tokens than those of its volumes.
+  void fetch(const Object& pod, const std::set<TokenKey>& keys, const std::function<void()>& done);
+  // When a token that lookup() returns expires, in unix nanoseconds.
+  int64_t end_of(const std::string& pod_uid, const TokenKey& key) const {
+    return tokens_.at(pod_uid).at(key).ends;
+  }
   TokenLookup lookup(const std::string& pod_uid) const;
   // The time when the first of the Pod's tokens is due for renewal; 0: it has none.
   int64_t due(const std::string& pod_uid) const;

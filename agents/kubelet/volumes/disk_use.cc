@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "agents/kubelet/csi/requests.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -20,7 +22,9 @@ TreeSize size_below(const std::string& dir) {
   TreeSize out;
   if (!tree) return out;
   std::set<std::pair<dev_t, ino_t>> linked;  // files with several names count once
-  while (const FTSENT* entry = ::fts_read(tree)) {
+  while (FTSENT* entry = ::fts_read(tree)) {
+    // What plugins mount there may be on the same disk, or on a server that hangs.
+    if (entry->fts_level > 0 && entry->fts_name == kCsiDirectory) ::fts_set(tree, entry, FTS_SKIP);
     if (entry->fts_info == FTS_DP || entry->fts_info == FTS_NS || entry->fts_info == FTS_ERR)
       continue;
     const struct stat& info = *entry->fts_statp;

@@ -9,6 +9,17 @@ namespace kubus::kubelet {
 
 namespace fs = std::filesystem;
 
+std::string on_node(const std::string& path, const std::string& state_dir) {
+  fs::path inside =
+      (fs::path(path) / "").lexically_normal().parent_path().lexically_relative(kUsualKubeletDir);
+  if (state_dir.empty() || inside.empty()) return path;
+  if (inside == ".") return state_dir;
+  for (const char* name : {"pods", "plugins", "plugins_registry", "device-plugins"}) {
+    if (*inside.begin() == name) return state_dir / inside;
+  }
+  return path;
+}
+
 Result<std::string> host_path(const std::string& path, const std::string& type) {
   std::error_code code;
   if (type == "DirectoryOrCreate" && !fs::exists(path, code)) {

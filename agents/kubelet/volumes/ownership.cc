@@ -45,13 +45,18 @@ std::string unescaped(const std::string& text) {
   return out;
 }
 
+// Returns the mount point in a line of mountinfo.
+std::string place_in(const std::string& line) {
+  std::istringstream words(line);
+  std::string skipped, place;
+  words >> skipped >> skipped >> skipped >> skipped >> place;
+  return unescaped(place);
+}
+
 std::vector<std::string> mounts_below(const std::string& dir) {
   std::vector<std::string> out;
   for (const std::string& line : read_lines("/proc/self/mountinfo")) {
-    std::istringstream words(line);
-    std::string skipped, place;
-    words >> skipped >> skipped >> skipped >> skipped >> place;
-    place = unescaped(place);
+    std::string place = place_in(line);
     if (place == dir || place.rfind(dir + "/", 0) == 0) out.push_back(place);
   }
   return out;
@@ -111,6 +116,21 @@ Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_di
   // The root is last: its group means that everything below is done.
   if (!give(dir, group)) return errno_error("can't change the group of " + dir);
   return {};
+}
+
+Status share_mount_of(const std::string& path, bool only_receives) {
+  std::error_code code;
+  std::string real = fs::weakly_canonical(path, code).string() + "/", point;
+  bool propagates = false;
+  for (const std::string& line : read_lines("/proc/self/mountinfo")) {
+    std::string place = place_in(line), fields = line.substr(0, line.find(" - "));
+    if (place.size() < point.size() || (place != "/" && !real.starts_with(place + "/"))) continue;
+    point = place;
+    propagates = fields.find(" shared:") != std::string::npos ||
+                 (only_receives && fields.find(" master:") != std::string::npos);
+  }
+  if (propagates || ::mount(nullptr, point.c_str(), nullptr, MS_SHARED, nullptr) == 0) return {};
+  return errno_error("mountPropagation needs a shared mount at " + point);
 }
 
 bool is_mounted(const std::string& dir) {

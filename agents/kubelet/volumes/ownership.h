@@ -26,6 +26,10 @@ Status create_in_memory(const std::string& dir);
 // Mounts a file system of huge pages at `dir`, once. `page_size`: "2Mi".
 Status mount_huge_pages(const std::string& dir, const std::string& page_size);
 
+// Makes the mount that contains `path` a shared one, as systemd does for all, unless it is one.
+// `only_receives`: a slave mount is enough.
+Status share_mount_of(const std::string& path, bool only_receives);
+
 bool is_mounted(const std::string& dir);
 // Unmounts everything at and below `dir`.
 void unmount_below(const std::string& dir);

@@ -81,6 +81,11 @@ std::string own_directory(const std::string& state_dir, const Object& volume) {
   return path.filename() == volume.name() || fs::exists(named, code) ? named.string() : "";
 }
 
+bool is_block(const Object& volume) {
+  const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
+  return spec && text_of(spec->volume_mode()) == "Block";
+}
+
 bool is_own(const Object& volume) {
   return volume.annotation(storage::kProvisionedBy) == storage::kLocalProvisioner;
 }
@@ -96,9 +101,10 @@ Result<PersistentSource> source_of(const Object& volume, const std::string& stat
     return out;
   }
   const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
-  if (spec && text_of(spec->volume_mode()) == "Block")
-    return Error(Code::kInvalid, "block devices aren't supported");
+  if (is_block(volume) && !spec->local())
+    return Error(Code::kInvalid, "block devices must be volumes of the type csi or local");
   if (spec && spec->local()) {
+    out.kind = is_block(volume) ? Kind::kDevice : Kind::kLocal;
     out.path = string_of(spec->local()->path());
     return out;
   }
@@ -110,7 +116,7 @@ Result<PersistentSource> source_of(const Object& volume, const std::string& stat
   }
   if (!spec || !spec->nfs())
     return Error(Code::kInvalid,
-                 "this kind of volume isn't supported; nfs, local and hostPath are");
+                 "this kind of volume isn't supported; csi, nfs, local and hostPath are");
   out = source_of(*spec->nfs(), mount_point);
   for (const std::string& option : strings_of(spec->mount_options()))
     out.options += (out.options.empty() ? "" : ",") + option;
@@ -128,6 +134,11 @@ PersistentSource source_of(const core::v1::NFSVolumeSource& nfs, const std::stri
 
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group) {
   if (source.kind == Kind::kNfs) return mount_nfs(source);
+  if (source.kind == Kind::kDevice) {
+    std::error_code code;
+    if (fs::is_block_file(source.path, code)) return {};
+    return Error(Code::kInvalid, source.path + " is no block device on this node");
+  }
   if (source.kind == Kind::kHostPath) {
     auto path = host_path(source.path, source.type);
     return path ? Status() : Status(path.error());

@@ -16,7 +16,7 @@ struct NFSVolumeSource;
 namespace kubus::kubelet {
 
 struct PersistentSource {
-  enum class Kind : uint8_t { kOwn, kLocal, kHostPath, kNfs };
+  enum class Kind : uint8_t { kOwn, kLocal, kHostPath, kNfs, kDevice };
   Kind kind = Kind::kLocal;
   std::string path;        // on the node; kNfs: where it will be mounted
   std::string type;        // of a hostPath
@@ -27,6 +27,7 @@ struct PersistentSource {
   bool created = false;    // kOwn: the directory has existed, and is never created again
 };
 
+bool is_block(const Object& volume);
 // Whether kubus.io/local has provisioned the volume.
 bool is_own(const Object& volume);
 // Returns the directory of such a volume in `state_dir`, which may have moved since spec.local.path

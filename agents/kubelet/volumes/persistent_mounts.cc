@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
@@ -41,9 +42,13 @@ void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>
   std::optional<Mounted>& known = pods_[std::string(pod.uid())];
   // For a container that restarts, the runtime would create a missing directory, empty.
   auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
-  if (known && std::ranges::all_of(known->directories, exists)) return done(known->paths);
+  auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, {}, std::move(done)});
+  if (known && std::ranges::all_of(known->directories, exists)) {
+    request->of_plugins = known->of_plugins;
+    request->ready = known->paths;
+    return mount_csi(request);
+  }
   known.reset();
-  auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, std::move(done)});
   if (Status s = look_up_claims(request.get()); !s) return request->done(s.error());
   std::set<RefKey> keys;
   for (const auto& [volume, name] : request->claimed) keys.insert({"persistentvolumes", name});
@@ -71,6 +76,12 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
     if (!found)
       return about_volume(volume,
                           Error(Code::kNotFound, "persistentvolume \"" + name + "\" not found"));
+    if (Status s = check_volume_mode(request->pod, volume, is_block(found)); !s)
+      return about_volume(volume, s.error());
+    if (storage::csi_handle_of(found)) {
+      request->of_plugins.emplace_back(volume, found);
+      continue;
+    }
     auto source = source_of(found, state_dir_, mount_point(request->pod, volume));
     if (!source) return about_volume(volume, source.error());
     request->sources.emplace_back(volume, *std::move(source));
@@ -79,6 +90,7 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
   for (size_t i = 0; volumes && i < volumes->size(); ++i) {
     const auto* v = volumes->Get(static_cast<flatbuffers::uoffset_t>(i));
     std::string name = string_of(v->name());
+    if (v->csi()) request->of_plugins.emplace_back(name, Object());
     if (v->nfs())
       request->sources.emplace_back(name, source_of(*v->nfs(), mount_point(request->pod, name)));
   }
@@ -87,7 +99,7 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
 
 // One source after the other.
 void PersistentMounts::prepare(const std::shared_ptr<Request>& request) {
-  if (request->ready.size() == request->sources.size()) return finish(*request);
+  if (request->ready.size() == request->sources.size()) return finish(request);
   const auto& [name, source] = request->sources[request->ready.size()];
   auto result = std::make_shared<Status>();
   ports_.workers.run(
@@ -104,30 +116,55 @@ void PersistentMounts::prepare(const std::shared_ptr<Request>& request) {
       });
 }
 
-void PersistentMounts::finish(Request& request) {
+void PersistentMounts::finish(const std::shared_ptr<Request>& shared) {
+  const Request& request = *shared;
   std::string uid(request.pod.uid());
   auto at = pods_.find(uid);
   if (at != pods_.end()) {
-    Mounted mounted{request.ready, {}};
+    Mounted mounted{request.ready, request.of_plugins, {}};
     for (const auto& [name, source] : request.sources) {
       using Kind = PersistentSource::Kind;
       if (source.kind == Kind::kOwn || source.kind == Kind::kLocal)
         mounted.directories.push_back(source.path);
     }
     at->second = std::move(mounted);
-  } else {
-    unmount(uid);  // the Pod was removed meanwhile
+    return mount_csi(shared);
   }
+  unmount(uid);  // the Pod was removed meanwhile
   request.done(request.ready);
+}
+
+// All at once: each may have to wait for its attachment. Reports the error of the first.
+void PersistentMounts::mount_csi(const std::shared_ptr<Request>& request) {
+  if (request->of_plugins.empty()) return request->done(request->ready);
+  if (!csi_) return request->done(Error(Code::kInvalid, "this node has no CSI plugins"));
+  auto results = std::make_shared<std::map<std::string, Status>>();
+  for (const auto& [name, volume] : request->of_plugins) {
+    std::string claim;
+    for (const storage::PodClaim& used : storage::claims_of(request->pod)) {
+      if (used.volume == name) claim = used.name;
+    }
+    csi_->mount(request->pod, name, claim, volume,
+                [request, results, name = name](const Result<std::string>& path) {
+                  if (path) request->ready[name] = *path;
+                  (*results)[name] = path ? Status() : about_volume(name, path.error());
+                  if (results->size() < request->of_plugins.size()) return;
+                  for (const auto& [each, result] : *results) {
+                    if (!result) return request->done(result.error());
+                  }
+                  request->done(request->ready);
+                });
+  }
 }
 
 std::string PersistentMounts::mount_point(const Object& pod, const std::string& volume) const {
   return mounts_dir(std::string(pod.uid())) + "/" + volume;
 }
 
-void PersistentMounts::unmount(const std::string& uid) {
+bool PersistentMounts::unmount(const std::string& uid) {
   pods_.erase(uid);
   unmount_persistent(mounts_dir(uid));
+  return !csi_ || csi_->release(uid);
 }
 
 }  // namespace kubus::kubelet

@@ -22,18 +22,21 @@ namespace kubus::kubelet {
 Result<std::string> usable_volume(const Object& pod, const storage::PodClaim& used,
                                   const Object& claim);
 
+class CsiVolumes;
+
 class PersistentMounts {
  public:
   using Paths = std::map<std::string, std::string>;  // on the node, by the Pod's name of the volume
 
-  // `references` outlives it.
-  PersistentMounts(bus::Ports ports, ReferenceCache& references, std::string state_dir)
-      : ports_(ports), references_(references), state_dir_(std::move(state_dir)) {}
+  // `references` and `csi` outlive it. `csi` null: the node has no CSI plugins.
+  PersistentMounts(bus::Ports ports, ReferenceCache& references, CsiVolumes* csi,
+                   std::string state_dir)
+      : ports_(ports), references_(references), csi_(csi), state_dir_(std::move(state_dir)) {}
 
   // The Pod's claims must be in `references`. Calls back at once or later; errors name the volume.
   void mount(const Object& pod, std::function<void(Result<Paths>)> done);
-  // Nothing of the Pod runs any more.
-  void unmount(const std::string& uid);
+  // Nothing of the Pod runs any more. False: a CSI plugin still has one of its volumes.
+  bool unmount(const std::string& uid);
 
  private:
   // The volumes of one Pod, while they are looked up.
@@ -41,22 +44,26 @@ class PersistentMounts {
     Object pod;
     std::vector<std::pair<std::string, std::string>> claimed;  // PersistentVolumes, by volume
     std::vector<std::pair<std::string, PersistentSource>> sources;
+    std::vector<std::pair<std::string, Object>> of_plugins;  // an empty Object: an inline volume
     Paths ready;
     std::function<void(Result<Paths>)> done;
   };
   struct Mounted {
     Paths paths;
+    std::vector<std::pair<std::string, Object>> of_plugins;
     std::vector<std::string> directories;  // those that are on this node's disks
   };
   Status look_up_claims(Request* request) const;
   Status look_up_volumes(Request* request) const;
   void prepare(const std::shared_ptr<Request>& request);
-  void finish(Request& request);
+  void mount_csi(const std::shared_ptr<Request>& request);
+  void finish(const std::shared_ptr<Request>& shared);
   std::string mount_point(const Object& pod, const std::string& volume) const;
   std::string mounts_dir(const std::string& uid) const { return state_dir_ + "/mounts/" + uid; }
 
   bus::Ports ports_;
   ReferenceCache& references_;
+  CsiVolumes* csi_;
   std::string state_dir_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -44,7 +44,7 @@ TEST(PersistentSources, WhereTheDataIs) {
   EXPECT_EQ(nfs->path, "/m");
   EXPECT_EQ(nfs->options, "soft,vers=4");
   EXPECT_TRUE(nfs->read_only);
-  auto other = source_of(volume(R"("csi":{"driver":"d","volumeHandle":"h"})"), "/state", "/m");
+  auto other = source_of(volume(R"("fc":{"lun":1})"), "/state", "/m");
   ASSERT_FALSE(other);
   EXPECT_THAT(other.error().message, HasSubstr("isn't supported"));
 }

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "agents/kubelet/node/huge_pages.h"
+#include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/volumes/files.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/ownership.h"
@@ -167,9 +168,9 @@ class Preparation {
         tokens_(tokens),
         secrets_in_memory_(secrets_in_memory) {}
 
-  Result<std::string> path_of(const Volume& v) {
+  Result<std::string> path_of(const Volume& v, const std::string& state_dir) {
     if (const auto* host = v.host_path())
-      return host_path(string_of(host->path()), string_of(host->type()));
+      return host_path(on_node(string_of(host->path()), state_dir), string_of(host->type()));
     std::string path = dir_ + "/" + string_of(v.name());
     if (v.image()) return path;
     Status s = no_support("this kind of volume");
@@ -292,18 +293,10 @@ Result<std::string> sub_path_of(const core::v1::VolumeMount& mount, const Enviro
                                    "\" refers to a variable that the container doesn't have");
 }
 
-// Null: the Pod has no volume of that name.
-const Volume* volume_named(const Object& pod, std::string_view name) {
-  if (!volumes_of(pod)) return nullptr;
-  for (const Volume* v : *volumes_of(pod)) {
-    if (text_of(v->name()) == name) return v;
-  }
-  return nullptr;
-}
-
 bool is_read_only(const Volume& v) {
   const auto* claim = v.persistent_volume_claim();
-  return shows_texts(v) || v.image() || (claim && claim->read_only().value_or(false));
+  return shows_texts(v) || v.image() || (claim && claim->read_only().value_or(false)) ||
+         (v.csi() && v.csi()->read_only().value_or(false));
 }
 
 // Returns the absolute path, ending in a slash. In most images /var/run is a link to /run.
@@ -321,7 +314,30 @@ Mount::Propagation propagation_of(const std::string& name) {
 }  // namespace
 
 bool is_persistent(const Volume& v) {
-  return v.persistent_volume_claim() || v.ephemeral() || v.nfs();
+  return v.persistent_volume_claim() || v.ephemeral() || v.nfs() || v.csi();
+}
+
+const Volume* volume_named(const Object& pod, std::string_view name) {
+  if (!volumes_of(pod)) return nullptr;
+  for (const Volume* v : *volumes_of(pod)) {
+    if (text_of(v->name()) == name) return v;
+  }
+  return nullptr;
+}
+
+Status check_volume_mode(const Object& pod, const std::string& name, bool block) {
+  auto names_it = [&](const auto* list) {
+    return list && std::any_of(list->begin(), list->end(),
+                               [&](const auto* use) { return text_of(use->name()) == name; });
+  };
+  for (const auto* c : containers_of(pod)) {
+    if (block && names_it(c->volume_mounts()))
+      return Error(Code::kInvalid,
+                   "its volumeMode is Block: list it in volumeDevices, not in volumeMounts");
+    if (!block && names_it(c->volume_devices()))
+      return Error(Code::kInvalid, "it is in volumeDevices, but its volumeMode isn't Block");
+  }
+  return {};
 }
 
 std::optional<VolumeGroup> volume_group_of(const Object& pod) {
@@ -347,12 +363,13 @@ void volume_references(const Object& pod, std::set<RefKey>* out) {
 
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
-    const TokenLookup& tokens, bool secrets_in_memory) {
+    const TokenLookup& tokens, bool secrets_in_memory, const std::string& state_dir) {
   std::map<std::string, std::string> out;
   if (!volumes_of(pod)) return out;
   for (const Volume* v : *volumes_of(pod)) {
     if (is_persistent(*v)) continue;
-    auto path = Preparation(pod, dir, facts, lookup, tokens, secrets_in_memory).path_of(*v);
+    auto path =
+        Preparation(pod, dir, facts, lookup, tokens, secrets_in_memory).path_of(*v, state_dir);
     if (!path)
       return Error(path.error().code,
                    "volume \"" + string_of(v->name()) + "\": " + path.error().message);
@@ -392,6 +409,26 @@ Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Containe
                                           text_of(m->recursive_read_only()) == "IfPossible"});
   }
   return out;
+}
+
+void add_volume_devices(const Object& pod, const core::v1::Container& container,
+                        const std::map<std::string, std::string>& paths, std::vector<Device>* out) {
+  if (!container.volume_devices()) return;
+  for (const auto* device : *container.volume_devices()) {
+    auto at = paths.find(string_of(device->name()));
+    if (at == paths.end()) continue;
+    out->push_back({string_of(device->device_path()), at->second,
+                    is_read_only(*volume_named(pod, at->first)) ? "r" : "rwm"});
+  }
+}
+
+Status allow_propagation(const std::vector<Mount>& mounts) {
+  for (const Mount& m : mounts) {
+    if (m.propagation == Mount::Propagation::kPrivate) continue;
+    bool only_receives = m.propagation == Mount::Propagation::kHostToContainer;
+    if (Status s = share_mount_of(m.host_path, only_receives); !s) return s;
+  }
+  return {};
 }
 
 Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir) {

@@ -20,9 +20,13 @@ struct Volume;
 
 namespace kubus::kubelet {
 
-// Whether the volume's data outlives the Pod or is elsewhere: claims and NFS. Those are mounted by
-// PersistentMounts.
+// Whether the volume's data outlives the Pod or is elsewhere: claims, NFS and CSI. Those are
+// mounted by PersistentMounts.
 bool is_persistent(const core::v1::Volume& volume);
+// Null: the Pod has no volume of that name.
+const core::v1::Volume* volume_named(const Object& pod, std::string_view name);
+// Returns kInvalid if a container mounts a block device, or uses a file system as a device.
+Status check_volume_mode(const Object& pod, const std::string& name, bool block);
 // The Pod's fsGroup.
 std::optional<VolumeGroup> volume_group_of(const Object& pod);
 
@@ -33,10 +37,10 @@ void volume_references(const Object& pod, std::set<RefKey>* out);
 // change at once. Returns the path of each volume by name. kInvalid: an unsupported kind of volume,
 // or a hostPath of another type; kNotFound: a source or key is missing; kUnavailable: a token is
 // neither cached nor in the volume. `secrets_in_memory`: new volumes with Secrets or tokens are a
-// tmpfs. Image volumes must exist already.
+// tmpfs. Image volumes must exist already. `state_dir`: see on_node().
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
-    const TokenLookup& tokens, bool secrets_in_memory = false);
+    const TokenLookup& tokens, bool secrets_in_memory = false, const std::string& state_dir = "");
 
 // Returns the mounts of one container; volumes with generated content are read-only. kInvalid: a
 // subPath leads out of its volume; one that doesn't exist becomes a directory like the volume's
@@ -45,6 +49,13 @@ Result<std::map<std::string, std::string>> prepare_volumes(
 Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Container& container,
                                      const std::map<std::string, std::string>& paths,
                                      const Environment& environment);
+
+// Appends the container's volumeDevices.
+void add_volume_devices(const Object& pod, const core::v1::Container& container,
+                        const std::map<std::string, std::string>& paths, std::vector<Device>* out);
+
+// Prepares the node's mounts for those with a mountPropagation: the runtime only checks them.
+Status allow_propagation(const std::vector<Mount>& mounts);
 
 // Creates the mount points that lie in read-only volumes below `dir`: the runtime can't.
 Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir);
