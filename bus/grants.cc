@@ -67,6 +67,9 @@ Status take_kind(std::string_view text, std::string_view resource, const schema:
     return wrong(text, "service accounts can be written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->group == "rbac.authorization.k8s.io")
     return wrong(text, "roles and bindings can be written by administrators only");
+  // A webhook receives Secrets, and can change any object.
+  if (grant->right == Right::kWrite && grant->kind->group == "admissionregistration.k8s.io")
+    return wrong(text, "webhooks and admission policies can be written by administrators only");
   return {};
 }
 

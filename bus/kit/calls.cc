@@ -5,6 +5,7 @@
 #include "bus/kit/request_group.h"
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/bus/admission_causes.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/error_codes.h"
 
@@ -15,6 +16,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr bus::Duration kRepeatAfter = seconds(2);
+constexpr bus::Duration kMaxExtension = seconds(50);  // of a deadline, while webhooks are called
 constexpr bus::Duration kFirstBackoff = milliseconds(50);
 constexpr bus::Duration kSpreadAfterReconnect = milliseconds(100);
 
@@ -213,7 +215,10 @@ void Calls::on_reply(const wire::Reply& reply, const Payload& payload) {
     return;
   }
   if (unavailable(reply)) {
-    at->second.unavailable = error_of(*reply.failure()).message;
+    Error why = error_of(*reply.failure());
+    at->second.unavailable = why.message;
+    if (!why.causes.empty() && why.causes[0].reason == wire::kAdmissionPending)
+      extend_deadline(at->second);
     int doubled = std::min(at->second.attempts, 6);
     schedule(at->first, at->second, in_about(kFirstBackoff * (1 << doubled)));
     return;
@@ -237,6 +242,19 @@ bool Calls::correct_deadline(Pending& pending, int64_t store_ms) {
   skew_ms_ += store_ms - wall_ms();
   auto* request = flatbuffers::GetMutableRoot<flatbuffers::Table>(pending.bytes.data());
   return request->SetField<int64_t>(wire::Request::VT_DEADLINE_MS, store_ms + left_ms, 0);
+}
+
+// The store reported that the request waits for a webhook. The next repetition carries the new
+// deadline.
+void Calls::extend_deadline(Pending& pending) {
+  bus::Duration more = std::min(ports_.clock.now() + options_.timeout - pending.deadline,
+                                kMaxExtension - pending.extended);
+  if (more < milliseconds(1)) return;
+  auto* request = flatbuffers::GetMutableRoot<flatbuffers::Table>(pending.bytes.data());
+  int64_t before = request->GetField<int64_t>(wire::Request::VT_DEADLINE_MS, 0);
+  request->SetField<int64_t>(wire::Request::VT_DEADLINE_MS, before + more / milliseconds(1), 0);
+  pending.deadline = pending.deadline + more;
+  pending.extended += more;
 }
 
 void Calls::finish(Map::iterator at, Result<Answer> result) {

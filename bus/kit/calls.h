@@ -40,6 +40,7 @@ class Calls {
     bool told_time = false;
     std::string unavailable;  // the store's last reason
     Done done;
+    bus::Duration extended{};  // how far the deadline was moved
   };
   struct Due {
     bus::Instant at;
@@ -54,6 +55,7 @@ class Calls {
   void on_message(const bus::Message& message);
   void on_reply(const wire::Reply& reply, const Payload& payload);
   bool correct_deadline(Pending& pending, int64_t store_ms);
+  void extend_deadline(Pending& pending);
   int64_t wall_ms() const { return ports_.clock.wall_ns() / 1'000'000 + skew_ms_; }
   void on_state(bus::BusState state);
   void repeat_all(bus::Instant at);

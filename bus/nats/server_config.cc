@@ -7,6 +7,7 @@
 #include "bus/nats/quoted.h"
 #include "bus/provider_subjects.h"
 #include "bus/subscription_subjects.h"
+#include "bus/webhook_subjects.h"
 
 namespace kubus::bus {
 namespace {
@@ -125,6 +126,10 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
         p.answers = true;
       }
       if (user.role == Role::kAdmin) add_admin(s, &p);
+      if (user.actor == "gateway") {
+        p.subscribe.push_back(webhook_callers(s).str());
+        p.publish.push_back(s.replies(Actor("store")).str());
+      }
       break;
     case Role::kKubelet:
       p.publish = {prefix + "api." + escape_actor(user.actor) + ".>",

@@ -5,7 +5,7 @@ add_subdirectory(state/labels)
 add_subdirectory(kinds)
 add_subdirectory(power)
 component(store EXCEPT audit/audit_log_test.cc auth/rules_test.cc
-  DEPS kubus_store_state kubus_store_labels kubus_store_kinds kubus_patch kubus_selectors kubus_validation kubus_codec kubus_object kubus_pods kubus_structural kubus_writer
+  DEPS kubus_store_state kubus_store_labels kubus_store_kinds kubus_patch kubus_selectors kubus_validation kubus_codec kubus_object kubus_pods kubus_structural kubus_versions kubus_writer
     kubus_schema_bus kubus_schema_api kubus_token kubus_pki kubus_bus kubus_bus_kit kubus_bus_grants kubus_bus_metrics kubus_bytestream_keys kubus_outline)
 component(store_testing
   SRCS testing/store_fixture.cc
@@ -13,6 +13,7 @@ component(store_testing
   DEPS kubus_store kubus_bus_sim kubus_bus_kit
   TEST_DEPS kubus_inquiry)
 component(store_subscriptions TESTS testing/subscriptions_test.cc DEPS kubus_store_testing)
+component(store_webhooks TESTS testing/webhooks_test.cc DEPS kubus_store_testing)
 set_source_files_properties(testing/reviews_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/oracle/data")
 add_subdirectory(replication)
 add_subdirectory(member)

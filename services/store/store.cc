@@ -272,6 +272,7 @@ boost::json::object Store::statistics() const {
     if (known != nullptr) kinds[known->qualified_resource()] = duration_text(time);
   }
   out["values_kept"] = std::move(kinds);
+  out["troubled_webhooks"] = executor_->webhook_calls().troubled();
   out["braked"] = as_json(executor_->brake().reports(ports_.clock.now()));
   return out;
 }

@@ -24,6 +24,7 @@ namespace json = boost::json;
 
 constexpr bus::Duration kRetryDelay = std::chrono::milliseconds(200);
 constexpr size_t kMaxLists = 128;  // in one request
+constexpr bus::Duration kCompanionDelay = std::chrono::milliseconds(50);
 constexpr const char* kFinalizer = "kubernetes";
 // The objects that the store creates in every Namespace. It also sets the content of the second
 // one.
@@ -81,6 +82,7 @@ class Namespaces : public Controller {
 
   void on_content(const kit::Informer::Change& change);
   void reconcile(kit::Pass& pass);
+  void await_companions(const std::string& name);
   void complete(kit::Pass& pass);
   std::vector<Content> content_of(std::string_view ns) const;
   void confirm_empty(const Object& object);
@@ -119,6 +121,7 @@ Namespaces::Namespaces(Shared& shared)
     // The events of its default objects arrive later, on other lanes.
     bool fresh = c.now && !c.before && c.event;
     if (c.now && !fresh) reconciler_.add(std::string(c.now.name()), revision_of(c));
+    if (fresh) await_companions(std::string(c.now.name()));
     if (!c.now && c.before) {
       confirmed_.erase(std::string(c.before.uid()));
       retry_timers_.erase(std::string(c.before.name()));
@@ -158,6 +161,14 @@ void Namespaces::reconcile(kit::Pass& pass) {
 }
 
 // Restores the default objects.
+// The store leaves them out if a webhook or a policy reviews them.
+void Namespaces::await_companions(const std::string& name) {
+  retry_timers_[name] = ports_.clock.after(kCompanionDelay, [this, name] {
+    if (!accounts_.find(name, kAccount) || !maps_.find(name, kAuthority)) reconciler_.add(name);
+    retry_timers_.erase(retry_timers_.find(name));
+  });
+}
+
 void Namespaces::complete(kit::Pass& pass) {
   auto restore = [&](const kit::Informer& informer, const char* name) {
     if (informer.find(pass.key(), name)) return;

@@ -8,17 +8,13 @@
 namespace kubus::store {
 namespace {
 
-constexpr size_t kMaxQuestions = 4096;
+constexpr size_t kMaxQuestions = 4096;  // for each subscriber
 constexpr int64_t kNanosPerMs = 1'000'000;
 constexpr size_t kMaxPatchBytes = 1 << 20, kMaxWarnings = 16;
 
-std::string named(const Subscriber& s) {
-  return "admission subscriber " + in_quotes(s.name);
-}
-
-Buffer encode(const std::string& id, const Incoming& in, const Candidate& c, const Subscriber& s,
-              int64_t deadline_ms) {
-  const wire::Identity* identity = in.identity();
+Buffer encode(const std::string& id, const Asker::Sender& in, const Candidate& c,
+              const Subscriber& s, int64_t deadline_ms) {
+  const wire::Identity* identity = in.identity;
   wire::AdmissionRequestT q;
   q.id = id;
   q.subscriber = s.name;
@@ -33,7 +29,8 @@ Buffer encode(const std::string& id, const Incoming& in, const Candidate& c, con
   if (identity != nullptr && identity->groups() != nullptr) {
     for (const auto* group : *identity->groups()) q.groups.emplace_back(text_of(group));
   }
-  q.dry_run = in.request->dry_run();
+  q.dry_run = in.dry_run;
+  q.phase = s.phase;
   q.deadline_ms = deadline_ms;
   q.object = c.object;
   q.old_object = c.old;
@@ -58,9 +55,13 @@ void Asker::listen() {
 
 bool Asker::ask(Incoming* incoming, std::vector<Candidate>* candidates, int round) {
   size_t questions = 0;
-  for (const Candidate& c : *candidates) questions += c.asked.size();
-  if (questions_.size() + questions > kMaxQuestions) return false;
-  listen();
+  for (const Candidate& c : *candidates) {
+    questions += c.asked.size();
+    for (const Subscriber& s : c.asked) {
+      auto open = open_.find(s.title());
+      if (open != open_.end() && open->second + candidates->size() > kMaxQuestions) return false;
+    }
+  }
   uint64_t number = ++next_;
   Round& r = rounds_[number];
   r.incoming = std::move(*incoming);
@@ -79,22 +80,40 @@ bool Asker::ask(Incoming* incoming, std::vector<Candidate>* candidates, int roun
 void Asker::send(uint64_t round, size_t candidate, size_t subscriber) {
   const Round& r = rounds_.at(round);
   const Candidate& c = r.candidates[candidate];
-  const Subscriber& s = c.asked[subscriber];
+  ask_one({r.incoming.actor, r.incoming.identity(), r.incoming.request->dry_run()}, c,
+          c.asked[subscriber], [this, round, candidate, subscriber](Answer answer) {
+            judged(round, candidate, subscriber, std::move(answer));
+          });
+}
+
+void Asker::ask_one(const Sender& sender, const Candidate& c, const Subscriber& s,
+                    std::function<void(Answer)> done) {
+  size_t& open = open_[s.title()];
+  if (open >= kMaxQuestions) {
+    Error busy(Code::kTooManyRequests, "too many requests wait for " + s.title());
+    busy.retry_after_seconds = 1;
+    return done({std::move(busy), "", {}});
+  }
+  ++open;
+  listen();
   std::string id = ports_.random.uuid();
   int64_t deadline_ms =
       ports_.clock.wall_ns() / kNanosPerMs + std::chrono::milliseconds(s.timeout).count();
-  Buffer question = encode(id, r.incoming, c, s, deadline_ms);
   bus::Subject reply = bus::Subject::received(reply_);
   ++stats_.asked;
   // If the bus doesn't accept the question, it times out like an unanswered one.
-  ports_.bus.publish(subjects_.admission(s.subject), question, &reply);
-  questions_.emplace(id, Question{round, candidate, subscriber,
-                                  ports_.clock.after(s.timeout, [this, id] { on_timeout(id); })});
+  ports_.bus.publish(subjects_.admission(s.subject), encode(id, sender, c, s, deadline_ms), &reply);
+  auto timer = ports_.clock.after(s.timeout, [this, id, ignore = s.ignore_failure, t = s.timeout] {
+    on_timeout(id, ignore, t);
+  });
+  questions_.emplace(id, Question{s.title(), c.patchable, std::move(done), std::move(timer)});
 }
 
-Verdict& Asker::verdict_of(const Question& q) {
-  Round& r = rounds_.at(q.round);
-  return r.verdicts->of.at(r.candidates[q.candidate].place);
+std::optional<Asker::Question> Asker::take(const std::string& id) {
+  auto found = questions_.extract(id);
+  if (found.empty()) return std::nullopt;
+  if (--open_.at(found.mapped().subscriber) == 0) open_.erase(found.mapped().subscriber);
+  return std::move(found.mapped());
 }
 
 void Asker::on_answer(const bus::Message& message) {
@@ -102,57 +121,54 @@ void Asker::on_answer(const bus::Message& message) {
   flatbuffers::Verifier verifier(payload.data(), payload.size());
   bool good = payload.size() >= 8 && verifier.VerifyBuffer<wire::AdmissionResponse>(nullptr);
   const auto* a = good ? flatbuffers::GetRoot<wire::AdmissionResponse>(payload.data()) : nullptr;
-  auto at = a == nullptr ? questions_.end() : questions_.find(std::string(text_of(a->id())));
-  if (at == questions_.end()) {
+  std::optional<Question> q = a == nullptr ? std::nullopt : take(string_of(a->id()));
+  if (!q) {
     ++stats_.hostile;  // or late
     return;
   }
-  Question q = std::move(at->second);
-  questions_.erase(at);
-  Round& r = rounds_.at(q.round);
-  const Candidate& c = r.candidates[q.candidate];
-  const Subscriber& s = c.asked[q.subscriber];
-  Verdict& v = verdict_of(q);
+  Answer out;
   if (a->warnings() != nullptr) {
     for (const auto* w : *a->warnings()) {
-      if (v.warnings.size() < kMaxWarnings) v.warnings.emplace_back(text_of(w));
+      if (out.warnings.size() < kMaxWarnings) out.warnings.emplace_back(text_of(w));
     }
   }
   bool patches = a->patch() != nullptr && a->patch()->size() > 0;
   if (!a->allowed()) {
     ++stats_.denied;
     std::string why(text_of(a->message()));
-    if (!v.denial)
-      v.denial = Error(Code::kForbidden,
-                       named(s) + " denied the request" + (why.empty() ? "" : ": " + why));
-  } else if (patches && (!c.patchable || a->patch()->size() > kMaxPatchBytes)) {
-    v.denial = Error(Code::kInternal,
-                     named(s) + " answered with a patch, which this request doesn't allow");
+    out.denial = Error(Code::kForbidden,
+                       q->subscriber + " denied the request" + (why.empty() ? "" : ": " + why));
+  } else if (patches && (!q->patchable || a->patch()->size() > kMaxPatchBytes)) {
+    out.denial = Error(Code::kInternal,
+                       q->subscriber + " answered with a patch, which this request doesn't allow");
   } else if (patches) {
-    r.patches[{q.candidate, q.subscriber}] = as_text(bytes_of(a->patch()));
+    out.patch = as_text(bytes_of(a->patch()));
   }
-  judged(q.round);
+  q->done(std::move(out));
 }
 
-void Asker::on_timeout(const std::string& id) {
-  auto at = questions_.find(id);
-  if (at == questions_.end()) return;
-  Question q = std::move(at->second);
-  questions_.erase(at);
+void Asker::on_timeout(const std::string& id, bool ignore, std::chrono::seconds timeout) {
+  std::optional<Question> q = take(id);
+  if (!q) return;
   ++stats_.unanswered;
-  const Subscriber& s = rounds_.at(q.round).candidates[q.candidate].asked[q.subscriber];
-  Verdict& v = verdict_of(q);
-  if (s.ignore_failure) {
-    ports_.log.warn(named(s) + " did not answer; the write goes on without it");
-  } else if (!v.denial) {
-    v.denial = Error(Code::kInternal, named(s) + " did not answer within " +
-                                          std::to_string(s.timeout.count()) + " s");
+  Answer out;
+  if (ignore) {
+    ports_.log.warn(q->subscriber + " did not answer; the write goes on without it");
+  } else {
+    out.denial = Error(Code::kInternal, q->subscriber + " did not answer within " +
+                                            std::to_string(timeout.count()) + " s");
   }
-  judged(q.round);
+  q->done(std::move(out));
 }
 
-void Asker::judged(uint64_t number) {
+void Asker::judged(uint64_t number, size_t candidate, size_t subscriber, Answer answer) {
   Round& r = rounds_.at(number);
+  Verdict& v = r.verdicts->of.at(r.candidates[candidate].place);
+  for (std::string& warning : answer.warnings) {
+    if (v.warnings.size() < kMaxWarnings) v.warnings.push_back(std::move(warning));
+  }
+  if (!v.denial) v.denial = std::move(answer.denial);
+  if (!answer.patch.empty()) r.patches[{candidate, subscriber}] = std::move(answer.patch);
   if (--r.open > 0) return;
   for (auto& [place, patch] : r.patches) {
     const Candidate& c = r.candidates[place.first];

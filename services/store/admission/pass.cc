@@ -1,11 +1,31 @@
 #include "services/store/admission/pass.h"
 
+#include "services/store/admission/catalog.h"
+#include "services/store/admission/reviews.h"
+
 namespace kubus::store {
 namespace {
 
 constexpr size_t kMaxCandidates = 512;
 
 }  // namespace
+
+AdmissionPass::AdmissionPass(const AdmissionCatalog& catalog, const Verdicts* verdicts,
+                             Reviews* reviews, Revision start)
+    : catalog_(catalog),
+      subscribers_(catalog.subscribers()),
+      verdicts_(verdicts),
+      reviews_(reviews),
+      start_(start) {}
+
+bool AdmissionPass::waits() const {
+  return reviews_ != nullptr && reviews_->waits();
+}
+
+void AdmissionPass::begin_operation(size_t index) {
+  place_ = {index, 0};
+  if (reviews_ != nullptr) reviews_->begin_operation(index);
+}
 
 bool AdmissionPass::concerns(const Candidate& c) const {
   return !subscribers_.of({*c.kind, c.ns, c.subresource, c.operation}).empty();

@@ -1,6 +1,6 @@
-// One run of a request that needs admission. The first run collects its changes and is rolled back.
-// The second applies the answers and writes, if each object still has the revision of the first
-// run.
+// One run of a request that needs admission. For the subscribers without a phase, the first run
+// collects its changes and is rolled back. The second applies the answers and writes, if each
+// object still has the revision of the first run. The phases have their state in reviews.h.
 #pragma once
 
 #include <map>
@@ -15,6 +15,9 @@
 #include "services/store/state/batch.h"
 
 namespace kubus::store {
+
+class AdmissionCatalog;
+class Reviews;
 
 // A change that a request would make.
 struct Candidate {
@@ -44,11 +47,17 @@ struct Verdicts {
 
 class AdmissionPass {
  public:
-  // `verdicts` null: the first run.
-  AdmissionPass(const Subscribers& subscribers, const Verdicts* verdicts)
-      : subscribers_(subscribers), verdicts_(verdicts) {}
+  // `verdicts` null: the first run. `reviews` null: no phases. `start`: the latest revision.
+  AdmissionPass(const AdmissionCatalog& catalog, const Verdicts* verdicts, Reviews* reviews,
+                Revision start);
 
-  void begin_operation(size_t index) { place_ = {index, 0}; }
+  const AdmissionCatalog& catalog() const { return catalog_; }
+  Reviews* reviews() const { return reviews_; }
+  Revision start() const { return start_; }
+  // Whether the answer of a reviewer in a phase is missing.
+  bool waits() const;
+
+  void begin_operation(size_t index);
   bool probes() const { return verdicts_ == nullptr; }
   // The second run found other objects or revisions than the first.
   bool moved() const { return moved_; }
@@ -62,8 +71,11 @@ class AdmissionPass {
   Status on_change(Candidate candidate, std::vector<std::string>* warnings);
 
  private:
+  const AdmissionCatalog& catalog_;
   const Subscribers& subscribers_;
   const Verdicts* verdicts_;
+  Reviews* reviews_;
+  Revision start_;
   std::pair<size_t, size_t> place_;
   std::vector<Candidate> candidates_;
   bool moved_ = false;

@@ -4,6 +4,7 @@
 
 #include "schemas/admission/v1/admission_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/errors/errors.h"
 
 namespace kubus::store {
 namespace {
@@ -36,7 +37,7 @@ bool names_resource(const std::vector<std::string>& list, const Target& t) {
   });
 }
 
-bool matches(const Subscriber::Rule& rule, const Target& t) {
+bool rule_matches(const Subscriber::Rule& rule, const Target& t) {
   if (!rule.namespaces.empty() && !holds(rule.namespaces, t.ns)) return false;
   return holds(rule.groups, t.kind.group) && names_resource(rule.resources, t) &&
          holds(rule.operations, t.operation);
@@ -51,6 +52,8 @@ Subscriber subscriber_of(const Object& object) {
   if (out.subject.empty()) out.subject = out.name;
   out.ignore_failure = text_of(spec->failure_policy()) == "Ignore";
   out.timeout = std::chrono::seconds(spec->timeout_seconds().value_or(5));
+  out.phase = text_of(spec->phase());
+  out.order = spec->order().value_or(0);
   if (spec->rules() == nullptr) return out;
   for (const auto* rule : *spec->rules()) {
     out.rules.push_back({texts_of(rule->groups()), texts_of(rule->resources()),
@@ -60,6 +63,14 @@ Subscriber subscriber_of(const Object& object) {
 }
 
 }  // namespace
+
+bool Subscriber::matches(const Target& target) const {
+  return std::ranges::any_of(rules, [&](const Rule& rule) { return rule_matches(rule, target); });
+}
+
+std::string Subscriber::title() const {
+  return "admission subscriber " + in_quotes(name);
+}
 
 const schema::KindInfo& Subscribers::kind() {
   static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "admissionsubscribers");
@@ -77,9 +88,7 @@ std::vector<const Subscriber*> Subscribers::of(const Target& target) const {
   std::vector<const Subscriber*> out;
   if (&target.kind == &kind()) return out;
   for (const Subscriber& s : all_) {
-    bool asks = std::any_of(s.rules.begin(), s.rules.end(),
-                            [&](const auto& rule) { return matches(rule, target); });
-    if (asks) out.push_back(&s);
+    if (s.phase.empty() && s.matches(target)) out.push_back(&s);
   }
   return out;
 }

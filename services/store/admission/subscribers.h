@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "services/store/admission/match.h"
 #include "services/store/state/view.h"
 
 namespace kubus::store {
@@ -18,12 +19,12 @@ struct Subscriber {
   std::vector<Rule> rules;
   bool ignore_failure = false;
   std::chrono::seconds timeout{5};
-};
+  std::string phase;  // "Mutate", "Validate"; "": between them, together with the others
+  int order = 0;
 
-// The properties of a write that rules match.
-struct Target {
-  const schema::KindInfo& kind;
-  std::string_view ns, subresource, operation;  // "CREATE", "UPDATE", "DELETE"
+  // `target` names the storage version.
+  bool matches(const Target& target) const;
+  std::string title() const;  // for messages and the history
 };
 
 class Subscribers {
@@ -31,7 +32,9 @@ class Subscribers {
   static const schema::KindInfo& kind();
   void read(const View& view);
   bool empty() const { return all_.empty(); }
-  // In order of name. Writes of AdmissionSubscribers match none, so a broken one can be removed.
+  const std::vector<Subscriber>& all() const { return all_; }
+  // Returns the matching ones without a phase, in order of name. Writes of AdmissionSubscribers
+  // match none, so a broken one can be removed.
   std::vector<const Subscriber*> of(const Target& target) const;
 
  private:

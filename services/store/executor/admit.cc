@@ -1,7 +1,10 @@
 #include "services/store/executor/admit.h"
 
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/patch.h"
 #include "services/store/admission/pass.h"
+#include "services/store/custom/custom_write.h"
+#include "services/store/errors/errors.h"
 #include "services/store/kinds/values.h"
 
 namespace kubus::store {
@@ -20,7 +23,12 @@ std::string_view operation_of(const Scope& s, ChangeType type) {
   return type == ChangeType::kAdded ? "CREATE" : "UPDATE";
 }
 
-// For confidential kinds: metadata only.
+Buffer copy_of(ByteView bytes) {
+  return Buffer(bytes.begin(), bytes.end());
+}
+
+}  // namespace
+
 Result<Buffer> metadata_of(const schema::KindInfo& kind, const json::value& value) {
   json::object meta(object_in(value.get_object(), "metadata"));
   if (json::value* notes = meta.if_contains("annotations"); notes && notes->is_object())
@@ -28,11 +36,11 @@ Result<Buffer> metadata_of(const schema::KindInfo& kind, const json::value& valu
   return codec::from_value(kind, json::object{{"metadata", std::move(meta)}}, nullptr);
 }
 
-Buffer copy_of(ByteView bytes) {
-  return Buffer(bytes.begin(), bytes.end());
+void keep_identity(const json::object& metadata, json::value* object) {
+  json::object& now = make_object(object->get_object(), "metadata");
+  for (const char* fixed : {"name", "generateName", "namespace", "uid", "resourceVersion"})
+    kinds::carry(metadata, now, fixed);
 }
-
-}  // namespace
 
 Status heed_admission(Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
   if (s.admission == nullptr) return {};
@@ -61,6 +69,13 @@ Status heed_admission(Scope& s, ChangeType type, const Draft& draft, ByteView by
   return s.admission->on_change(std::move(c), &s.out->warnings);
 }
 
+std::vector<std::string> mutated_paths(const schema::TypeInfo& type, const json::value& before,
+                                       const json::value& after) {
+  constexpr size_t kMaxPaths = 64;
+  auto [changed, removed] = patch::difference(type, before, after);
+  return changed.united(removed).paths(kMaxPaths);
+}
+
 bool wants_changes(const Scope& s) {
   return s.admission != nullptr && s.admission->next() != nullptr;
 }
@@ -79,12 +94,12 @@ Status apply_admission(Scope& s, Draft* draft) {
     if (Status st = patch::json_patch(doc, *patch); !st) return bad(st.error().message);
     auto now = canonical(s, *draft->kind, doc, nullptr);
     if (!now) return bad(now.error().message);
+    keep_identity(before, &*now);
+    if (auto paths = mutated_paths(type_of(s, *draft->kind), doc, *now); !paths.empty())
+      draft->mutations.push_back({"admission subscriber " + in_quotes(subscriber), paths});
     doc = *std::move(now);
   }
   draft->now = std::move(doc);
-  json::object& meta = make_object(draft->now.get_object(), "metadata");
-  for (const char* fixed : {"name", "generateName", "namespace", "uid", "resourceVersion"})
-    kinds::carry(before, meta, fixed);
   return {};
 }
 

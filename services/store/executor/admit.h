@@ -6,6 +6,14 @@
 
 namespace kubus::store {
 
+// Returns what subscribers see of an object of a confidential kind.
+Result<Buffer> metadata_of(const schema::KindInfo& kind, const json::value& value);
+// Restores what subscribers can't change from the earlier `metadata`.
+void keep_identity(const json::object& metadata, json::value* object);
+// Returns the fields that a reviewer has changed, for the history.
+std::vector<std::string> mutated_paths(const schema::TypeInfo& type, const json::value& before,
+                                       const json::value& after);
+
 // Called for each change before it is written: records it as a question, or applies the answer.
 Status heed_admission(Scope& s, ChangeType type, const Draft& draft, ByteView bytes);
 

@@ -6,6 +6,7 @@
 #include "services/common/bytestream/keys.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/dispatch.h"
+#include "services/store/executor/phases.h"
 #include "services/store/executor/proxy_target.h"
 
 namespace kubus::store {
@@ -115,6 +116,9 @@ Status run_connect(Scope& s) {
     return Error(Code::kBadRequest, "the request does not say what to connect to");
   const wire::Connect& wanted = *s.op.connect();
   if (Status st = check_options(wanted, s.subresource, s.dry_run); !st) return st;
+  auto options = std::make_unique<wire::ConnectT>();
+  wanted.UnPackTo(options.get());
+  if (Status st = review_connect(s, options.get()); !st) return st;
   auto target = connect_target(s);
   if (!target) return target.error();
   const Object& object = target->pod;
@@ -126,7 +130,7 @@ Status run_connect(Scope& s) {
                  "pod " + std::string(object.name()) + " does not have a host assigned");
   std::string container;
   if (s.subresource != "portforward" && s.subresource != "proxy") {
-    auto chosen = choose_container(*spec, s.name, text_of(wanted.container()));
+    auto chosen = choose_container(*spec, s.name, options->container);
     if (!chosen) return chosen.error();
     container = *std::move(chosen);
   }
@@ -147,8 +151,7 @@ Status run_connect(Scope& s) {
   command.uid = object.uid();
   command.container = container;
   command.user = user_of(s);
-  command.connect = std::make_unique<wire::ConnectT>();
-  wanted.UnPackTo(command.connect.get());
+  command.connect = std::move(options);
   command.connect->port = target->port;
   if (s.subresource == "proxy") command.connect->command = {target->address};
   flatbuffers::FlatBufferBuilder builder;

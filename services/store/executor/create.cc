@@ -1,6 +1,7 @@
 // create, and the subresources that are created rather than updated: binding and eviction.
 #include "services/store/errors/errors.h"
 #include "services/store/executor/disruption.h"
+#include "services/store/executor/phases.h"
 #include "services/store/executor/undo_managers.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
@@ -102,6 +103,7 @@ Status run_create(Scope& s) {
   auto value = decode_and_judge(s, **body);
   if (!value) return value.error();
   if (s.kind->transient) return run_review(s, std::move(value->get_object()));
+  if (Status st = s.subresource.empty() ? Status() : review_body(s, &*value); !st) return st;
   if (s.subresource == "binding") return run_binding(s, value->get_object());
   if (s.subresource == "eviction") return run_eviction(s, value->get_object());
   if (s.subresource == "token") return run_token(s, value->get_object());

@@ -37,7 +37,7 @@ void Executor::set_duty(Duty duty) {
   parked_.clear();
   env_.lookups.clear();
   env_.quotas = {};
-  subscribers_known_ = false;
+  admission_.invalidate();
   replier_.set_warning(
       duty == Duty::kNoMajority ? std::string(kNoMajority) + "; this may be out of date" : "");
 }
@@ -55,6 +55,7 @@ bool Executor::takes_new_kinds() const {
 Following Executor::following() {
   auto change = [this](const schema::KindInfo& kind, Revision revision) {
     env_.roles.on_write(kind, revision);
+    if (AdmissionCatalog::configures(kind)) admission_.invalidate();
     env_.lookups.clear();
   };
   auto note = [this](const Payload& refusals, int64_t time_ns) {

@@ -16,6 +16,7 @@
 #include "services/store/executor/admit.h"
 #include "services/store/executor/aggregate.h"
 #include "services/store/executor/new_kinds.h"
+#include "services/store/executor/phases.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/values.h"
 
@@ -136,7 +137,8 @@ Status check_grants(const Scope& s, ChangeType type, const Draft& draft, ByteVie
 
 // Counts only the writer's own changes, and only in the run that makes them.
 Status heed_brake(const Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
-  bool asks = s.admission != nullptr && !s.admission->candidates().empty();
+  bool asks =
+      s.admission != nullptr && (!s.admission->candidates().empty() || s.admission->waits());
   if (s.dry_run || asks || s.aggregates || s.caller.actor == "store") return {};
   Object object = Object::trusted(*draft.kind, Payload(bytes, nullptr));
   Brake::Write write{.object = object,
@@ -187,6 +189,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
   if (Status st = check_node_restriction(s, draft); !st) return st.error();
   if (Status st = heed_admission(s, type, draft, bytes); !st) return st.error();
+  if (Status st = validate_object(s, draft); !st) return st.error();
   if (Status st = charge_quotas(s, type, draft, bytes); !st) return st.error();
   // Last, so that it counts no write that is refused for another reason.
   if (Status st = heed_brake(s, type, draft, bytes); !st) return st.error();
@@ -219,6 +222,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   }
   c.subresource = s.subresource;
   c.manager = draft.manager;
+  c.mutations = draft.mutations;
   c.node = node;
   c.referable = kinds::is_referable(kind);
   c.aged = kinds::is_aged(kind);

@@ -88,9 +88,15 @@ OutcomeData refused(OutcomeData partial, Error why) {
   if (why.code == Code::kConflict) out.revision = partial.revision;
   out.failure = std::move(why);
   out.continue_token = std::move(partial.continue_token);
+  out.warnings = std::move(partial.warnings);
   if (!partial.convert_to.empty()) out.object = std::move(partial.object);
   out.convert_to = std::move(partial.convert_to);
   return out;
+}
+
+bool has_connect(const wire::Request& request) {
+  return std::any_of(request.operations()->begin(), request.operations()->end(),
+                     [](const wire::Operation* op) { return op->verb() == wire::Verb::Connect; });
 }
 
 Error reply_is_full() {
@@ -258,7 +264,9 @@ bool Executor::run(Incoming incoming) {
     return true;
   }
   if (!has_write(request, env_.ports.kinds)) {
-    if (bulk_reads_.hold(&incoming, env_.state.committed())) {
+    if (has_connect(request)) {
+      run_connects(std::move(incoming));
+    } else if (bulk_reads_.hold(&incoming, env_.state.committed())) {
       ++stats_.reads_held;
     } else if (list_reads_.take(&incoming)) {
       ++stats_.reads;
@@ -268,7 +276,10 @@ bool Executor::run(Incoming incoming) {
     return true;
   }
   std::string key = key_of(incoming);
-  if (asking_.count(key) != 0) return true;  // the answer follows
+  if (asking_.count(key) != 0) {
+    on_repetition(incoming, key);
+    return true;
+  }
   if (ids_.count(key) != 0) {
     queues_.put_back(std::move(incoming));
     return false;
@@ -312,29 +323,41 @@ void Executor::run_bulk_reads() {
 
 // ---- admission ----
 
-const Subscribers& Executor::subscribers() {
-  if (!std::exchange(subscribers_known_, true)) subscribers_.read(env_.state.latest());
-  return subscribers_;
+void Executor::run_connects(Incoming incoming) {
+  std::string key = key_of(incoming);
+  if (asking_.count(key) != 0) return on_repetition(incoming, key);
+  std::optional<AdmissionPass> pass = begin_pass(&incoming, key);
+  if (!pass) return run_read(incoming);
+  ReplyData reply = run_operations(incoming, &*pass);
+  if (side_work_.deferred() != 0) {
+    if (auto busy = start_side_work(&incoming, key)) answer(incoming.reply_to, *std::move(busy));
+    return;
+  }
+  if (pass->waits()) return await_reviews(&incoming, key);
+  ++stats_.reads;
+  answer(incoming.reply_to, std::move(reply));
 }
 
 std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::string& key) {
-  bool own = incoming->reply_to.empty();
-  bool may_ask = !own && (!subscribers().empty() || incoming->verdicts);
   int rounds = incoming->verdicts ? incoming->verdicts->rounds : 0;
-  AdmissionPass pass(subscribers_, incoming->verdicts.get());
-  ReplyData reply = run_operations(*incoming, may_ask ? &pass : nullptr);
-  if (side_work_.deferred() != 0) return start_side_work(incoming, key);
-  std::vector<Candidate> candidates = std::move(pass.candidates());
-  if (pass.moved() && rounds >= kMaxRounds) {
-    Error again(Code::kConflict, "the objects kept changing during admission");
-    return ReplyData{incoming->id(), std::move(again), {}};
-  }
-  if (pass.moved()) {
-    incoming->verdicts.reset();
-    AdmissionPass again(subscribers_, nullptr);
-    reply = run_operations(*incoming, &again);
+  std::vector<Candidate> candidates;
+  ReplyData reply;
+  for (bool again = true; again;) {
+    std::optional<AdmissionPass> pass = begin_pass(incoming, key);
+    reply = run_operations(*incoming, pass ? &*pass : nullptr);
     if (side_work_.deferred() != 0) return start_side_work(incoming, key);
-    candidates = std::move(again.candidates());
+    if (!pass) break;
+    if (pass->waits()) {
+      await_reviews(incoming, key);
+      return std::nullopt;
+    }
+    candidates = std::move(pass->candidates());
+    again = pass->moved();
+    if (again) incoming->verdicts.reset();
+    if (again && rounds >= kMaxRounds) {
+      Error moved(Code::kConflict, "the objects kept changing during admission");
+      return ReplyData{incoming->id(), std::move(moved), {}};
+    }
   }
   if (!candidates.empty()) {
     if (asker_.ask(incoming, &candidates, rounds + 1)) {
@@ -345,6 +368,7 @@ std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::stri
     busy.retry_after_seconds = 1;
     return ReplyData{incoming->id(), std::move(busy), {}};
   }
+  keep_reviews(*incoming, reply);
   ids_.insert(key);
   if (!incoming->request->dry_run() && refusals_.note(key, reply, env_.ports.clock.now()))
     turn_.refused.push_back(key);
@@ -481,8 +505,8 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
     if (done) continue;
     if (here) tx_->rollback(*here);
     env_.allocator.rollback(claims_here);
-    // This run only collects jobs.
-    if (side_work_.deferred() != 0) continue;
+    // This run only collects jobs and questions.
+    if (side_work_.deferred() != 0 || (admission != nullptr && admission->waits())) continue;
     ++stats_.refused;
     if (env_.audit != nullptr) note_refusal(*env_.audit, incoming, *op, done.error(), env_.ports);
     out = refused(std::move(out), std::move(done).error());
@@ -492,7 +516,7 @@ ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admi
     }
   }
   bool asks = admission != nullptr && (admission->moved() || !admission->candidates().empty());
-  asks |= side_work_.deferred() != 0;
+  asks |= side_work_.deferred() != 0 || (admission != nullptr && admission->waits());
   bool undo = request.dry_run() || asks || (request.atomic() && reply.outcomes.back().failure);
   if (undo && begin) {
     tx_->rollback(*begin);
@@ -571,13 +595,16 @@ void Executor::on_committed(Result<Committed> committed, Turn* turn) {
     env_.ports.log.error("a batch was lost: " + committed.error().message);
     env_.allocator.rebuild(env_.state.latest());
     env_.lookups.clear();
+    admission_.invalidate();
     for (Answer& a : turn->answers) {
       replier_.refuse(a.to, std::move(a.reply.id),
                       Error(Code::kUnavailable, committed.error().message));
     }
     return replier_.flush();
   }
-  for (const Published& p : committed->events) subscribers_known_ &= p.kind != &Subscribers::kind();
+  for (const Published& p : committed->events) {
+    if (AdmissionCatalog::configures(*p.kind)) admission_.invalidate();
+  }
   // Replies first: writers wait for them.
   for (Answer& a : turn->answers) answer(a.to, std::move(a.reply));
   replier_.flush();

@@ -6,10 +6,12 @@
 
 #include <memory>
 #include <optional>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
 #include "services/store/admission/asker.h"
+#include "services/store/admission/catalog.h"
 #include "services/store/executor/bulk_reads.h"
 #include "services/store/executor/event_share.h"
 #include "services/store/executor/list_reads.h"
@@ -87,6 +89,7 @@ class Executor {
   const Brake& brake() const { return env_.brake; }
   const ExecutorStats& stats() const { return stats_; }
   const AskerStats& admission_stats() const { return asker_.stats(); }
+  const WebhookCalls& webhook_calls() const { return admission_.calls(); }
 
  private:
   struct Answer {
@@ -110,7 +113,16 @@ class Executor {
   void run_parked();
   void run_admitted();
   void run_bulk_reads();
-  const Subscribers& subscribers();
+  // Returns the state of admission for the next run of a request; nullopt: it needs none.
+  std::optional<AdmissionPass> begin_pass(Incoming* incoming, const std::string& key);
+  // Keeps the request until its reviewers have answered.
+  void await_reviews(Incoming* incoming, const std::string& key);
+  // The gateway sends a write again with the conversion of its result. These keep its reviews for
+  // that request, so that the webhooks are called once and their changes are the same.
+  void keep_reviews(const Incoming& incoming, const ReplyData& reply);
+  std::shared_ptr<Reviews> kept_reviews(const Incoming& incoming);
+  void on_repetition(const Incoming& incoming, const std::string& key);
+  void run_connects(Incoming incoming);
   // Runs a write, after admission if subscribers match it. nullopt: it waits for their answers.
   std::optional<ReplyData> run_write(Incoming* incoming, const std::string& key);
   // Starts the jobs that the request has deferred. nullopt: it waits for them.
@@ -148,14 +160,19 @@ class Executor {
   size_t answer_bytes_ = 0;
   Refusals refusals_;
   std::vector<Parked> parked_;
-  Subscribers subscribers_;
-  bool subscribers_known_ = false;
   BulkReads bulk_reads_;
   EventShare event_share_;
   ListReads list_reads_;
   OutlineKeeper outline_;
   Asker asker_;
   SideWork side_work_;
+  AdmissionCatalog admission_{env_.ports, subjects_, asker_};
+  std::unordered_map<std::string, Incoming> in_review_;  // requests that wait in a phase, by key
+  struct KeptReviews {
+    std::shared_ptr<Reviews> reviews;
+    std::unique_ptr<bus::Timer> expiry;
+  };
+  std::unordered_map<std::string, KeptReviews> converting_;
   std::unordered_set<std::string> asking_;  // of the writes that wait for admission
   std::vector<Incoming> admitted_;          // requests that admission approved
   std::unique_ptr<bus::Timer> turn_timer_, parked_timer_, events_timer_;

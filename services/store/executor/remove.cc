@@ -11,6 +11,7 @@
 #include "services/store/custom/kind_table.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/emit.h"
+#include "services/store/executor/phases.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/values.h"
 
@@ -25,6 +26,7 @@ using kinds::object_in;
 
 // Limits for deleting a collection. A continue token means that more objects are left.
 constexpr size_t kMaxRemoved = 10'000, kMaxRemovedBytes = 8 << 20;
+constexpr size_t kMaxReviewedRemovals = 128;  // each is a call of a webhook
 // All Events of a namespace are deleted together with it, in one atomic request.
 constexpr size_t kMaxEventsRemoved = 50'000, kMaxEventBytesRemoved = 64 << 20;
 
@@ -174,12 +176,16 @@ Status run_remove(Scope& s) {
     if (Status st = load(s, &draft); !st) return st;
   }
   if (Status st = check_preconditions(s, *s.kind, s.name, draft.before, nullptr); !st) return st;
+  if (Status st = review_removal(s, draft); !st) return st;
   return simple ? remove_aged(s, &draft) : remove_gracefully(s, &draft, options_of(s.op));
 }
 
 Status run_remove_collection(Scope& s) {
   PageLimits limits{kMaxRemoved, kMaxRemovedBytes, true};
   if (kinds::is_aged(*s.kind)) limits = {kMaxEventsRemoved, kMaxEventBytesRemoved, true};
+  // The Events of a Namespace are deleted with it, and can't be left for another request.
+  bool with_namespace = kinds::is_aged(*s.kind) && s.caller.actor == "controllers";
+  if (!with_namespace && is_reviewed(s, "DELETE")) limits.objects = kMaxReviewedRemovals;
   if (s.op.limit() != 0) limits.objects = std::min<size_t>(limits.objects, s.op.limit());
   if (s.op.max_bytes() != 0) limits.bytes = std::min<size_t>(limits.bytes, s.op.max_bytes());
   ListPage page;
@@ -187,6 +193,7 @@ Status run_remove_collection(Scope& s) {
   std::vector<Payload> items;
   Revision last = s.view().revision();
   size_t bytes = 0;
+  Status waiting;
   for (const Stored& stored : page.items) {
     Object object = stored.object(*s.kind);
     std::string ns(object.ns()), name(object.name());
@@ -196,6 +203,11 @@ Status run_remove_collection(Scope& s) {
     draft.name = name;
     draft.before = stored;
     if (Status st = check_preconditions(s, *s.kind, name, stored, nullptr); !st) return st;
+    if (Status st = with_namespace ? Status() : review_removal(s, draft); !st) {
+      if (!waits_for_review(st.error())) return st;
+      waiting = std::move(st);
+    }
+    if (!waiting) continue;  // this run only starts the reviews
     if (is_simple(s, stored)) {
       if (Status st = remove_aged(s, &draft); !st) return st;
     } else {
@@ -206,6 +218,7 @@ Status run_remove_collection(Scope& s) {
     if (s.op.return_object() && bytes < kMaxObjectBytes) items.push_back(s.out->object);
     bytes += stored.bytes.size();
   }
+  if (!waiting) return waiting;
   s.out->continue_token = std::move(page.token);
   s.out->remaining = page.remaining;
   s.out->items = std::move(items);

@@ -4,12 +4,15 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/store/admission/pass.h"
+#include "services/store/admission/reviews.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/custom/custom_write.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/admit.h"
 #include "services/store/executor/audit.h"
 #include "services/store/executor/emit.h"
+#include "services/store/executor/phases.h"
 #include "services/store/executor/token_secret.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/indexed.h"
@@ -76,6 +79,8 @@ Status create_companions(Scope& s, const json::object& object) {
     Scope inner{s.env, s.tx, s.caller, s.origin, s.op, c.kind, s.dry_run, s.memory, &ignored};
     inner.ns = c.ns;
     inner.admission = s.admission;
+    // A controller creates it then, so that a webhook for it neither delays nor refuses its owner.
+    if (is_reviewed(inner, "CREATE")) continue;
     Draft draft(s.memory);
     draft.kind = c.kind;
     draft.ns = inner.ns;
@@ -83,6 +88,11 @@ Status create_companions(Scope& s, const json::object& object) {
     if (Status st = create_object(inner, &draft); !st) return st;
   }
   return {};
+}
+
+bus::Random& repeatable_random(const Scope& s) {
+  Reviews* reviews = s.admission == nullptr ? nullptr : s.admission->reviews();
+  return reviews != nullptr ? *reviews : s.env.ports.random;
 }
 
 bool writes_status(const Scope& s) {
@@ -153,7 +163,8 @@ Stored Scope::find(const schema::KindInfo& of, std::string_view in, std::string_
   return view().find(of, in, called);
 }
 
-Stage::Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::string_view name)
+Stage::Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::string_view name,
+             Numbers numbers)
     : scope_(s),
       context_{kind,
                ns,
@@ -162,7 +173,7 @@ Stage::Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::s
                s.caller.actor,
                *this,
                s.env.allocator,
-               s.env.ports.random,
+               numbers == kSameNumbers ? repeatable_random(s) : s.env.ports.random,
                s.env.ports.kinds,
                s.env.cluster_ca,
                s.caller.identity,
@@ -299,6 +310,7 @@ static Status heed_subscriptions(const Scope& s, Draft* draft) {
 
 Status create_object(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
+  if (Status st = mutate_object(s, draft); !st) return st;
   Stage stage(s, kind, draft->ns, "");
   size_t claims = s.env.allocator.savepoint();
   if (Status st = kinds::admit_create(stage.context(), draft->now.get_object()); !st) return st;
@@ -344,6 +356,7 @@ Status load(Scope& s, Draft* draft, patch::FieldsForm fields) {
 Status change_object(Scope& s, Draft* draft) {
   Status held = check_preconditions(s, *draft->kind, draft->name, draft->before, &draft->now);
   if (!held) return held;
+  if (Status st = mutate_object(s, draft); !st) return st;
   size_t claims = s.env.allocator.savepoint();
   if (Status st = admit_change(s, draft); !st) return st;
   bool status = writes_status(s);
@@ -375,6 +388,8 @@ void own_fields(Scope& s, Draft* draft) {
   patch::Difference made = patch::difference(type_of(s, *draft->kind), draft->old, draft->now);
   if (draft->before) draft->made = made;
   if (!draft->owned) {
+    if (!draft->mutated.changed.empty())
+      made.changed = made.changed.without(draft->mutated.changed);
     draft->managers = managers_before(*draft);
     patch::Manager who = writer_of(s, *draft->kind);
     auto note = draft->rollback ? patch::note_rollback : patch::note_update;
@@ -394,6 +409,7 @@ Status store_change(Scope& s, Draft* draft) {
   if (!bytes) return bytes.error();
   ByteView was = draft->before.bytes.view();
   if (std::equal(was.begin(), was.end(), bytes->begin(), bytes->end())) {
+    if (Status st = validate_object(s, *draft); !st) return st;
     answer_with(s, *draft, *std::move(bytes), draft->before.revision);
     return {};
   }

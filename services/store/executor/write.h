@@ -40,7 +40,11 @@ struct Draft {
 // What kinds see of the state during a stage.
 class Stage final : public kinds::Lookup {
  public:
-  Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::string_view name);
+  // A request that admission runs several times draws the same random numbers each time, except
+  // in stages that don't run each time.
+  enum Numbers : uint8_t { kSameNumbers, kFreshNumbers };
+  Stage(Scope& s, const schema::KindInfo& kind, std::string_view ns, std::string_view name,
+        Numbers numbers = kSameNumbers);
   std::optional<Object> get(const ObjectKey& key) const override;
   std::vector<Object> all(const schema::KindInfo& kind) const override;
   std::vector<Object> in(const schema::KindInfo& kind, std::string_view ns) const override;

@@ -15,6 +15,7 @@ struct Request;
 
 namespace kubus::store {
 
+class Reviews;
 struct SideResults;
 struct Verdicts;
 
@@ -30,6 +31,8 @@ struct Incoming {
   std::string reply_to;                                 // "" : nobody waits for the answer
   std::shared_ptr<const Verdicts> verdicts = nullptr;   // admission's answers; null: not asked
   std::shared_ptr<SideResults> side_results = nullptr;  // of work beside the turn; null: none
+  std::shared_ptr<Reviews> reviews = nullptr;           // admission's phases; null: none
+  int64_t extended_ms = 0;                              // the later deadline of a repetition
 
   std::string id() const;
   bool is_late(int64_t now_ms) const;  // after its deadline

@@ -49,7 +49,7 @@ std::string Incoming::id() const {
 }
 
 bool Incoming::is_late(int64_t now_ms) const {
-  return request->deadline_ms() != 0 && now_ms > request->deadline_ms();
+  return request->deadline_ms() != 0 && now_ms > std::max(request->deadline_ms(), extended_ms);
 }
 
 const wire::Identity* Incoming::identity() const {

@@ -205,6 +205,28 @@ Status admit_create(Context& ctx, json::object& object) {
   return {};
 }
 
+Status prepare_review(Context& ctx, const json::object* before, json::object& object, bool mutate) {
+  json::object& meta = make_object(object, "metadata");
+  if (before != nullptr) {
+    if (Status s = carry_meta(*before, object); !s) return s;
+    carry(object_in(*before, "metadata"), meta, "resourceVersion");
+  } else {
+    if (Status s = check_namespace(ctx); !s) return s;
+    if (ctx.kind.namespaced && text_in(meta, "namespace").empty()) meta["namespace"] = ctx.ns;
+    for (const char* key :
+         {"uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"})
+      meta.erase(key);
+  }
+  if (ctx.kind.custom) return {};  // has its defaults
+  fill_defaults(ctx.kind, object);
+  std::string_view name = ctx.kind.builtin_name();
+  bool has_mutations = name == "Pod" || name == "PersistentVolumeClaim" || name == "Ingress";
+  if (!mutate || before != nullptr || !has_mutations) return {};
+  Status done = behaviour(ctx).admit(ctx, object);
+  object.erase("status");
+  return done;
+}
+
 static Status admit_update_as(const KindBehaviour& kind, Context& ctx, const json::object& before,
                               json::object& after) {
   if (Status s = carry_meta(before, after); !s) return s;

@@ -100,7 +100,13 @@ Status admit_create(Context& ctx, json::object& object);
 // executor checks uid and resourceVersion.
 Status admit_update(Context& ctx, const json::object& before, json::object& after);
 
-// The same for subresource ephemeralcontainers of a Pod: containers can only be added.
+// Prepares an object for the reviewers of phase Mutate, in place: its namespace, the metadata that
+// clients can't set, and defaults. With `mutate`, also the built-in changes that depend on other
+// objects, such as the token of a Pod. A new object has no uid and no generated name yet.
+Status prepare_review(Context& ctx, const json::object* before, json::object& object, bool mutate);
+
+// The same as admit_update() for subresource ephemeralcontainers of a Pod: containers can only be
+// added.
 Status admit_ephemeral_containers(Context& ctx, const json::object& before, json::object& after);
 
 // Returns a text for each part of a valid object that was probably not meant. `before` is null for

@@ -48,6 +48,17 @@ Offset<flatbuffers::Vector<Offset<wire::Label>>> labels(
   return b.CreateVector(out);
 }
 
+Offset<flatbuffers::Vector<Offset<wire::Mutation>>> mutations_of(FlatBufferBuilder& b,
+                                                                 const Change& change) {
+  if (change.mutations.empty()) return {};
+  std::vector<Offset<wire::Mutation>> out;
+  for (const Mutation& m : change.mutations) {
+    auto by = text(b, m.by);
+    out.push_back(wire::CreateMutation(b, by, changed(b, m.paths)));
+  }
+  return b.CreateVector(out);
+}
+
 Offset<wire::Before> before(FlatBufferBuilder& b, const BeforeChange* old) {
   if (old == nullptr) return {};
   auto old_labels = labels(b, old->labels);
@@ -72,6 +83,7 @@ ByteView build_event(FlatBufferBuilder* builder, const Change& c, const Origin& 
   auto uid = text(b, c.uid);
   auto paths = changed(b, c.changed);
   auto old = before(b, c.before);
+  auto mutations = mutations_of(b, c);
   auto source = text(b, origin.source);
   auto node = text(b, c.node), subresource = text(b, c.subresource), manager = text(b, c.manager);
   bool custom = c.kind->custom != nullptr;
@@ -105,6 +117,7 @@ ByteView build_event(FlatBufferBuilder* builder, const Change& c, const Origin& 
   e.add_subresource(subresource);
   e.add_manager(manager);
   e.add_source(source);
+  e.add_mutations(mutations);
   b.Finish(e.Finish());
   return {b.GetBufferPointer(), b.GetSize()};
 }

@@ -28,6 +28,7 @@ class Rebuilder {
          source = copy(e.source());
     auto changed = e.changed() == nullptr ? 0 : b_.CreateVectorOfStrings(texts(e.changed()));
     auto old = before();
+    auto mutated = mutations();
     auto gone = b_.CreateVectorOfStrings(paths());
     auto kind = copy(e.kind()), version = copy(e.kind_version());
     wire::EventBuilder out(b_);
@@ -59,6 +60,7 @@ class Rebuilder {
     out.add_manager(manager);
     out.add_source(source);
     out.add_purged(gone);
+    out.add_mutations(mutated);
     b_.Finish(out.Finish());
     return {b_.GetBufferPointer(), b_.GetBufferPointer() + b_.GetSize()};
   }
@@ -66,6 +68,15 @@ class Rebuilder {
  private:
   Offset<flatbuffers::String> copy(const flatbuffers::String* s) {
     return s == nullptr ? Offset<flatbuffers::String>() : b_.CreateString(s->data(), s->size());
+  }
+  Offset<flatbuffers::Vector<Offset<wire::Mutation>>> mutations() {
+    if (event_.mutations() == nullptr) return {};
+    std::vector<Offset<wire::Mutation>> out;
+    for (const wire::Mutation* m : *event_.mutations()) {
+      auto by = copy(m->by());
+      out.push_back(wire::CreateMutation(b_, by, b_.CreateVectorOfStrings(texts(m->paths()))));
+    }
+    return b_.CreateVector(out);
   }
   Offset<flatbuffers::Vector<uint8_t>> nested() {
     b_.ForceVectorAlignment(purged_.shown.size(), 1, 8);

@@ -1,0 +1,35 @@
+#include "services/store/admission/catalog.h"
+
+#include <algorithm>
+
+#include "services/store/admission/phased_subscriber.h"
+#include "services/store/admission/webhook.h"
+
+namespace kubus::store {
+
+bool AdmissionCatalog::configures(const schema::KindInfo& kind) {
+  return kind == Subscribers::kind() ||
+         (!kind.custom && kind.group == "admissionregistration.k8s.io");
+}
+
+void AdmissionCatalog::refresh(const View& view) {
+  if (std::exchange(known_, true)) return;
+  subscribers_.read(view);
+  std::set<WebhookId> webhooks;
+  for (Phase phase : {Phase::kMutate, Phase::kValidate}) {
+    std::vector<std::pair<int, std::shared_ptr<const Reviewer>>> all;
+    for (auto& webhook : webhook_reviewers(phase, view, calls_, &webhooks))
+      all.emplace_back(0, std::move(webhook));
+    for (const Subscriber& s : subscribers_.all()) {
+      if (s.phase == (phase == Phase::kMutate ? "Mutate" : "Validate"))
+        all.emplace_back(s.order, subscriber_reviewer(s, asker_));
+    }
+    std::ranges::stable_sort(all, {}, [](const auto& entry) { return entry.first; });
+    Reviewers& out = phase == Phase::kMutate ? mutating_ : validating_;
+    out.clear();
+    for (auto& entry : all) out.push_back(std::move(entry.second));
+  }
+  calls_->keep_only(webhooks);
+}
+
+}  // namespace kubus::store

@@ -1,0 +1,91 @@
+// The progress of one request through the phases of admission. A run of the request goes as far as
+// the answers reach. If one is missing, the run is rolled back, and the next one continues with it.
+// Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "bus/ports/ports.h"
+#include "services/store/admission/reviewer.h"
+#include "services/store/state/batch.h"
+
+namespace kubus::store {
+
+// The question to one reviewer, with the conversions of its objects.
+struct ReviewStep {
+  enum class Next : uint8_t { kConvert, kReview, kConvertBack, kNothing };
+  std::shared_ptr<const Reviewer> reviewer;
+  std::shared_ptr<Review> review;
+  Next next = Next::kConvert;
+  bool open = false;  // an answer is missing
+  Decision decision = {};
+};
+
+// One phase of one object. The values have apiVersion and kind.
+struct PhaseProgress {
+  // The state of the object that was reviewed: its revision before the request, and the number of
+  // the request's own change that it had last.
+  using Basis = std::pair<uint64_t, uint64_t>;
+  enum class Asked : uint8_t { kNo, kReinvokable, kOutdated };
+
+  Basis basis;
+  bool begun = false, done = false;
+  Reviewers reviewers;
+  boost::json::value first, object, old_object;  // `first`: before the mutations
+  std::vector<std::shared_ptr<ReviewStep>> steps;
+  std::optional<Error> denial;
+  std::vector<std::string> warnings;
+
+  // Of phase kMutate.
+  size_t next = 0;  // in `reviewers`
+  bool reinvoking = false;
+  std::vector<Asked> asked;  // by reviewer
+  std::vector<Mutation> mutations;
+};
+
+// Always held by a shared pointer.
+class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random {
+ public:
+  explicit Reviews(bus::Random& random) : random_(random) {}
+
+  // `resume` is called whenever the last missing answer has arrived.
+  void on_answers(std::function<void()> resume) { resume_ = std::move(resume); }
+
+  // Call before each operation of each run.
+  void begin_operation(size_t index);
+  // Returns the same numbers in each run of an operation, so that the name and uid that phase
+  // kValidate sees are the ones that are stored.
+  uint64_t next() override;
+
+  // Returns the progress of an object of the operation; a new one if the object has changed.
+  // kConflict: it changed too often.
+  Result<PhaseProgress*> progress(Phase phase, std::string name, PhaseProgress::Basis basis);
+
+  // Marks the step as open. The function that it returns closes it.
+  std::function<void()> await(const std::shared_ptr<ReviewStep>& step);
+  bool has_begun() const { return !entries_.empty(); }
+  bool waits() const { return !awaited_.empty(); }
+  // The name of a reviewer whose answer is missing. Precondition: waits().
+  const std::string& awaited() const { return *awaited_.begin(); }
+
+ private:
+  struct Entry {
+    PhaseProgress progress;
+    int restarts = 0;
+  };
+
+  bus::Random& random_;
+  std::function<void()> resume_;
+  size_t operation_ = 0, drawn_ = 0;
+  std::map<size_t, std::vector<uint64_t>> numbers_;  // by operation
+  std::map<std::tuple<size_t, Phase, std::string>, Entry> entries_;
+  std::multiset<std::string> awaited_;
+};
+
+}  // namespace kubus::store

@@ -1,0 +1,36 @@
+// Takes one object through one phase of admission: selects the reviewers, converts between
+// versions, chains mutations and reinvokes. Internal to phases.cc.
+#pragma once
+
+#include <functional>
+
+#include "services/store/admission/reviews.h"
+#include "services/store/executor/scope.h"
+
+namespace kubus::store {
+
+// What a phase reviews. Values have apiVersion and kind, and own their memory.
+struct Reviewed {
+  Target target;
+  const schema::KindInfo& version;  // of the resource, in which the store has the values
+  const schema::KindInfo* body;     // of the values; null: options of CONNECT
+  Revision before = {};             // of the stored object; 0: it doesn't matter
+
+  // Returns the object and the old one. Called once for each state of the stored object.
+  std::function<Status(json::value* object, json::value* old)> values = {};
+  // Brings a mutated object into canonical form, and fills its defaults.
+  std::function<Status(json::value*)> normalize = {};
+  // Applies the built-in mutations again, after reviewers have changed the object. May be empty.
+  std::function<Status(json::value*)> complete = {};
+};
+
+// Returns the finished phase, and adds its warnings to the outcome; null if no rule matches.
+Result<const PhaseProgress*> run_phase(Scope& s, Phase phase, const Reviewed& what);
+
+// Whether the rules of a reviewer in this phase match.
+bool phase_matches(const Scope& s, Phase phase, const Target& target);
+
+// The error with which an operation ends while an answer is missing. No client sees it.
+Error review_pending();
+
+}  // namespace kubus::store

@@ -1,0 +1,11 @@
+// The rules that webhooks and admission policies have in common.
+#pragma once
+
+#include "services/store/kinds/checked.h"
+
+namespace kubus::store::kinds {
+
+// Checks the wildcards and resources of a RuleWithOperations; the schema checks the rest.
+void check_admission_rule(const Checked& rule);
+
+}  // namespace kubus::store::kinds
