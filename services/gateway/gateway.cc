@@ -235,7 +235,8 @@ void Gateway::on_answer(const std::shared_ptr<Exchange>& exchange, const Resourc
   Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
   if (!status) {
     failures_.Increment();
-    return answer_error(*exchange, status.error(), path);
+    return answer_error(*exchange, status.error(), path, "",
+                        answer ? warning_headers(answer->outcome()) : Headers());
   }
   const wire::Outcome& outcome = answer->outcome();
   Headers headers = warning_headers(outcome);

@@ -37,6 +37,7 @@ class Gateway {
   void handle(std::shared_ptr<Exchange> exchange);
   kit::Client& client() { return client_; }
   Conversions& conversions() { return custom_.conversions(); }
+  reach::Https& https() { return *https_; }  // after reach_servers()
   // Passes authenticated requests below /history to `handler`.
   void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
   // Lets the gateway call conversion webhooks and aggregated APIs.

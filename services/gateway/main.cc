@@ -4,6 +4,7 @@
 #include "services/gateway/gateway.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
+#include "services/gateway/webhooks/caller.h"
 
 int main(int argc, char** argv) {
   using namespace kubus;
@@ -26,6 +27,11 @@ int main(int argc, char** argv) {
   if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
   gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
   gateway.reach_servers(reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams));
+  std::optional<gateway::WebhookCaller> webhooks;
+  if (credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.")) {
+    webhooks.emplace(host.ports(), gateway.client().subjects(), gateway.https(),
+                     std::bind_front(&gateway::Conversions::convert, &gateway.conversions()));
+  }
   gateway::history::HistoryApi history(
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
       options->exported_ns);

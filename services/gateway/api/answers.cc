@@ -4,8 +4,10 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/bus/admission_causes.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/gateway/api/format.h"
@@ -22,9 +24,22 @@ std::string entity_tag(const std::string& body) {
   return '"' + to_hex({digest, size}, HexCase::kUpper) + '"';
 }
 
+// A webhook's refusal has the webhook's own code, reason and details.
+json::object status_of_webhook(const Error& error) {
+  json::object status{{"kind", "Status"},           {"apiVersion", "v1"},
+                      {"metadata", json::object()}, {"status", "Failure"},
+                      {"message", error.message},   {"code", http_status(error.code)}};
+  auto own = codec::parse_json(error.causes[0].message, nullptr);
+  if (!own || !own->is_object()) return status;
+  for (auto& member : own->get_object()) status[member.key()] = std::move(member.value());
+  return status;
+}
+
 }  // namespace
 
 json::object status_of(const Error& error, const ResourcePath& path) {
+  if (!error.causes.empty() && error.causes[0].reason == wire::kAdmissionStatus)
+    return status_of_webhook(error);
   json::object details;
   if (path.kind) {
     if (!path.name.empty()) details["name"] = path.name;
@@ -48,13 +63,13 @@ json::object status_of(const Error& error, const ResourcePath& path) {
 }
 
 void answer_error(Exchange& exchange, const Error& error, const ResourcePath& path,
-                  const std::string& continue_token) {
-  Headers headers;
+                  const std::string& continue_token, Headers headers) {
   if (error.retry_after_seconds)
     headers.emplace_back("Retry-After", std::to_string(*error.retry_after_seconds));
   json::object status = status_of(error, path);
   if (!continue_token.empty()) status["metadata"] = {{"continue", continue_token}};
-  answer_json(exchange, http_status(error.code), json::serialize(status), std::move(headers));
+  answer_json(exchange, static_cast<int>(number_in(status, "code")), json::serialize(status),
+              std::move(headers));
 }
 
 void answer_json(Exchange& exchange, int status, std::string body, Headers headers) {

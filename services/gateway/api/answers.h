@@ -16,7 +16,7 @@ boost::json::object status_of(const Error& error, const ResourcePath& path);
 
 // `continue_token`: continues an expired list at the present state.
 void answer_error(Exchange& exchange, const Error& error, const ResourcePath& path = {},
-                  const std::string& continue_token = "");
+                  const std::string& continue_token = "", Headers headers = {});
 // Answers with `body`, which is JSON, or as YAML if the client prefers that.
 void answer_json(Exchange& exchange, int status, std::string body, Headers headers = {});
 void answer_text(Exchange& exchange, int status, std::string text);

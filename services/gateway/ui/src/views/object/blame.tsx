@@ -15,8 +15,8 @@ function Author({ origin }: { origin: Origin }) {
       title={`Show this change by ${safe(origin.author)} (revision ${origin.revision})`}
       onClick={() => setParams({ change: origin.revision, tab: 'change' }, { push: true })}
     >
-      {origin.byPerson && <Icon name="person" size={12} />}
-      <span className="clip grow">{safe(origin.author)}</span>
+      {origin.byPerson && !origin.mutatedBy && <Icon name="person" size={12} />}
+      <span className="clip grow">{safe(origin.mutatedBy ?? origin.author)}</span>
       <Age time={origin.time} />
     </button>
   );
@@ -32,7 +32,7 @@ export function Blame({ found, lines }: { found: Existing; lines: Line[] }) {
     return lines.map((line, i) => {
       // Some fields have no origin, such as resourceVersion. They don't end a run.
       const origin = i === 0 ? origins.find(Boolean) : origins[i];
-      const starts = origin && origin.revision !== previous?.revision;
+      const starts = origin && (origin.revision !== previous?.revision || origin.mutatedBy !== previous.mutatedBy);
       previous = origin ?? previous;
       return { line, start: starts ? origin : undefined, latest: origin?.revision === latest ? origin : undefined };
     });

@@ -14,6 +14,8 @@ export interface Origin {
   time: string;
   author: string;
   byPerson: boolean;
+  /** The webhook, policy or subscriber that set the field during admission. */
+  mutatedBy?: string;
 }
 
 export interface Existing {
