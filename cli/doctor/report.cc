@@ -12,6 +12,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/webhooks.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/storage/directories.h"
@@ -139,7 +140,10 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);
   if (checks.back().subject != "store") check_node();
-  if (auto writes = check_writes(**session)) add_to_report(*writes, &out);
+  auto writes = check_writes(**session);
+  if (writes) add_to_report(*writes, &out);
+  if (auto webhooks = writes ? check_webhooks(**session) : std::nullopt)
+    add_to_report(*webhooks, &out);
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include <fmt/ranges.h>
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -95,7 +96,16 @@ std::string ChangeText::headline(const kit::EventView& event, int64_t now_ns,
 }
 
 std::string ChangeText::changes(const kit::EventView& event, const Object& before) const {
-  if (event->type() != wire::EventType::Modified) return "";
+  std::string out = event->type() == wire::EventType::Modified ? fields(event, before) : "";
+  if (event->mutations() == nullptr) return out;
+  for (const wire::Mutation* mutation : *event->mutations()) {
+    out += note(printable(fmt::format("{} changed {}", text_of(mutation->by()),
+                                      fmt::join(strings_of(mutation->paths()), ", "))));
+  }
+  return out;
+}
+
+std::string ChangeText::fields(const kit::EventView& event, const Object& before) const {
   std::optional<Object> after = event.object();
   if (!before || !after) {
     std::string paths;

@@ -41,6 +41,7 @@ class ChangeText {
   std::string take_summary();
 
  private:
+  std::string fields(const kit::EventView& event, const Object& before) const;
   std::string field_lines(const FieldChange& change) const;
   size_t room() const;
 

@@ -45,6 +45,16 @@ TEST(ShortSource, NamesOnlyTheBrowser) {
   EXPECT_EQ(short_source("::1 kubectl/v1.34.0 (linux)"), "::1 kubectl/v1.34.0 (linux)");
 }
 
+TEST_F(ChangeTextTest, NamesTheWebhookThatChangedAField) {
+  e.type = wire::EventType::Added;
+  wire::MutationT& mutation = *e.mutations.emplace_back(std::make_unique<wire::MutationT>());
+  mutation.by = "webhook \"a.example.com\"";
+  mutation.paths = {"data.PORT", "data.\x1b"};
+  std::string text = ChangeText({}, "default").changes(event(), Object());
+  EXPECT_THAT(text, StartsWith("        webhook \"a.example.com\" changed data.PORT, data."));
+  EXPECT_EQ(text.find('\x1b'), std::string::npos);
+}
+
 TEST_F(ChangeTextTest, SaysWhoChangedWhat) {
   ChangeText text({}, "default");
   EXPECT_THAT(text.headline(event(), 0, ""), EndsWith("  ann changed configmap/api -n shop\n"));

@@ -31,25 +31,32 @@ std::string why(const kit::EventView& e) {
   return out;
 }
 
+std::string author_of_field(const FieldOrigin& origin) {
+  if (origin.mutated_by().empty()) return author_name(origin.event);
+  return fmt::format("{} for {}", printable(origin.mutated_by()), author_name(origin.event));
+}
+
 void print_table(const std::vector<FieldOrigin>& origins, int64_t now_ns) {
   std::vector<std::vector<std::string>> rows = {
       {"REVISION", "TIME", "BY", "BECAUSE OF", "FIELD", "VALUE"}};
-  for (const auto& [path, value, e] : origins) {
+  for (const FieldOrigin& origin : origins) {
+    const auto& [path, value, e] = origin;
     rows.push_back({std::to_string(e.revision().value()), short_time(e->time(), now_ns),
-                    author_name(e), why(e), path, json::serialize(value)});
+                    author_of_field(origin), why(e), path, json::serialize(value)});
   }
   std::string table = align(rows);
   size_t width = TextStyle::of_standard_output().width;
   auto fits = [&](const std::string& line) { return width == 0 || columns_of(line) <= width; };
   if (std::ranges::all_of(split(table, '\n'), fits)) return void(std::printf("%s", table.c_str()));
   // Too wide for the terminal: each change gets a heading, with its fields below it.
-  std::map<uint64_t, std::vector<const FieldOrigin*>> by_revision;
+  std::map<std::pair<uint64_t, std::string_view>, std::vector<const FieldOrigin*>> by_change;
   for (const FieldOrigin& origin : origins)
-    by_revision[origin.event->revision()].push_back(&origin);
-  for (const auto& [revision, fields] : by_revision) {
+    by_change[{origin.event->revision(), origin.mutated_by()}].push_back(&origin);
+  for (const auto& [change, fields] : by_change) {
     const kit::EventView& e = fields.front()->event;
-    std::string head = fmt::format("{:>6}  {}  {}{}{}", revision, short_time(e->time(), now_ns),
-                                   author_name(e), why(e).empty() ? "" : "  because of ", why(e));
+    std::string head = fmt::format("{:>6}  {}  {}{}{}", change.first, short_time(e->time(), now_ns),
+                                   author_of_field(*fields.front()),
+                                   why(e).empty() ? "" : "  because of ", why(e));
     std::printf("%s\n", shortened(head, width).c_str());
     for (const FieldOrigin* f : fields) {
       std::string path = fmt::format("        {}:", printable(f->path));

@@ -2,6 +2,7 @@
 #include <charconv>
 #include <cstdio>
 
+#include "cli/doctor/webhooks.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
@@ -39,6 +40,16 @@ void print_tree(const CauseTree& tree, const std::string& output) {
   std::fputs(text.c_str(), stdout);
 }
 
+// Prints the webhooks that fail now, and returns whether there are any. Only the store's memory has
+// them, so the past has none.
+bool print_webhooks(Session& session, const ReadPoint& at, const ObjectKey* configuration) {
+  auto check = at.revision ? std::nullopt : check_webhooks(session, configuration);
+  if (!check) return false;
+  for (const auto& [what, remedy] : check->problems)
+    std::printf("The %s\n  way back  %s\n\n", what.c_str(), remedy.c_str());
+  return !check->problems.empty();
+}
+
 void print_overview(const explanation::Overview& all, const std::string& ns) {
   std::fputs(to_text(all, ns).c_str(), stdout);
   for (const std::string& right : all.missing_rights)
@@ -57,7 +68,7 @@ Status answer_all(Session& session, const Invocation& call, const ReadPoint& at)
   if (!all) return all.error();
   if (call.options.text("output") == "json") {
     std::printf("%s\n", pretty_json(to_json(*all)).c_str());
-  } else {
+  } else if (!print_webhooks(session, at, nullptr) || !all->problems.empty()) {
     print_overview(*all, ns);
   }
   return {};
@@ -97,7 +108,7 @@ Status answer_one(Session& session, const Invocation& call, const ObjectKey& key
   auto answer = explanation::explain(session, key, options_at(at));
   if (!answer) return answer.error();
   if (output == "text") {
-    std::fputs(to_text(*answer, key.ns).c_str(), stdout);
+    if (!print_webhooks(session, at, &key)) std::fputs(to_text(*answer, key.ns).c_str(), stdout);
     return {};
   }
   // The released form is the list of changes. The object's newest one carries the answer.

@@ -13,6 +13,7 @@
 #include "services/common/explanation/cause.h"
 #include "services/common/explanation/changes.h"
 #include "services/common/explanation/operators.h"
+#include "services/common/explanation/webhooks.h"
 #include "services/common/inquiry/last_output.h"
 #include "services/common/inquiry/points.h"
 
@@ -145,7 +146,7 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
 // Returns the problem of another object that the finding follows from.
 std::optional<Finding> root_of(Reader& reader, const Finding& finding) {
   if (diagnosis::is_custom(*finding.subject.kind)) return problem_below(reader, finding.subject);
-  if (!finding.related) return std::nullopt;
+  if (!finding.related) return problem_of_webhook(reader, finding);
   std::string_view resource = finding.related->kind->builtin_resource();
   bool leads = finding.consequence || resource == "persistentvolumeclaims" || resource == "nodes";
   return leads ? reader.diagnose(*finding.related, false) : std::nullopt;
@@ -169,8 +170,12 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
       out->since_ns = std::min(out->since_ns, root.start * kSecond);
     follow(reader, root, depth + 1, out);
   };
-  if (auto root = depth < kMaxRoots ? root_of(reader, finding) : std::nullopt)
-    return descend(*root);
+  if (auto root = depth < kMaxRoots ? root_of(reader, finding) : std::nullopt) {
+    descend(*root);
+    // It names the webhook that leads there.
+    if (finding.reason == diagnosis::Reason::kPodsRefused) out->message = finding.message;
+    return;
+  }
   Case problem = case_of(reader, finding, out);
   if (!problem.workload) return;  // deleted meanwhile
   Repair repair;
@@ -180,6 +185,7 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
     bool custom = finding.reason == diagnosis::Reason::kNotReady;
     repair = custom ? find_custom_cause(reader, problem, out) : find_cause(reader, problem, out);
     blame_custom_owner(reader, out, &repair);
+    blame_webhook(reader, finding, out, &repair);
   }
   // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
   // a person has changed in it.

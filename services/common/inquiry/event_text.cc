@@ -145,6 +145,14 @@ json::object event_json(const kit::EventView& event, bool with_object) {
     for (const auto* path : *e.changed()) changed.emplace_back(path->str());
   }
   o["changed"] = std::move(changed);
+  if (e.mutations()) {
+    json::array& mutations = o["mutations"].emplace_array();
+    for (const wire::Mutation* m : *e.mutations()) {
+      std::vector<std::string> paths = strings_of(m->paths());
+      mutations.push_back(json::object{{"by", text_of(m->by())},
+                                       {"paths", json::array(paths.begin(), paths.end())}});
+    }
+  }
   if (e.purged() && e.purged()->size() > 0) {
     json::array purged;
     for (const auto* path : *e.purged()) purged.emplace_back(path->str());

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/inquiry/blame.h"
 #include "services/common/inquiry/event_text.h"
 
@@ -64,12 +65,24 @@ Result<std::vector<FieldOrigin>> origins_of(Source& source, const ObjectKey& key
   return out;
 }
 
+std::string_view FieldOrigin::mutated_by() const {
+  std::string_view last;
+  if (event->mutations() == nullptr) return last;
+  for (const wire::Mutation* mutation : *event->mutations()) {
+    for (const std::string& field : strings_of(mutation->paths())) {
+      if (within(path, field)) last = text_of(mutation->by());
+    }
+  }
+  return last;
+}
+
 boost::json::object origin_json(const FieldOrigin& origin) {
   boost::json::object out{{"path", origin.path}, {"value", origin.value}};
   boost::json::object change = event_json(origin.event, false);
   for (const char* key : {"revision", "time", "actor", "user", "source", "cause"}) {
     if (const boost::json::value* v = change.if_contains(key)) out[key] = *v;
   }
+  if (!origin.mutated_by().empty()) out["mutatedBy"] = origin.mutated_by();
   return out;
 }
 

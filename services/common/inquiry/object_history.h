@@ -25,12 +25,16 @@ struct FieldOrigin {
   std::string path;
   boost::json::value value;
   kit::EventView event;
+
+  // Returns the webhook, policy or subscriber that set the field during admission; "" if none did.
+  std::string_view mutated_by() const;
 };
 // Returns the fields within `field` ("" : all) at a revision (0: now), by path. kNotFound: the
 // object or the field didn't exist then.
 Result<std::vector<FieldOrigin>> origins_of(Source& source, const ObjectKey& key, Revision at,
                                             const std::string& field, Notes* notes);
-// Returns path and value, and the event's revision, time, actor, user, source and cause.
+// Returns path and value, and the event's revision, time, actor, user, source and cause; and
+// mutatedBy.
 boost::json::object origin_json(const FieldOrigin& origin);
 
 }  // namespace kubus::inquiry
