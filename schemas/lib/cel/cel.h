@@ -7,7 +7,6 @@
 //   Value result = rule.program->evaluate({{"self", Value::of_json(json, type.get())}}, budget);
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
@@ -47,7 +46,6 @@ struct Budget {
   // takes 10 to 50 ns.
   uint64_t work = 500'000'000;
   uint64_t memory = 256 << 20;  // bytes that may be allocated, whether or not they are freed
-  std::optional<std::chrono::steady_clock::time_point> deadline;
 };
 
 struct Binding {

@@ -218,8 +218,6 @@ TEST(Cel, LimitsCannotBeAbsorbed) {
   EXPECT_THAT(result(loops, {}, cost), HasSubstr("actual cost limit exceeded"));
   EXPECT_THAT(result(loops, {}, request), HasSubstr("out of cost budget"));
   EXPECT_EQ(result(loops, {}, work), "operation interrupted");
-  Budget late{.deadline = std::chrono::steady_clock::time_point()};
-  EXPECT_EQ(result(loops, {}, late), "operation interrupted");
 }
 
 TEST(Cel, BoundsWhatIsCheapInKubernetes) {

@@ -26,9 +26,4 @@ void Meter::stop_for_cost() {
                    Failure::kOutOfBudget));
 }
 
-bool Meter::is_late() {
-  since_clock_ = 0;
-  return budget_.deadline && std::chrono::steady_clock::now() > *budget_.deadline;
-}
-
 }  // namespace kubus::cel

@@ -33,9 +33,7 @@ class Meter {
     return !stopped();
   }
   bool work(uint64_t units) {
-    since_clock_ = capped_sum(since_clock_, units);
-    if (units > budget_.work || (since_clock_ > kWorkBetweenClocks && is_late()))
-      stop(Value::error("operation interrupted", Failure::kInterrupted));
+    if (units > budget_.work) stop(Value::error("operation interrupted", Failure::kInterrupted));
     budget_.work -= std::min(units, budget_.work);
     return !stopped();
   }
@@ -52,15 +50,12 @@ class Meter {
   void settle();
 
  private:
-  static constexpr uint64_t kWorkBetweenClocks = 4096;
   static constexpr uint64_t kBytesPerUnit = 16;
 
   void stop_for_cost();
-  bool is_late();
 
   Budget& budget_;
   uint64_t cost_ = 0;
-  uint64_t since_clock_ = 0;
   Value error_;
 };
 

@@ -36,7 +36,7 @@ enum class Failure : uint8_t {
   kError,        // of the expression: "no such key: x", "division by zero"
   kCostLimit,    // Budget::per_call, or Budget::memory
   kOutOfBudget,  // Budget::remaining
-  kInterrupted,  // Budget::work or Budget::deadline
+  kInterrupted,  // Budget::work
 };
 
 class Value {

@@ -16,13 +16,10 @@ struct Run {
   Report report;
   cel::Budget budget;
   std::vector<std::string>* warnings = nullptr;
-  bool interrupted = false;  // by Budget::work or Budget::deadline
+  bool interrupted = false;  // by Budget::work
 
   // Subtracts work that is about to be done. Returns false if the run is interrupted.
   bool spend(uint64_t work);
-
- private:
-  uint64_t since_clock_ = 0;
 };
 
 // Finds the old values of the items of a list. Only items of lists of type map have them.

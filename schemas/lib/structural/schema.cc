@@ -18,8 +18,6 @@ struct Schema::Parts {
 
 namespace {
 
-constexpr uint64_t kWorkBetweenClockReads = 10'000;
-
 // Returns the value at a path such as ".spec.replicas", or null.
 const json::value* scale_field(const json::value& object, const std::string& path) {
   if (path.empty()) return nullptr;
@@ -85,11 +83,7 @@ bool Run::spend(uint64_t work) {
   if (work > budget.work) interrupted = true;
   if (interrupted) return false;
   budget.work -= work;
-  if (budget.deadline && (since_clock_ += work) > kWorkBetweenClockReads) {
-    since_clock_ = 0;
-    interrupted = std::chrono::steady_clock::now() > *budget.deadline;
-  }
-  return !interrupted;
+  return true;
 }
 
 Schema::Schema(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -137,7 +131,6 @@ bool Schema::validate(const json::value& object, const Write& write,
   std::vector<std::string> warnings;
   Run run;
   run.warnings = &warnings;
-  run.budget.deadline = write.deadline;
   if (write.max_work) run.budget.work = *write.max_work;
   Path path;
   if (!write.status) {
@@ -157,7 +150,7 @@ bool Schema::validate(const json::value& object, const Write& write,
   } else {
     check_rules(root, object, write.old, Ratcheting::kOn, path, &run);
   }
-  if (run.interrupted && (write.deadline || write.max_work)) return false;
+  if (run.interrupted && write.max_work) return false;
   if (run.interrupted) {
     errors->add(
         {"FieldValueForbidden",
@@ -176,6 +169,10 @@ bool Schema::validate(const json::value& object, const Write& write,
 
 Status Schema::check_applied(const json::value& applied) const {
   return check_applied_value(parts_->root, applied);
+}
+
+cel::TypePtr Schema::expression_type() const {
+  return declared_type(parts_->root).type;
 }
 
 const schema::TypeInfo& Schema::type() const {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <boost/json/value.hpp>
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +12,10 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/registry.h"
 #include "schemas/lib/validation/validation.h"
+
+namespace kubus::cel {
+struct Type;
+}
 
 namespace kubus::structural {
 
@@ -41,10 +44,7 @@ struct Write {
   const json::value* old = nullptr;
   // A write of the subresource status: only rules and the schema of status are checked.
   bool status = false;
-  // Validation is abandoned at this time.
-  std::optional<std::chrono::steady_clock::time_point> deadline;
-  // Validation is abandoned when it has used this much, in the units of cel::Budget::work. Unlike
-  // a deadline, it is deterministic.
+  // Validation is abandoned when it has used this much, in the units of cel::Budget::work.
   std::optional<uint64_t> max_work;
   std::vector<std::string>* warnings = nullptr;
 };
@@ -86,6 +86,8 @@ class Schema {
   // The type for patch::apply(), patch::difference() and FieldSet::of(). It lists only what these
   // need, and lives as long as the Schema.
   const schema::TypeInfo& type() const;
+  // Returns the type of objects in CEL, or null if expressions can't access them.
+  std::shared_ptr<const cel::Type> expression_type() const;
 
   struct Parts;
 

@@ -3,9 +3,12 @@
 #include <array>
 #include <set>
 
+#include "schemas/admissionregistration/v1/policies_generated.h"
 #include "schemas/core/v1/componentstatus_generated.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/flowcontrol/v1/flowcontrol_generated.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/selectors/selectors.h"
 #include "schemas/lib/table/rows.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "schemas/resource/v1/resource_generated.h"
@@ -83,6 +86,29 @@ std::string addresses(const Ingress& ingress) {
   return out;
 }
 
+template <class Policy, class Items>
+void policy_row(Row& row, std::string_view column, Items items) {
+  const auto* spec = row.object<Policy>().spec();
+  row.set(column, static_cast<int64_t>(Elements(get(spec, items)).size()));
+  const auto* kind = spec ? spec->param_kind() : nullptr;
+  row.set("ParamKind",
+          kind ? string_of(kind->api_version()) + "/" + string_of(kind->kind()) : "<unset>");
+}
+
+template <class Binding>
+void policy_binding_row(Row& row) {
+  const auto* spec = row.object<Binding>().spec();
+  const auto* ref = spec ? spec->param_ref() : nullptr;
+  if (ref == nullptr) return row.set("ParamRef", "<unset>");
+  if (ref->selector() == nullptr) {
+    std::string ns = string_of(ref->namespace_());
+    return row.set("ParamRef", (ns.empty() ? "*" : ns) + "/" + string_of(ref->name()));
+  }
+  auto selector = selectors::LabelSelector::from_value(
+      codec::part_to_value(row.whole().kind(), row.whole().bytes(), "spec.paramRef.selector"));
+  row.set("ParamRef", or_none(selector ? selector->str() : ""));
+}
+
 }  // namespace
 
 void component_status_row(Row& row) {
@@ -156,6 +182,25 @@ void ip_address_row(Row& row) {
   row.set("ParentRef",
           to_lower(string_of(parent->resource()) + (group.empty() ? "" : "." + group)) +
               (ns.empty() ? "" : "/" + ns) + "/" + string_of(parent->name()));
+}
+
+void validating_policy_row(Row& row) {
+  using namespace admissionregistration::v1;
+  policy_row<ValidatingAdmissionPolicy>(row, "Validations",
+                                        &ValidatingAdmissionPolicySpec::validations);
+}
+
+void mutating_policy_row(Row& row) {
+  using namespace admissionregistration::v1;
+  policy_row<MutatingAdmissionPolicy>(row, "Mutations", &MutatingAdmissionPolicySpec::mutations);
+}
+
+void validating_binding_row(Row& row) {
+  policy_binding_row<admissionregistration::v1::ValidatingAdmissionPolicyBinding>(row);
+}
+
+void mutating_binding_row(Row& row) {
+  policy_binding_row<admissionregistration::v1::MutatingAdmissionPolicyBinding>(row);
 }
 
 void flow_schema_row(Row& row) {

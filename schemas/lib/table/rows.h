@@ -69,6 +69,10 @@ void ip_address_row(Row& row);
 void flow_schema_row(Row& row);
 void priority_level_row(Row& row);
 void resource_claim_row(Row& row);
+void validating_policy_row(Row& row);
+void mutating_policy_row(Row& row);
+void validating_binding_row(Row& row);
+void mutating_binding_row(Row& row);
 // In workload_rows.cc.
 void stateful_set_row(Row& row);
 void controller_revision_row(Row& row);

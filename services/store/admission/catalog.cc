@@ -1,9 +1,11 @@
 #include "services/store/admission/catalog.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "services/store/admission/phased_subscriber.h"
 #include "services/store/admission/webhook.h"
+#include "services/store/policies/policies.h"
 
 namespace kubus::store {
 
@@ -18,6 +20,8 @@ void AdmissionCatalog::refresh(const View& view) {
   std::set<WebhookId> webhooks;
   for (Phase phase : {Phase::kMutate, Phase::kValidate}) {
     std::vector<std::pair<int, std::shared_ptr<const Reviewer>>> all;
+    for (auto& policy : policy_reviewers(phase, view))
+      all.emplace_back(std::numeric_limits<int>::min(), std::move(policy));
     for (auto& webhook : webhook_reviewers(phase, view, calls_, &webhooks))
       all.emplace_back(0, std::move(webhook));
     for (const Subscriber& s : subscribers_.all()) {

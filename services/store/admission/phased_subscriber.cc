@@ -4,6 +4,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/patch.h"
+#include "services/store/admission/catalog.h"
 #include "services/store/executor/admit.h"
 
 namespace kubus::store {
@@ -19,6 +20,7 @@ class PhasedSubscriber final : public Reviewer {
   // Subscribers read objects of the resource's own kind, and of built-in kinds one version.
   const schema::KindInfo* match(const Target& target,
                                 const schema::Registry& kinds) const override {
+    if (AdmissionCatalog::configures(target.kind)) return nullptr;
     const schema::KindInfo& kind =
         target.kind.custom ? target.kind : kinds.storage_version(target.kind);
     bool own_body = kind.body_of(target.subresource) == kind && target.operation != "CONNECT";

@@ -7,8 +7,10 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/store/admission/catalog.h"
 #include "services/store/admission/webhook_answer.h"
 #include "services/store/errors/errors.h"
+#include "services/store/policies/conditions.h"
 
 namespace kubus::store {
 namespace {
@@ -38,6 +40,7 @@ class Webhook final : public Reviewer {
       : phase_(phase),
         id_(std::move(id)),
         matcher_(Matcher::of_webhook(webhook)),
+        conditions_(id_.name, webhook),
         client_config_(json::serialize(object_in(webhook, "clientConfig"))),
         url_(webhook_url(object_in(webhook, "clientConfig"))),
         version_(review_version_of(webhook)),
@@ -50,12 +53,22 @@ class Webhook final : public Reviewer {
   bool reinvoked() const override { return reinvoked_; }
   const schema::KindInfo* match(const Target& target,
                                 const schema::Registry& kinds) const override {
-    return matcher_.match(target, kinds);
+    return AdmissionCatalog::configures(target.kind) ? nullptr : matcher_.match(target, kinds);
   }
   bool selects(const Labelled& request) const override { return matcher_.selects(request); }
 
-  void review(Scope&, std::shared_ptr<const Review> review, Done done) const override {
-    call(std::move(review), std::move(done));
+  void review(Scope& s, std::shared_ptr<const Review> review, Done done) const override {
+    conditions_.evaluate(s, review, [this, review, done = std::move(done)](Result<bool> holds) {
+      if (holds && *holds) return call(review, done);
+      Decision decision{.skipped = true};
+      if (!holds && holds.error().code == Code::kTooManyRequests) {
+        decision.denial = holds.error();
+      } else if (!holds && !ignore_) {
+        decision.denial = Error(Code::kForbidden, fmt::format("a match condition of {} failed: {}",
+                                                              name(), holds.error().message));
+      }
+      done(std::move(decision));
+    });
   }
 
  private:
@@ -103,6 +116,7 @@ class Webhook final : public Reviewer {
   Phase phase_;
   WebhookId id_;
   Matcher matcher_;
+  Conditions conditions_;
   std::string client_config_, url_, version_;
   std::chrono::seconds timeout_;
   bool ignore_, reinvoked_;

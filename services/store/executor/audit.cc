@@ -79,15 +79,22 @@ void note_refusal(AuditLog& log, const Incoming& incoming, const wire::Operation
 }
 
 void note_violation(const Scope& s, std::string_view name, std::string message) {
-  if (s.env.audit == nullptr || s.dry_run) return;
+  violation_recorder(s, name)(std::move(message));
+}
+
+std::function<void(std::string)> violation_recorder(const Scope& s, std::string_view name) {
+  if (s.env.audit == nullptr || s.dry_run) return [](const std::string&) {};
   AuditEntry e = entry_of(s.op, s.env.ports);
   e.actor = s.origin.actor;
   e.user = s.origin.user;
   e.source = s.origin.source;
   e.request_id = s.origin.request_id;
   e.name = name;
-  e.message = std::move(message);
-  s.env.audit->note(std::move(e));
+  return [log = s.env.audit, e = std::move(e)](std::string message) {
+    AuditEntry entry = e;
+    entry.message = std::move(message);
+    log->note(std::move(entry));
+  };
 }
 
 // Oldest first, after the sequence `after`; all pages together are a few MiB.

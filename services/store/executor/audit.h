@@ -1,6 +1,7 @@
 // Decides which refusals are recorded, and with which message.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -27,5 +28,7 @@ void note_refusal(AuditLog& log, const Incoming& incoming, const wire::Operation
 
 // Records that a permitted write breaks the rules that its namespace audits.
 void note_violation(const Scope& s, std::string_view name, std::string message);
+// Returns a function that does the same, also after the operation has ended.
+std::function<void(std::string)> violation_recorder(const Scope& s, std::string_view name);
 
 }  // namespace kubus::store

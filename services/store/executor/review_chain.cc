@@ -27,7 +27,9 @@ constexpr std::chrono::seconds kConversionTimeout{30};
 // What keeps the control plane running must not depend on a webhook: its elections and heartbeats,
 // Kubus' own kinds, and the streams by which webhooks are reached.
 bool is_exempt(const Scope& s, const Target& target) {
-  if (AdmissionCatalog::configures(target.kind)) return true;
+  // Policies do apply to webhook configurations; webhooks and subscribers don't match them.
+  if (AdmissionCatalog::configures(target.kind))
+    return !target.kind.builtin_resource().ends_with("webhookconfigurations");
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;

@@ -10,6 +10,14 @@ constexpr bus::Duration kTimeInTurn = std::chrono::milliseconds(15);
 constexpr size_t kMaxJobsOfSource = 1024;
 // In each round one of the concurrent writers of an object succeeds.
 constexpr int kMaxSideRounds = 64;
+constexpr bus::Duration kMaxSideWait = std::chrono::minutes(1);
+
+Error too_many_checks(const std::string& source) {
+  Error busy(Code::kTooManyRequests,
+             fmt::format("too many requests wait for the checks of {}", source));
+  busy.retry_after_seconds = 1;
+  return busy;
+}
 
 }  // namespace
 
@@ -38,12 +46,7 @@ Status SideWork::start(Incoming* incoming) {
   std::vector<Task> tasks = std::exchange(added_, {});
   results_.reset();
   for (const Task& task : tasks) {
-    auto queue = queues_.find(task.source);
-    if (queue == queues_.end() || queue->second.size() < kMaxJobsOfSource) continue;
-    Error busy(Code::kTooManyRequests,
-               fmt::format("too many requests wait for the checks of {}", task.source));
-    busy.retry_after_seconds = 1;
-    return busy;
+    if (Status st = check_room(task.source); !st) return st;
   }
   if (!incoming->side_results) incoming->side_results = std::make_shared<SideResults>();
   if (++incoming->side_results->rounds > kMaxSideRounds)
@@ -51,12 +54,40 @@ Status SideWork::start(Incoming* incoming) {
   auto request = std::make_shared<Waiting>(Waiting{std::move(*incoming), tasks.size()});
   for (Task& task : tasks) {
     task.request = request;
-    auto [queue, fresh] = queues_.try_emplace(task.source);
-    if (fresh) ready_.push_back(task.source);
-    queue->second.push_back(std::move(task));
+    enqueue(std::move(task));
   }
   schedule();
   return {};
+}
+
+void SideWork::run(std::string source, std::function<void()> job,
+                   std::function<void(Status)> done) {
+  if (Status st = check_room(source); !st) return done(std::move(st));
+  // Any result shows that it ran.
+  Job marked = [job = std::move(job)] {
+    job();
+    return std::make_shared<bool>();
+  };
+  enqueue({std::move(source), "", std::move(marked), nullptr, std::move(done),
+           ports_.clock.now() + kMaxSideWait});
+  schedule();
+}
+
+Status SideWork::check_room(const std::string& source) const {
+  auto queue = queues_.find(source);
+  if (queue == queues_.end() || queue->second.size() < kMaxJobsOfSource) return {};
+  return too_many_checks(source);
+}
+
+void SideWork::enqueue(Task task) {
+  auto [queue, fresh] = queues_.try_emplace(task.source);
+  if (fresh) ready_.push_back(task.source);
+  queue->second.push_back(std::move(task));
+}
+
+bool SideWork::is_late(const Task& task) const {
+  if (!task.request) return ports_.clock.now() > task.expires;
+  return task.request->incoming.is_late(ports_.clock.wall_ns() / 1'000'000);
 }
 
 void SideWork::schedule() {
@@ -67,7 +98,7 @@ void SideWork::schedule() {
     auto task = std::make_shared<Task>(std::move(queue.front()));
     queue.pop_front();
     // The executor refuses a late request before it needs a result.
-    if (task->request->incoming.is_late(ports_.clock.wall_ns() / 1'000'000)) task->job = nullptr;
+    if (is_late(*task)) task->job = nullptr;
     auto result = std::make_shared<std::shared_ptr<const void>>();
     ports_.workers.run(
         fmt::format("side {}", lane),
@@ -85,6 +116,10 @@ void SideWork::finish(const Task& task, std::shared_ptr<const void> result) {
     queues_.erase(task.source);
   } else {
     ready_.push_back(task.source);
+  }
+  if (!task.request) {
+    task.done(result ? Status() : too_many_checks(task.source));
+    return schedule();
   }
   Incoming& incoming = task.request->incoming;
   incoming.side_results->by_key[task.key] = std::move(result);

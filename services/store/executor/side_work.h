@@ -54,6 +54,9 @@ class SideWork {
   // Adds a job, and returns the error with which the operation must end. Jobs of one `source`, such
   // as a definition or a policy, run one after another; sources take turns.
   Error defer(std::string source, std::string key, Job job);
+  // Runs a job for a request that waits by other means, as one in admission does. `done` gets
+  // kTooManyRequests if the job didn't run: too many wait, or it waited for a minute.
+  void run(std::string source, std::function<void()> job, std::function<void(Status)> done);
 
   // ---- for the executor ----
 
@@ -74,9 +77,15 @@ class SideWork {
     std::string source, key;
     Job job;
     std::shared_ptr<Waiting> request = nullptr;
+    // In place of `request`.
+    std::function<void(Status)> done = nullptr;
+    bus::Instant expires = {};
   };
 
   const void* find_any(std::string_view key) const;
+  Status check_room(const std::string& source) const;
+  void enqueue(Task task);
+  bool is_late(const Task& task) const;
   void schedule();
   void finish(const Task& task, std::shared_ptr<const void> result);
 

@@ -20,6 +20,7 @@
 #include "services/store/kinds/pod_update.h"
 #include "services/store/kinds/values.h"
 #include "services/store/kinds/warnings_of_routes.h"
+#include "services/store/policies/policy_write.h"
 #include "services/store/subscriptions/rights.h"
 
 namespace kubus::store {
@@ -322,6 +323,7 @@ Status create_object(Scope& s, Draft* draft) {
   std::string name(text_in(object_in(draft->now.get_object(), "metadata"), "name"));
   draft->name = name;
   if (s.find(kind, draft->ns, name)) return already_exists(kind, name);
+  if (Status st = check_policy_write(s, draft); !st) return st;
   own_fields(s, draft);
   if (Status st = heed_subscriptions(s, draft); !st) return st;
   json::object& meta = make_object(draft->now.get_object(), "metadata");
@@ -370,6 +372,7 @@ Status change_object(Scope& s, Draft* draft) {
     if (Status st = admit_change(s, draft); !st) return st;
   }
   if (Status st = fill_token_secret(s, draft); !st) return st;
+  if (Status st = check_policy_write(s, draft); !st) return st;
   // The rest is the same before and after, so it is neither copied nor compared.
   json::object rest = status ? take_rest(&draft->old) : json::object();
   own_fields(s, draft);

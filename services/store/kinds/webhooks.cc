@@ -96,6 +96,7 @@ void check_webhook(const Checked& webhook) {
     check_webhook_service(config.at("service"));
   }
   check_review_versions(webhook);
+  check_match_conditions(webhook);
 }
 
 class WebhookConfiguration : public KindBehaviour {
