@@ -31,6 +31,8 @@ void declare_options(Options* options) {
   options->text(
       "service-account-key", "FILE",
       "Public key that verifies service account tokens, PEM; without it they are rejected");
+  options->text("front-proxy-cert", "FILE", "Certificate that is shown to aggregated servers, PEM");
+  options->text("front-proxy-key", "FILE", "Private key of that certificate, PEM");
   options->number("exported-at", "NANOSECONDS", "Unix time of the export that a replay serves", 0);
 }
 
@@ -44,6 +46,12 @@ Result<GatewayOptions> read_options(const OptionValues& given) {
   out.http.certificate_file = given.text("cert");
   out.http.key_file = given.text("key");
   out.http.client_ca_file = given.text("client-ca");
+  if (given.has("front-proxy-cert") != given.has("front-proxy-key"))
+    return Error(Code::kBadRequest, "--front-proxy-cert and --front-proxy-key need each other");
+  if (given.has("front-proxy-cert")) {
+    out.front_proxy_certificate = given.text("front-proxy-cert");
+    out.front_proxy_key = given.text("front-proxy-key");
+  }
   std::vector<std::string> listen = given.list("listen");
   if (listen.empty()) listen.push_back("127.0.0.1:6443");
   out.http.addresses.clear();

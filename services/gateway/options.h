@@ -11,8 +11,9 @@ void declare_options(Options* options);
 
 struct GatewayOptions {
   HttpOptions http;
-  std::string token_key;    // PEM; without it, bearer tokens are refused
-  int64_t exported_ns = 0;  // 0: a living cluster
+  std::string token_key;  // PEM; without it, bearer tokens are refused
+  std::string front_proxy_certificate, front_proxy_key;  // files
+  int64_t exported_ns = 0;                               // 0: a living cluster
 };
 
 // kBadRequest names the option that is malformed.

@@ -171,6 +171,8 @@ void Store::create_first_objects() {
     if (!range.empty()) first.service_ranges.push_back(std::move(range));
   }
   first.now_unix_seconds = ports_.clock.wall_seconds();
+  first.cluster_ca = options_.cluster_ca;
+  first.front_proxy_ca = options_.front_proxy_ca;
   first.new_kinds = executor_->takes_new_kinds();
   if (auto request = first_objects(state_->latest(), first, ports_.random.uuid()))
     intake_->push_own(*std::move(request));

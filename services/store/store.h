@@ -36,6 +36,7 @@ struct StoreOptions {
   int api_port = 6443;
   std::string reserved_address = {};  // which no machine can join with; "" : none
   bool ingress = false;               // whether Kubus' own controller serves Ingresses
+  std::string front_proxy_ca = {};    // PEM; published for aggregated servers
   // The node on this machine, "" for none: the agents of others need a NodeCredential. nullopt: no
   // agent does.
   std::optional<std::string> own_node = {};

@@ -162,6 +162,29 @@ Status update_route_pair(const ClusterConfig& config, const Layout& layout, int6
   return route ? Status() : Status(route.error());
 }
 
+// Aggregated servers believe whoever has a certificate of this CA, so it isn't the cluster's, which
+// signs users' requests. Its key follows from the key of tokens: all machines of the control plane
+// have that one, and its holder can be any user already.
+Status update_front_proxy_pair(const Layout& layout, int64_t now) {
+  constexpr const char* kName = "kubus-front-proxy";
+  auto secret = read_file(layout.pki("sa.key"));
+  if (!secret) return secret.error();
+  auto key = pki::derive_key(*secret, kName);
+  auto ca = key ? pki::renew_authority(kName, now, *key) : key.error();
+  if (!ca) return ca.error();
+  std::string file = layout.pki("front-proxy-ca.crt"), present = read_or_empty(file);
+  if (pki::is_signed_by(present, ca->certificate_pem) &&
+      pki::end_of(present) >= now + kRenewSeconds) {
+    ca->certificate_pem = present;
+  } else if (Status s = write_file(file, ca->certificate_pem); !s) {
+    return s;
+  }
+  auto client =
+      pair(layout, *ca, "front-proxy",
+           {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays});
+  return client ? Status() : Status(client.error());
+}
+
 // `only_new`: keeps the kubeconfig if the certificate stays, with what people have changed in it.
 Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bool only_new) {
   auto ca = authority(config, layout, now);
@@ -193,11 +216,13 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
 
 Status prepare_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
   if (Status s = update(config, layout, now, false); !s) return s;
-  return prepare_signing_key(layout);
+  if (Status s = prepare_signing_key(layout); !s) return s;
+  return update_front_proxy_pair(layout, now);
 }
 
 Status renew_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
-  return update(config, layout, now, true);
+  if (Status s = update(config, layout, now, true); !s) return s;
+  return update_front_proxy_pair(layout, now);
 }
 
 std::string note_on_certificates(const Layout& layout, int64_t now) {

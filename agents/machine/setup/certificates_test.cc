@@ -41,6 +41,26 @@ class Certificates : public testing::Test {
   ClusterConfig config_;
 };
 
+TEST_F(Certificates, TheFrontProxyHasOneAuthorityOnAllMachines) {
+  std::string published = text("front-proxy-ca.crt");
+  auto is_trusted = [&] { return pki::is_signed_by(text("front-proxy.crt"), published); };
+  EXPECT_TRUE(is_trusted());
+  EXPECT_FALSE(belongs_to_ca("front-proxy.crt"));
+  // Another machine, or a cluster of an earlier release, has only the key of tokens.
+  for (const char* name : {"front-proxy-ca.crt", "front-proxy.crt", "front-proxy.key", "ca.key"})
+    remove(name);
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_TRUE(is_trusted());
+  int64_t later = kStart + kYear + 1;
+  ASSERT_TRUE(renew_certificates(config_, layout_, later));
+  EXPECT_EQ(years_left("front-proxy.crt", later), 2);
+  EXPECT_TRUE(is_trusted());
+  remove("sa.pub");
+  ASSERT_TRUE(prepare_certificates(config_, layout_, later));
+  EXPECT_FALSE(is_trusted()) << "a new key of tokens replaces the authority";
+  EXPECT_TRUE(pki::is_signed_by(text("front-proxy.crt"), text("front-proxy-ca.crt")));
+}
+
 TEST_F(Certificates, HaveTheLongestNameOfANode) {
   config_.node = std::string(253, 'n');
   ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));

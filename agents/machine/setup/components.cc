@@ -107,6 +107,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   // Administrators may keep the key elsewhere: then nobody signs certificates.
   if (exists(layout.pki("ca.key")))
     spec.argv.insert(spec.argv.end(), {"--ca-key-file", layout.pki("ca.key")});
+  spec.argv.insert(spec.argv.end(), {"--front-proxy-ca-file", layout.pki("front-proxy-ca.crt")});
   auto keep = [&](const char* option, const std::optional<int64_t>& n) {
     if (n) spec.argv.insert(spec.argv.end(), {option, std::to_string(*n)});
   };
@@ -326,7 +327,11 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
                                 "--client-ca",
                                 layout.pki("ca.crt"),
                                 "--service-account-key",
-                                layout.pki("sa.pub")};
+                                layout.pki("sa.pub"),
+                                "--front-proxy-cert",
+                                layout.pki("front-proxy.crt"),
+                                "--front-proxy-key",
+                                layout.pki("front-proxy.key")};
   if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
   if (std::string shared = shared_api_address(layout); !shared.empty())
     more.insert(more.end(), {"--listen", shared + port});

@@ -3,11 +3,13 @@
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <ctime>
 #include <memory>
 
@@ -188,6 +190,23 @@ Result<KeyPair> renew_authority(const std::string& common_name, int64_t now,
     return openssl_error("cannot sign the cluster's CA certificate");
   }
   return KeyPair{pem_of(certificate.get()), pem_of(key.get())};
+}
+
+Result<std::string> derive_key(const std::string& secret, const std::string& purpose) {
+  // An ECPrivateKey of RFC 5915: the version, 32 bytes from kNumberAt on, and the curve.
+  constexpr size_t kNumberAt = 7, kCurveAt = 39;
+  constexpr std::array<unsigned char, 12> kCurve{0xa0, 0x0a, 0x06, 0x08, 0x2a, 0x86,
+                                                 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
+  std::array<unsigned char, kCurveAt + kCurve.size()> der{0x30, 0x31, 0x02, 0x01, 0x01, 0x04, 0x20};
+  std::ranges::copy(kCurve, der.begin() + kCurveAt);
+  bool derived = HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
+                      reinterpret_cast<const unsigned char*>(purpose.data()), purpose.size(),
+                      &der[kNumberAt], nullptr) != nullptr;
+  der[kNumberAt] &= 0x7f;  // keeps the number below the curve's order
+  const unsigned char* at = der.data();
+  Key key(derived ? d2i_PrivateKey(EVP_PKEY_EC, nullptr, &at, der.size()) : nullptr);
+  if (!key) return openssl_error("cannot derive the key " + purpose);
+  return pem_of(key.get());
 }
 
 Result<KeyPair> issue(const KeyPair& authority, const CertificateRequest& request) {

@@ -30,6 +30,8 @@ Result<KeyPair> make_authority(const std::string& common_name, int64_t now_unix_
 // Returns a new certificate for the authority's present key: what it has signed stays valid.
 Result<KeyPair> renew_authority(const std::string& common_name, int64_t now_unix_seconds,
                                 const std::string& key_pem);
+// Returns a P-256 key, PEM, that depends only on the secret and the purpose, and reveals neither.
+Result<std::string> derive_key(const std::string& secret, const std::string& purpose);
 // Returns when the certificate ends, in unix seconds; 0: it is malformed.
 int64_t end_of(const std::string& certificate_pem);
 // Whether the certificate names the authority as its issuer, and whether the authority's key signed

@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/pki/pki.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"
@@ -186,6 +187,33 @@ void ensure_service_cidr(const View& view, const FirstObjects& options, wire::Re
   request->operations.back()->subresource = "status";
 }
 
+// Tells aggregated servers how to recognize clients and the gateways. The machines of the control
+// plane have different certificates for the one key of the front proxy's CA: the last to end stays.
+void ensure_extension_authentication(const View& view, const FirstObjects& options,
+                                     wire::RequestT* request) {
+  constexpr const char *kName = "extension-apiserver-authentication",
+                       *kProxyCa = "requestheader-client-ca-file";
+  if (options.front_proxy_ca.empty()) return;
+  Stored known = view.find(core("configmaps"), "kube-system", kName);
+  json::value now = known ? codec::to_value(core("configmaps"), known.bytes.view()) : json::value();
+  std::string ca = string_in(object_in(now, "data"), kProxyCa);
+  if (!pki::is_signed_by(ca, options.front_proxy_ca) ||
+      pki::end_of(ca) < pki::end_of(options.front_proxy_ca))
+    ca = options.front_proxy_ca;
+  json::object wanted{{"metadata", {{"name", kName}}},
+                      {"data",
+                       {{"client-ca-file", options.cluster_ca},
+                        {kProxyCa, ca},
+                        {"requestheader-allowed-names", R"(["front-proxy-client"])"},
+                        {"requestheader-username-headers", R"(["X-Remote-User"])"},
+                        {"requestheader-uid-headers", R"(["X-Remote-Uid"])"},
+                        {"requestheader-group-headers", R"(["X-Remote-Group"])"},
+                        {"requestheader-extra-headers-prefix", R"(["X-Remote-Extra-"])"}}}};
+  if (!known) return add_create(core("configmaps"), "kube-system", wanted, request);
+  if (!contains(now, wanted))
+    add_merge_patch(core("configmaps"), "kube-system", kName, wanted, request);
+}
+
 bool reachable(const std::string& address) {
   return !address.empty() && !address.starts_with("127.");
 }
@@ -220,6 +248,7 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
   if (options.ingress && !view.head({&gateway, "", "", ""}))
     add_create(gateway, "", gateway_class(), &request);
   for (const RoleRepair& repair : missing_default_roles(view)) add_role_repair(repair, &request);
+  ensure_extension_authentication(view, options, &request);
   ensure_service_cidr(view, options, &request);
   ensure(view, core("services"), api_service(options), &request);
   if (!view.find(core("services"), "kube-system", kDns))

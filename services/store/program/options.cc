@@ -44,6 +44,8 @@ void declare_options(Options* options) {
                 "CA certificate of the cluster, PEM; published in each namespace");
   options->text("ca-key-file", "FILE",
                 "Key of that certificate, PEM; signs approved CertificateSigningRequests");
+  options->text("front-proxy-ca-file", "FILE",
+                "CA by which aggregated servers recognize the gateways, PEM; published for them");
   options->number("api-port", "PORT", "Port of the gateways", usual.api_port).range(1, UINT16_MAX);
   options->text(
       "own-node", "NAME",
@@ -124,6 +126,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
                        .max_events = number("most-events")};
   for (auto [name, content] :
        {std::pair("ca-file", &store.cluster_ca), std::pair("ca-key-file", &store.ca_key),
+        std::pair("front-proxy-ca-file", &store.front_proxy_ca),
         std::pair("service-account-key", &store.token_key)}) {
     if (!given.has(name)) continue;
     auto text = read_file(given.text(name), Code::kBadRequest);
