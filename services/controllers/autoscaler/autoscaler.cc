@@ -1,5 +1,5 @@
-// Changes the number of Pods of workloads by their load. The kubelets are asked for it once in a
-// period, and only while there are autoscalers. Loop thread only.
+// Changes the number of Pods of workloads by their load. The kubelets or aggregated APIs are asked
+// for it once in a period, and only while there are autoscalers. Loop thread only.
 #include <map>
 #include <set>
 #include <string>
@@ -44,8 +44,8 @@ Result<Scale> scale_in(const Result<kit::Answer>& answer, const ObjectKey& targe
   return out;
 }
 
-json::value spec_of(const Object& autoscaler) {
-  return codec::part_to_value(autoscaler.kind(), autoscaler.bytes(), "spec");
+json::value spec_of(const Object& object) {
+  return codec::part_to_value(object.kind(), object.bytes(), "spec");
 }
 
 // Returns a status as it reads after it was stored.
@@ -67,12 +67,15 @@ class Autoscalers : public Controller {
     History history;
     // Of the target; read for the next decision. nullopt: no decision is due.
     std::optional<Result<Scale>> scale;
+    Readings readings;  // for the same decision
   };
 
   void on_change(const kit::Informer::Change& change);
   void measure();
   void on_usage(const std::vector<usage::NodeUsage>& usage);
   void read_scale(const Object& autoscaler);
+  void read_adapters(const std::string& key, Result<Scale> scale);
+  bool is_aggregated(const std::string& api_service) const;
   void reconcile(kit::Pass& pass);
   void for_pods_in(std::string_view ns, const std::function<void(const Object&)>& f) const;
   std::vector<Object> selected(std::string_view ns, const Result<Scale>& scale) const;
@@ -82,7 +85,9 @@ class Autoscalers : public Controller {
   kit::Client& client_;
   kit::Informer& autoscalers_;
   kit::Informer& pods_;
+  kit::Informer& api_services_;
   usage::UsageReader usage_;
+  AdapterReader adapters_;
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
   Loads loads_;  // of the last measurement
@@ -96,7 +101,9 @@ Autoscalers::Autoscalers(Shared& shared)
       client_(shared.client),
       autoscalers_(shared.informers.of("autoscaling", "horizontalpodautoscalers")),
       pods_(shared.informers.of("", "pods")),
+      api_services_(shared.informers.of("apiregistration.k8s.io", "apiservices")),
       usage_(shared.ports, shared.client),
+      adapters_(shared.ports, shared.client),
       recorder_(shared.ports, shared.client, {.component = "horizontal-pod-autoscaler"}),
       reconciler_(shared.ports, shared.client, {.name = "autoscaler"}, {&autoscalers_, &pods_},
                   [this](kit::Pass& pass) { reconcile(pass); }) {
@@ -124,6 +131,7 @@ void Autoscalers::measure() {
   if (autoscalers_.all().empty()) return;
   timer_ = ports_.clock.after(pods_.synced() ? kPeriod : kSettle, [this] { measure(); });
   if (!pods_.synced()) return;
+  if (is_aggregated("v1beta1.metrics.k8s.io")) return on_usage({});
   std::set<std::string> nodes;
   std::string_view ns;
   for (const auto& [name, autoscaler] : autoscalers_.all()) {
@@ -154,11 +162,7 @@ void Autoscalers::read_scale(const Object& autoscaler) {
   if (ref == nullptr) return;
   std::string_view version = text_of(ref->api_version()), kind_name = text_of(ref->kind());
   const schema::KindInfo* kind = ports_.kinds.by_api_version(version, kind_name);
-  auto take = [this, key](Result<Scale> scale) {
-    if (!find(autoscalers_, key)) return;
-    states_[key].scale = std::move(scale);
-    reconciler_.add(key);
-  };
+  auto take = [this, key](Result<Scale> scale) { read_adapters(key, std::move(scale)); };
   if (kind == nullptr || kind->subresource("scale") == nullptr) {
     return take(Error(Code::kNotFound, "no kind \"" + std::string(kind_name) + "\" in \"" +
                                            std::string(version) + "\" can be scaled"));
@@ -172,6 +176,28 @@ void Autoscalers::read_scale(const Object& autoscaler) {
   });
 }
 
+void Autoscalers::read_adapters(const std::string& key, Result<Scale> scale) {
+  Object autoscaler = find(autoscalers_, key);
+  if (!autoscaler) return;
+  json::value spec = spec_of(autoscaler);
+  json::array metrics = scale ? array_in(spec, "metrics") : json::array();
+  MetricScope scope{std::string(autoscaler.ns()), scale ? scale->selector : "", ports_.kinds,
+                    [this](const std::string& name) { return is_aggregated(name); }};
+  adapters_.read(metrics, scope, [this, key, spec, scale](Readings readings) {
+    // Another spec has a decision of its own.
+    Object now = find(autoscalers_, key);
+    if (!now || spec_of(now) != spec) return;
+    states_[key].scale = scale;
+    states_[key].readings = std::move(readings);
+    reconciler_.add(key);
+  });
+}
+
+bool Autoscalers::is_aggregated(const std::string& api_service) const {
+  Object found = api_services_.find("", api_service);
+  return found && value_in(spec_of(found), "service").is_object();
+}
+
 void Autoscalers::reconcile(kit::Pass& pass) {
   Object autoscaler = find(autoscalers_, pass.key());
   auto state = states_.find(pass.key());
@@ -181,7 +207,8 @@ void Autoscalers::reconcile(kit::Pass& pass) {
   json::value whole =
       codec::to_value(autoscaler.kind(), autoscaler.bytes(), {}, patch::FieldsForm::kOpaque);
   const json::object& value = whole.as_object();
-  Plan next = plan({autoscaler, value, *scale, selected(autoscaler.ns(), *scale), loads_},
+  Plan next = plan({autoscaler, value, *scale, selected(autoscaler.ns(), *scale), loads_,
+                    std::exchange(state->second.readings, {})},
                    &state->second.history, ports_.clock.wall_seconds());
   for (const Plan::Event& e : next.events)
     recorder_.warning(autoscaler, e.reason, e.message, "", pass.cause());

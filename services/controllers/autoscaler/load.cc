@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdlib>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/quantity.h"
 
 namespace kubus::controllers::autoscaler {
@@ -67,6 +71,7 @@ Result<int64_t> request_of(const Object& pod, const Metric& metric) {
 
 // Returns nullopt if a container's usage isn't known.
 std::optional<int64_t> usage_of(const Metric& metric, const PodLoad& load) {
+  if (metric.resource.empty()) return load.custom;
   int64_t sum = 0;
   bool found = false;
   for (const usage::ContainerUsage& c : load.usage.containers) {
@@ -140,6 +145,27 @@ void assume(Groups* groups, const std::map<std::string_view, int64_t>& requests,
   for (std::string_view pod : groups->unready) groups->measured[pod] = 0;
 }
 
+// Servers may report anything: sums of such values must not overflow.
+std::optional<int64_t> reported_milli(JsonFields from, std::string_view key) {
+  constexpr int64_t kMaxUnits = int64_t{1} << 44;
+  auto quantity = Quantity::parse(text_in(from, key));
+  if (!quantity) return std::nullopt;
+  return std::clamp(*quantity, Quantity::of(-kMaxUnits), Quantity::of(kMaxUnits)).milli();
+}
+
+int64_t replicas_for(double needed) {
+  return static_cast<int64_t>(std::clamp(std::ceil(needed), 0.0, double{INT32_MAX}));
+}
+
+bool runs_ready(const Object& pod) {
+  const auto* status = pod.as<Pod>()->status();
+  if (status == nullptr || text_of(status->phase()) != "Running") return false;
+  for (const auto* c : Elements(status->conditions())) {
+    if (text_of(c->type()) == "Ready") return text_of(c->status()) == "True";
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<Proposal> propose(const Metric& metric, int64_t current, const std::vector<Object>& pods,
@@ -163,16 +189,72 @@ Result<Proposal> propose(const Metric& metric, int64_t current, const std::vecto
     return utilization_of(usage, requests) / static_cast<double>(target);
   };
   Proposal out{current, static_cast<int64_t>(utilization_of(usage, requests)), 0};
-  for (const auto& [pod, amount] : usage) out.average += amount;
-  out.average /= static_cast<int64_t>(usage.size());
+  __extension__ __int128 sum = 0;
+  for (const auto& [pod, amount] : usage) sum += amount;
+  out.average = static_cast<int64_t>(sum / static_cast<int64_t>(usage.size()));
   double before = ratio_to_target();
   assume(&groups, requests, before, target);
   double ratio = ratio_to_target();
   bool reversed = (before < 1 && ratio > 1) || (before > 1 && ratio < 1);
   if (reversed || (ratio >= 1 - tolerance.down && ratio <= 1 + tolerance.up)) return out;
-  auto wanted = static_cast<int64_t>(std::ceil(ratio * static_cast<double>(usage.size())));
+  auto wanted = replicas_for(ratio * static_cast<double>(usage.size()));
   if ((ratio < 1 && wanted < current) || (ratio > 1 && wanted > current)) out.replicas = wanted;
   return out;
+}
+
+Result<Proposal> propose(const Total& total, int64_t current, int64_t present,
+                         const std::vector<Object>& pods, const Tolerance& tolerance) {
+  double ratio =
+      static_cast<double>(total.value) / static_cast<double>(std::max<int64_t>(total.target, 1));
+  auto tolerated = [&](double r) { return r >= 1 - tolerance.down && r <= 1 + tolerance.up; };
+  if (total.averaged) {
+    int64_t count = std::max<int64_t>(present, 1);
+    bool stays = present > 0 && tolerated(ratio / static_cast<double>(count));
+    return Proposal{stays ? current : replicas_for(ratio), 0, (total.value + count - 1) / count};
+  }
+  if (current == 0) return Proposal{replicas_for(ratio), 0, total.value};
+  if (tolerated(ratio)) return Proposal{current, 0, total.value};
+  if (pods.empty())
+    return Error(Code::kNotFound, "no pods returned by selector while calculating replica count");
+  auto ready = static_cast<double>(std::ranges::count_if(pods, runs_ready));
+  return Proposal{replicas_for(ratio * ready), 0, total.value};
+}
+
+Loads loads_of(const boost::json::array& items, std::string_view ns) {
+  // Such as "15.2s". A longer window has minutes first, and then counts as less than it is.
+  auto window_ms = [](const std::string& text) {
+    constexpr double kLongest = 3600;
+    double seconds = std::strtod(text.c_str(), nullptr);
+    return seconds > 0 && seconds < kLongest ? static_cast<int64_t>(seconds * kMillis) : 0;
+  };
+  Loads out;
+  for (const boost::json::value& item : items) {
+    const auto& described = object_in(item, "describedObject");
+    std::string name =
+        string_in(described.empty() ? object_in(item, "metadata") : described, "name");
+    PodLoad& load = out[{std::string(ns), name}];
+    load.at = codec::parse_time(text_in(item, "timestamp")).value_or(0);
+    load.custom = reported_milli(item, "value");
+    load.usage.window_ms = window_ms(string_in(item, "window"));
+    for (const boost::json::value& c : array_in(item, "containers")) {
+      const auto& used = object_in(c, "usage");
+      load.usage.containers.push_back({string_in(c, "name"), reported_milli(used, "cpu"),
+                                       reported_milli(used, "memory").value_or(0) / kMillis});
+    }
+  }
+  return out;
+}
+
+Result<int64_t> sum_of(const boost::json::array& items) {
+  constexpr int64_t kMaxSum = INT64_MAX / 2;
+  if (items.empty()) return Error(Code::kNotFound, "no metrics returned");
+  int64_t sum = 0;
+  for (const boost::json::value& item : items) {
+    auto value = reported_milli(item, "value");
+    if (!value) return Error(Code::kInvalid, "a value is no quantity");
+    sum = std::clamp(sum + *value, -kMaxSum, kMaxSum);
+  }
+  return sum;
 }
 
 }  // namespace kubus::controllers::autoscaler

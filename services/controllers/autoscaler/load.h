@@ -1,4 +1,4 @@
-// How many Pods a resource metric asks for, by Kubernetes' rules for Pods that aren't measured or
+// How many Pods a metric asks for, by Kubernetes' rules for Pods that aren't measured or
 // not ready yet. Pure.
 #pragma once
 
@@ -17,13 +17,14 @@ namespace kubus::controllers::autoscaler {
 // The measurements of Pods by namespace and name.
 struct PodLoad {
   usage::PodUsage usage;
-  int64_t at = 0;  // unix seconds
+  int64_t at = 0;                      // unix seconds
+  std::optional<int64_t> custom = {};  // instead of `usage`: a custom metric, in thousandths
 };
 using Loads = std::map<std::pair<std::string, std::string>, PodLoad>;
 
 // One resource and its target.
 struct Metric {
-  std::string resource;   // "cpu" or "memory"
+  std::string resource;   // "cpu" or "memory"; "" for a custom metric
   std::string container;  // "" : all of a Pod
   // In percent of the requests, or thousandths of the resource's unit for each Pod.
   bool utilization = true;
@@ -45,5 +46,19 @@ struct Proposal {
 // figures are missing.
 Result<Proposal> propose(const Metric& metric, int64_t current, const std::vector<Object>& pods,
                          const Loads& loads, const Tolerance& tolerance, int64_t now);
+
+// The same for one value of an object or of something external, in thousandths. The target is
+// for the entire value or, if `averaged`, for each of the `present` Pods.
+struct Total {
+  int64_t value = 0, target = 0;
+  bool averaged = false;
+};
+Result<Proposal> propose(const Total& total, int64_t current, int64_t present,
+                         const std::vector<Object>& pods, const Tolerance& tolerance);
+
+// Reads the items of a PodMetricsList or of a MetricValueList of Pods.
+Loads loads_of(const boost::json::array& items, std::string_view ns);
+// Returns the sum of the items' values in thousandths; kNotFound if there are none.
+Result<int64_t> sum_of(const boost::json::array& items);
 
 }  // namespace kubus::controllers::autoscaler

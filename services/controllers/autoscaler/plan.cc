@@ -1,5 +1,7 @@
 #include "services/controllers/autoscaler/plan.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "schemas/lib/quantity.h"
@@ -19,31 +21,39 @@ struct Source {
   std::string title;        // "cpu resource"
   Metric metric;
   std::string problem;
+  std::string failure;    // the start of its errors
+  json::object custom;    // the body of a metric that isn't one of resources
+  bool averaged = false;  // of such a metric: its target is for each Pod
 };
 
-// The API has no metrics but those of resources. Says so as Kubernetes does without an adapter.
-void refuse(const json::object& spec, std::string_view ns, Source* out) {
+// Describes a metric of the types Pods, Object and External.
+void read_custom(const json::object& spec, std::string_view ns, Source* out) {
   bool external = out->type == "External", of_object = out->type == "Object";
-  const json::object& body = object_in(spec, external ? "external" : of_object ? "object" : "pods");
-  std::string name(text_in(object_in(body, "metric"), "name"));
-  const json::object& described = object_in(body, "describedObject");
-  std::string what =
-      external ? "external metric " + std::string(ns) + "/" + name : "metric " + name;
-  std::string api = external ? "external" : "custom";
-  out->title = external ? name + " external metric" : of_object ? "object metric" : "pods metric";
-  out->problem = "unable to get " + what + ": ";
+  out->field = external ? "external" : of_object ? "object" : "pods";
+  out->custom = object_in(spec, out->field);
+  std::string_view name = text_in(object_in(out->custom, "metric"), "name");
+  const json::object& described = object_in(out->custom, "describedObject");
+  const json::object& target = object_in(out->custom, "target");
+  auto average = Quantity::parse(text_in(target, "averageValue"));
+  auto value = Quantity::parse(text_in(target, "value"));
+  out->averaged = average && (!value || text_in(target, "type") != "Value");
+  out->metric.utilization = false;
+  out->metric.target = (out->averaged ? average : value).value_or(Quantity()).milli();
+  out->title = external    ? fmt::format("{} external metric", name)
+               : of_object ? "object metric"
+                           : "pods metric";
+  out->failure = external ? fmt::format("unable to get external metric {}/{}: ", ns, name)
+                          : fmt::format("unable to get metric {}: ", name);
   if (of_object) {
-    out->problem += std::string(text_in(described, "kind")) + " on " + std::string(ns) + " " +
-                    std::string(text_in(described, "name")) + "/";
+    out->failure +=
+        fmt::format("{} on {} {}/", text_in(described, "kind"), ns, text_in(described, "name"));
   }
-  out->problem += "unable to fetch metrics from " + api + " metrics API: no " + api +
-                  " metrics API (" + api + ".metrics.k8s.io) registered";
 }
 
 Source source_of(const json::object& spec, std::string_view ns) {
   Source out{.type = std::string(text_in(spec, "type"))};
   if (out.type != "Resource" && out.type != "ContainerResource") {
-    refuse(spec, ns, &out);
+    read_custom(spec, ns, &out);
     return out;
   }
   out.field = out.type == "Resource" ? "resource" : "containerResource";
@@ -57,6 +67,8 @@ Source source_of(const json::object& spec, std::string_view ns) {
   m.target = average ? average->milli() : int_in(target, "averageUtilization").value_or(0);
   out.title =
       m.container.empty() ? m.resource + " resource metric" : m.container + " container metric";
+  out.failure =
+      fmt::format("failed to get {} {}: ", m.resource, m.utilization ? "utilization" : "usage");
   if (m.resource != "cpu" && m.resource != "memory")
     out.problem = "the resource " + m.resource + " is not measured; use cpu or memory";
   return out;
@@ -70,6 +82,15 @@ std::string amount_text(const Metric& metric, int64_t milli) {
 
 json::object metric_status(const Source& source, const Result<Proposal>& found) {
   json::object current;
+  if (!source.custom.empty()) {
+    json::object body = source.custom;
+    body.erase("target");
+    if (found)
+      current[source.averaged ? "averageValue" : "value"] =
+          Quantity::of_milli(found->average).str();
+    body["current"] = std::move(current);
+    return {{"type", source.type}, {source.field, std::move(body)}};
+  }
   if (found) {
     current["averageValue"] = amount_text(source.metric, found->average);
     if (source.metric.utilization) current["averageUtilization"] = found->utilization;
@@ -80,6 +101,12 @@ json::object metric_status(const Source& source, const Result<Proposal>& found) 
 }
 
 std::string basis_of(const Source& source) {
+  if (!source.custom.empty()) {
+    std::string_view of = source.type == "Object"
+                              ? text_in(object_in(source.custom, "describedObject"), "kind")
+                              : source.field;
+    return fmt::format("{} metric {}", of, text_in(object_in(source.custom, "metric"), "name"));
+  }
   return source.metric.resource + (source.metric.container.empty() ? "" : " container") +
          " resource" + (source.metric.utilization ? " utilization (percentage of request)" : "");
 }
@@ -146,8 +173,8 @@ class Planner {
     int64_t failed = 0;
     for (const json::value& v : metrics) {
       Source source = source_of(v.as_object(), o_.autoscaler.ns());
-      auto found = measure(source, current);
-      if (!source.field.empty()) statuses.push_back(metric_status(source, found));
+      auto found = measure(source, statuses.size(), current);
+      statuses.push_back(metric_status(source, found));
       if (!found) {
         std::string reason = "FailedGet" + source.type + "Metric";
         warn(reason, found.error().message);
@@ -176,20 +203,45 @@ class Planner {
     return highest;
   }
 
-  Result<Proposal> measure(const Source& source, int64_t current) const {
+  Result<Proposal> measure(const Source& source, size_t position, int64_t current) const {
     if (!source.problem.empty()) return Error(Code::kInvalid, source.problem);
-    auto tolerance = [](const json::object& rules) {
+    auto reading = o_.readings.find(position);
+    auto found =
+        propose_by(source, reading == o_.readings.end() ? nullptr : &reading->second, current);
+    if (found) return found;
+    return Error(found.error().code, source.failure + found.error().message);
+  }
+
+  // `items`: null if no aggregated API serves the metric.
+  Result<Proposal> propose_by(const Source& source, const Result<json::array>* items,
+                              int64_t current) const {
+    auto share = [](const json::object& rules) {
       auto given = Quantity::parse(text_in(rules, "tolerance"));
       constexpr double kMillis = 1000;
       return given ? static_cast<double>(given->milli()) / kMillis : kTolerance;
     };
-    auto found = propose(source.metric, current, o_.pods, o_.loads,
-                         {tolerance(behavior_.up), tolerance(behavior_.down)}, now_);
-    if (found) return found;
-    return Error(found.error().code,
-                 "failed to get " + source.metric.resource +
-                     (source.metric.utilization ? " utilization: " : " usage: ") +
-                     found.error().message);
+    Tolerance tolerance{share(behavior_.up), share(behavior_.down)};
+    bool of_resource = source.custom.empty();
+    if (items == nullptr && of_resource)
+      return propose(source.metric, current, o_.pods, o_.loads, tolerance, now_);
+    std::string_view api = of_resource                 ? "resource"
+                           : source.type == "External" ? "external"
+                                                       : "custom";
+    if (items == nullptr || !*items) {
+      std::string why =
+          items != nullptr ? items->error().message
+                           : fmt::format("no {0} metrics API ({0}.metrics.k8s.io) registered", api);
+      return Error(Code::kUnavailable,
+                   fmt::format("unable to fetch metrics from {} metrics API: {}", api, why));
+    }
+    if (of_resource || source.type == "Pods") {
+      Loads loads = loads_of(**items, o_.autoscaler.ns());
+      return propose(source.metric, current, o_.pods, loads, tolerance, now_);
+    }
+    auto sum = sum_of(**items);
+    if (!sum) return sum.error();
+    return propose(Total{*sum, source.metric.target, source.averaged}, current, o_.scale->present,
+                   o_.pods, tolerance);
   }
 
   void describe(const Limited& limited, bool up) {

@@ -9,6 +9,7 @@
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
+#include "services/controllers/autoscaler/adapters.h"
 #include "services/controllers/autoscaler/limits.h"
 #include "services/controllers/autoscaler/load.h"
 
@@ -27,7 +28,8 @@ struct Observed {
   const boost::json::object& value;  // the same, as JSON
   const Result<Scale>& scale;
   std::vector<Object> pods;  // that the scale selects
-  const Loads& loads;
+  const Loads& loads;        // by the kubelets
+  Readings readings = {};    // of the metrics that aggregated APIs serve
 };
 
 struct Plan {

@@ -1,6 +1,7 @@
 // Proposals, limits and plans of autoscalers, in tables.
 #include "services/controllers/autoscaler/plan.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <boost/json/array.hpp>
@@ -155,7 +156,8 @@ struct AutoscalerPlan : ::testing::Test {
         metrics + "]}}");
     Object object = stored("autoscaling", "horizontalpodautoscalers", value);
     Target target(pods);
-    return plan({object, value.as_object(), scale, target.pods, target.loads}, &history, kNow);
+    return plan({object, value.as_object(), scale, target.pods, target.loads, readings}, &history,
+                kNow);
   }
   static std::string condition(const Plan& plan, std::string_view type) {
     for (const json::value& c : array_in(plan.status, "conditions")) {
@@ -172,6 +174,7 @@ struct AutoscalerPlan : ::testing::Test {
   const std::string cpu =
       R"({"type":"Resource","resource":{"name":"cpu","target":{"type":"Utilization","averageUtilization":50}}})";
   History history;
+  Readings readings;
 };
 
 TEST_F(AutoscalerPlan, ScalesAndReports) {
@@ -242,6 +245,65 @@ TEST_F(AutoscalerPlan, MetricsOfAdaptersAreReportedAsMissing) {
     ASSERT_EQ(plan.events.size(), 2u);
     EXPECT_EQ(plan.events[0].message, c.message);
   }
+}
+
+TEST_F(AutoscalerPlan, ScalesByWhatAggregatedServersReport) {
+  struct Case {
+    std::string metric;
+    const char* items;
+    int64_t replicas;
+    const char* current;
+  };
+  auto external = [](const char* target) {
+    return fmt::format(
+        R"({{"type":"External","external":{{"metric":{{"name":"q"}},"target":{}}}}})", target);
+  };
+  for (const Case& c : std::initializer_list<Case>{
+           {external(R"({"type":"Value","value":"10"})"), R"([{"value":"5"},{"value":"10"}])", 3,
+            R"({"value":"15"})"},
+           {external(R"({"type":"AverageValue","averageValue":"10"})"), R"([{"value":"31"}])", 4,
+            R"({"averageValue":"15500m"})"},
+           {external(R"({"type":"AverageValue","averageValue":"10"})"), R"([{"value":"21"}])", 2,
+            R"({"averageValue":"10500m"})"},
+           {external(R"({"type":"Value","value":"1m"})"), R"([{"value":"8E"}])", 4,
+            R"({"value":"17592186044416"})"},
+           {external(R"({"type":"Value","value":"1"})"), "[]", 2, "{}"},
+           {R"({"type":"Pods","pods":{"metric":{"name":"hits"},"target":{"averageValue":"2"}}})",
+            R"([{"describedObject":{"name":"p0"},"value":"2"},
+                {"describedObject":{"name":"p1"},"value":"4"}])",
+            3, R"({"averageValue":"3"})"},
+           {cpu,
+            R"([{"metadata":{"name":"p0"},"containers":[{"name":"c","usage":{"cpu":"75000000n"}}]},
+                {"metadata":{"name":"p1"},"containers":[{"name":"c","usage":{"cpu":"75m"}}]}])",
+            3, R"({"averageValue":"75m","averageUtilization":75})"}}) {
+    history = {};
+    readings = {{0, json::parse(c.items).as_array()}};
+    Plan plan = run("1 1", c.metric, scale(2));
+    EXPECT_EQ(plan.replicas.value_or(2), c.replicas) << c.items;
+    const json::object& status = array_in(plan.status, "currentMetrics").at(0).as_object();
+    EXPECT_EQ(json::serialize(object_in(std::next(status.begin())->value(), "current")), c.current);
+  }
+}
+
+TEST(AutoscalerAdapters, AreAskedInTheNamespaceOfTheAutoscaler) {
+  MetricScope scope{"d", "app=web", schema::builtin_registry(), [](const std::string& name) {
+                      return name == "v1beta1.custom.metrics.k8s.io";
+                    }};
+  auto query = [&](const char* metric) {
+    return json::serialize(*query_for(json::parse(metric), scope));
+  };
+  EXPECT_EQ(query(R"({"type":"External"})"), "{}");
+  EXPECT_EQ(
+      query(
+          R"({"type":"Pods","pods":{"metric":{"name":"m","selector":{"matchLabels":{"a":"b"}}}}})"),
+      R"({"metricLabelSelector":"a=b","labelSelector":"app=web",)"
+      R"("path":"/apis/custom.metrics.k8s.io/v1beta1/namespaces/d/pods/*/m"})");
+  EXPECT_TRUE(query(R"({"type":"Object","object":{"metric":{"name":"m"},"describedObject":
+      {"apiVersion":"networking.k8s.io/v1","kind":"Ingress","name":"web"}}})")
+                  .ends_with(R"(/namespaces/d/ingresses.networking.k8s.io/web/m"})"));
+  EXPECT_TRUE(query(R"({"type":"Object","object":{"metric":{"name":"m"},"describedObject":
+      {"kind":"Namespace","name":"other"}}})")
+                  .ends_with(R"(/namespaces/d/metrics/m"})"));
 }
 
 TEST_F(AutoscalerPlan, ScalesByOneContainer) {

@@ -23,6 +23,9 @@ constexpr const char* kWrite = "create delete deletecollection patch update";
 constexpr const char* kReport = "create patch update";
 constexpr const char* kReadWrite = "create delete deletecollection get list patch update watch";
 
+// Aggregated servers of metrics authorize the autoscalers' queries by this role.
+constexpr const char* kAutoscaler = "system:controller:horizontal-pod-autoscaler";
+
 // One rule of a role. Words are separated by spaces.
 struct Rule {
   std::string_view role;
@@ -62,6 +65,9 @@ constexpr Rule kRules[] = {
      "kubernetes.io/legacy-unknown"},
 
     // Kubus' own components have fixed roles. Add-ons bind these to their service accounts.
+    {kAutoscaler, "list", "metrics.k8s.io", "pods"},
+    {kAutoscaler, "get list", "custom.metrics.k8s.io", "*"},
+    {kAutoscaler, "get list", "external.metrics.k8s.io", "*"},
     {"system:heapster", kRead, "", "events namespaces nodes pods"},
     {"system:heapster", kRead, "extensions", "deployments"},
     {"system:kube-aggregator", kRead, "", "endpoints services"},
@@ -183,6 +189,7 @@ struct Binding {
 constexpr Binding kBindings[] = {
     {"cluster-admin", "system:masters"},
     {"system:basic-user", "system:authenticated"},
+    {kAutoscaler, "system:serviceaccount:kube-system:horizontal-pod-autoscaler", "User"},
     {"system:discovery", "system:authenticated"},
     // Programs that scrape /metrics without a role worked before there were roles.
     {"system:monitoring", "system:authenticated system:monitoring"},
