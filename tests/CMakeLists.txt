@@ -109,7 +109,7 @@ e2e_test(e2e_users ${CMAKE_CURRENT_SOURCE_DIR}/e2e/users.sh)
 e2e_test(e2e_user_roles ${CMAKE_CURRENT_SOURCE_DIR}/e2e/user_roles.sh SKIP)
 e2e_test(e2e_event_stream ${CMAKE_CURRENT_SOURCE_DIR}/e2e/event_stream.sh)
 e2e_test(e2e_scheduling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/scheduling.sh)
-foreach(machines access certificates control_plane cuts dead_machine dual_stack event_stream firewall images join laptop late_address load_balancers monitoring network plugin stalled upgrade)
+foreach(machines access certificates control_plane cuts dead_machine dual_stack event_stream extensions firewall images join laptop late_address load_balancers monitoring network plugin stalled upgrade)
   e2e_test(machines_${machines} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/machines/${machines}.sh SKIP)
 endforeach()
 foreach(fault bus_away corrupt disk_full kills network pause)
@@ -126,7 +126,7 @@ set_tests_properties(
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
-  e2e_client_faults e2e_collectors e2e_compose e2e_csi e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
+  e2e_client_faults e2e_collectors e2e_compose e2e_csi e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_extensions machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
   machines_network machines_plugin machines_upgrade
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
 

@@ -16,6 +16,7 @@
   X(networkpolicy)           \
   X(namespaces)              \
   X(clusterinfo)             \
+  X(apiservices)             \
   X(gc)                      \
   X(nodelifecycle)           \
   X(podgc)                   \

@@ -91,10 +91,13 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
   });
 }
 
-void Gateway::reach_servers(std::unique_ptr<reach::Dialer> dialer) {
+void Gateway::reach_servers(std::unique_ptr<reach::Dialer> dialer,
+                            std::function<FrontProxy()> front_proxy) {
   servers_ = std::move(dialer);
   https_ = reach::make_https(ports_.clock, *servers_);
   custom_.conversions().use(*https_);
+  aggregator_ =
+      std::make_unique<Aggregator>(ports_, client_, *servers_, *https_, std::move(front_proxy));
 }
 
 void Gateway::handle(std::shared_ptr<Exchange> exchange) {
@@ -153,6 +156,9 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   if (r.path == "/metrics") return answer_metrics(std::move(exchange));
   if (r.path == remote::kPath) return serve_remote_cli(*exchange);
   if (answer_issuer(*exchange, tokens_.key())) return;
+  if (aggregator_ &&
+      aggregator_->answer(exchange, [this](auto e) { handle_authenticated(std::move(e)); }))
+    return;
   if (history_ && !r.segments.empty() && r.segments.front() == "history")
     return history_(std::move(exchange));
   auto path = parse_resource_path(r.segments, ports_.kinds);
@@ -164,8 +170,13 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
 }
 
 void Gateway::handle_with_kinds(std::shared_ptr<Exchange> exchange) {
-  if (answer_discovery(*exchange, ports_.kinds) || custom_openapi_.answer(exchange) ||
-      openapi_.answer(*exchange))
+  if (exchange->request().path == "/openapi/v2" && !foreign().empty()) {
+    return aggregator_->read_openapi([this, exchange](std::vector<std::string> documents) {
+      if (!custom_openapi_.answer(exchange, std::move(documents))) openapi_.answer(*exchange);
+    });
+  }
+  if (answer_discovery(*exchange, ports_.kinds, foreign()) || custom_openapi_.answer(exchange) ||
+      openapi_.answer(*exchange, foreign()))
     return;
   auto path = parse_resource_path(exchange->request().segments, ports_.kinds);
   if (!path) return answer_text(*exchange, 404, "404 page not found\n");

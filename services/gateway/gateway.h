@@ -9,6 +9,7 @@
 #include "bus/ports/ports.h"
 #include "services/common/bytestream/ports.h"
 #include "services/common/reach/dialer.h"
+#include "services/gateway/aggregation/aggregator.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/api/path.h"
@@ -41,7 +42,8 @@ class Gateway {
   // Passes authenticated requests below /history to `handler`.
   void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
   // Lets the gateway call conversion webhooks and aggregated APIs.
-  void reach_servers(std::unique_ptr<reach::Dialer> dialer);
+  void reach_servers(std::unique_ptr<reach::Dialer> dialer,
+                     std::function<FrontProxy()> front_proxy);
   // Ends all watches regularly, before the server closes.
   void end_watches() { hub_.end_watches(); }
 
@@ -49,6 +51,9 @@ class Gateway {
   void handle_authenticated(std::shared_ptr<Exchange> exchange);
   void handle_with_kinds(std::shared_ptr<Exchange> exchange);
   void reject_unauthenticated(Exchange& exchange, const Error& why);
+  std::span<const ForeignVersion> foreign() const {
+    return aggregator_ ? aggregator_->versions() : std::span<const ForeignVersion>();
+  }
   bool handle_public(Exchange& exchange);
   void handle_resource(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
   void on_answer(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path,
@@ -60,10 +65,11 @@ class Gateway {
 
   bus::Ports ports_;
   kit::Client client_;
-  std::unique_ptr<reach::Dialer> servers_;  // both are null until reach_servers()
+  std::unique_ptr<reach::Dialer> servers_;  // these three are null until reach_servers()
   std::unique_ptr<reach::Https> https_;
   kit::KindFollower follower_{ports_, client_};
   CustomObjects custom_{ports_, client_};
+  std::unique_ptr<Aggregator> aggregator_;
   Hub hub_;
   HttpServer::Handler history_;
   Lists lists_;

@@ -1,6 +1,7 @@
 #include "bus/kit/past_clock.h"
 #include "services/common/bytestream/client.h"
 #include "services/common/dashboard/page.h"
+#include "services/common/os/files.h"
 #include "services/gateway/gateway.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
@@ -26,12 +27,20 @@ int main(int argc, char** argv) {
   kit::PastClock clock(host.ports());
   if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
   gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
+<<<<<<< HEAD
   gateway.reach_servers(reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams));
   std::optional<gateway::WebhookCaller> webhooks;
   if (credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.")) {
     webhooks.emplace(host.ports(), gateway.client().subjects(), gateway.https(),
                      std::bind_front(&gateway::Conversions::convert, &gateway.conversions()));
   }
+=======
+  gateway.reach_servers(
+      reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams), [&] {
+        return gateway::FrontProxy{read_or_empty(options->front_proxy_certificate),
+                                   read_or_empty(options->front_proxy_key)};
+      });
+>>>>>>> cca9c433 (gateway: serve aggregated APIs)
   gateway::history::HistoryApi history(
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
       options->exported_ns);

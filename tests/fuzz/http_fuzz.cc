@@ -2,6 +2,8 @@
 // well-formed. The body of a proxied request also serves as a page whose links are rewritten.
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/reach/answer_parser.h"
+#include "services/gateway/aggregation/forwarding.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/requests.h"
@@ -40,6 +42,18 @@ void check_proxy(const gateway::HttpRequest& r) {
   KUBUS_CHECK(gateway::rewrite_links(r.body, {}) == r.body);
 }
 
+// The body also serves as an aggregated server's answer.
+void check_aggregation(const gateway::HttpRequest& r) {
+  (void)gateway::discovered_resources(r.body, "g", "v");
+  if (reach::AnswerParser parser(false); parser.feed(r.body)) (void)parser.finish();
+  auto access = gateway::access_of(r);
+  if (!access) return;
+  gateway::HttpRequest forwarded;
+  KUBUS_CHECK(gateway::parse_target(gateway::forwarded_target(r), &forwarded));
+  KUBUS_CHECK(r.path.starts_with(forwarded.path));
+  (void)gateway::access_denied("someone", *access);
+}
+
 void check_history(const gateway::HttpRequest& r, const schema::Registry& kinds) {
   for (const gateway::history::Route& route : gateway::history::routes()) {
     if (route.path != r.path) continue;
@@ -60,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   (void)gateway::negotiate(r, &schema::builtin_kind("", "pods"));
   (void)gateway::read_value(r, kinds);
   check_history(r, kinds);
+  check_aggregation(r);
   auto path = gateway::parse_resource_path(r.segments, kinds);
   if (!path) return 0;
   KUBUS_CHECK(path->kind != nullptr);

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "schemas/lib/base/ip.h"
+#include "services/common/reach/client.h"
 #include "services/common/targets/url.h"
 
 namespace kubus::reach {
@@ -19,14 +20,23 @@ Result<Location> locate_url(const std::string& url) {
   return out;
 }
 
-Location locate_service(std::string ns, std::string name, int port, std::string_view path) {
-  constexpr std::string_view kPlain = "/-._~$&+,:;=@";
-  std::string target = path.starts_with('/') ? "" : "/";
-  for (char c : path) {
+std::string percent_encoded(std::string_view text, std::string_view plain) {
+  std::string out;
+  for (char c : text) {
     auto byte = static_cast<unsigned char>(c);
-    bool plain = std::isalnum(byte) != 0 || kPlain.find(c) != std::string_view::npos;
-    target += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    bool kept = std::isalnum(byte) != 0 || c == '-' || c == '.' || c == '_' || c == '~' ||
+                plain.find(c) != std::string_view::npos;
+    out += kept ? std::string(1, c) : fmt::format("%{:02X}", byte);
   }
+  return out;
+}
+
+std::string encoded_path(std::string_view path) {
+  return percent_encoded(path, "/$&+,:;=@*");
+}
+
+Location locate_service(std::string ns, std::string name, int port, std::string_view path) {
+  std::string target = fmt::format("{}{}", path.starts_with('/') ? "" : "/", encoded_path(path));
   return {{.ns = std::move(ns), .service = std::move(name), .port = port}, std::move(target)};
 }
 

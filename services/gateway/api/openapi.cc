@@ -283,11 +283,13 @@ std::vector<const KindInfo*> kinds_below(std::string_view prefix, const schema::
 }
 
 std::string write_openapi(OpenApiForm form, const std::vector<const KindInfo*>& kinds,
-                          const std::map<uint16_t, Object>& definitions) {
+                          const std::map<uint16_t, Object>& definitions,
+                          const std::vector<std::string>& foreign) {
   if (form == OpenApiForm::kV3) return json::serialize(v3_document(kinds, definitions, false));
   OpenApiV2Writer writer(form == OpenApiForm::kV2Protobuf);
   for (const auto& [prefix, members] : by_prefix(kinds))
     writer.add(v3_document(members, definitions, true));
+  for (const std::string& text : foreign) writer.add_foreign(text);
   return writer.finish();
 }
 

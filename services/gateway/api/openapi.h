@@ -30,9 +30,10 @@ std::vector<const schema::KindInfo*> kinds_below(std::string_view prefix,
                                                  const schema::Registry& kinds);
 
 // Writes a document. `definitions`: by the number of each custom kind; a kind with an empty one is
-// left out. For any thread.
+// left out. `foreign`: v2 documents of aggregated servers. For any thread.
 std::string write_openapi(OpenApiForm form, const std::vector<const schema::KindInfo*>& kinds,
-                          const std::map<uint16_t, Object>& definitions);
+                          const std::map<uint16_t, Object>& definitions,
+                          const std::vector<std::string>& foreign = {});
 
 // Serves the index, and documents with the built-in kinds. CustomOpenApi serves the others.
 class OpenApi {

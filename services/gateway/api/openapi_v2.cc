@@ -242,7 +242,7 @@ void add_parameters(uint32_t field, const json::object& from, Message* out) {
 Message response_message(const json::object& r) {
   Message out;
   out.texts(1, r, "description");
-  out.message(2, inside(1, schema_message(r.at("schema").as_object())));
+  if (r.contains("schema")) out.message(2, inside(1, schema_message(object_in(r, "schema"))));
   return inside(1, out);
 }
 
@@ -267,6 +267,21 @@ Message path_message(const json::object& path) {
   return out;
 }
 
+// Replaces the references to a document's shared parameters in a path and its operations.
+void inline_parameters(const json::object& shared, json::value* path) {
+  auto replace = [&](json::value& holder) {
+    json::value* list =
+        holder.is_object() ? holder.get_object().if_contains("parameters") : nullptr;
+    if (list == nullptr) return;
+    for (json::value& p : list->as_array()) {
+      std::string_view ref = text_in(p, "$ref");
+      if (!ref.empty()) p = shared.at(ref.substr(ref.rfind('/') + 1));
+    }
+  };
+  replace(*path);
+  for (auto& member : path->as_object()) replace(member.value());
+}
+
 void append_members(const json::object& members, std::string* out) {
   if (members.empty()) return;
   std::string text = json::serialize(members);
@@ -279,11 +294,40 @@ void append_members(const json::object& members, std::string* out) {
 void OpenApiV2Writer::add(const json::object& v3) {
   info_ = v3.at("info").as_object();
   json::object paths, definitions;
-  for (const auto& [name, path] : v3.at("paths").as_object())
+  for (const auto& [name, path] : v3.at("paths").as_object()) {
+    defined_.emplace(name);
     paths[name] = v2_path(path.as_object());
+  }
   for (const auto& [name, schema] : v3.at("components").at("schemas").as_object()) {
     if (defined_.emplace(name).second) definitions[name] = v2_schema(schema);
   }
+  append(paths, definitions);
+}
+
+void OpenApiV2Writer::add_foreign(std::string_view v2) {
+  constexpr size_t kMaxDepth = 128;
+  json::parse_options options;
+  options.max_depth = kMaxDepth;
+  try {
+    json::value document = json::parse(v2, {}, options);
+    json::object paths, definitions;
+    for (const auto& [name, path] : object_in(document, "paths")) {
+      if (name.starts_with("/apis/") && name != "/apis/" && !defined_.contains(name))
+        inline_parameters(object_in(document, "parameters"), &(paths[name] = path));
+    }
+    for (const auto& [name, schema] : object_in(document, "definitions")) {
+      if (!defined_.contains(name)) definitions[name] = schema.as_object();
+    }
+    append(paths, definitions);
+    for (const json::object* added : {&paths, &definitions}) {
+      for (const auto& member : *added) defined_.emplace(member.key());
+    }
+  } catch (const std::exception&) {
+    return;  // a value has an unexpected type; nothing was appended
+  }
+}
+
+void OpenApiV2Writer::append(const json::object& paths, const json::object& definitions) {
   if (!protobuf_) {
     append_members(paths, &paths_);
     return append_members(definitions, &definitions_);

@@ -14,13 +14,18 @@ class OpenApiV2Writer {
   explicit OpenApiV2Writer(bool protobuf) : protobuf_(protobuf) {}
 
   void add(const boost::json::object& v3);
+  // Adds the schemas of an aggregated server's v2 document and its paths below /apis, unless they
+  // are known. Ignores a document that is malformed.
+  void add_foreign(std::string_view v2);
   std::string finish() const;
 
  private:
+  void append(const boost::json::object& paths, const boost::json::object& definitions);
+
   bool protobuf_;
   boost::json::object info_;
   std::string paths_, definitions_;  // members of JSON objects, or fields of messages
-  std::set<std::string> defined_;
+  std::set<std::string> defined_;    // the names of paths and schemas
 };
 
 }  // namespace kubus::gateway

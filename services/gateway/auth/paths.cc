@@ -19,9 +19,8 @@ const schema::KindInfo& review_kind() {
 
 }  // namespace
 
-wire::RequestT path_review(const HttpRequest& request) {
-  boost::json::object access{{"path", request.path}, {"verb", "get"}};
-  boost::json::object review{{"spec", {{"nonResourceAttributes", std::move(access)}}}};
+wire::RequestT access_review(const HttpRequest& request, boost::json::object access) {
+  boost::json::object review{{"spec", std::move(access)}};
   auto bytes = codec::from_value(review_kind(), std::move(review), nullptr);
   wire::RequestT out = kit::request_for(wire::Verb::Create, {&review_kind(), "", ""});
   if (bytes) out.operations[0]->object = *std::move(bytes);
@@ -29,13 +28,22 @@ wire::RequestT path_review(const HttpRequest& request) {
   return out;
 }
 
-Status check_path_review(const HttpRequest& request, const kit::Answer& answer) {
+wire::RequestT path_review(const HttpRequest& request) {
+  boost::json::object access{{"path", request.path}, {"verb", "get"}};
+  return access_review(request, {{"nonResourceAttributes", std::move(access)}});
+}
+
+bool is_allowed(const kit::Answer& answer) {
   const auto* bytes = answer.outcome().object();
   auto review =
       bytes ? Object::from(review_kind(), answer.payload().part({bytes->data(), bytes->size()}))
             : std::nullopt;
   const auto* status = review ? review->as<SelfSubjectAccessReview>()->status() : nullptr;
-  if (status != nullptr && status->allowed().value_or(false)) return {};
+  return status != nullptr && status->allowed().value_or(false);
+}
+
+Status check_path_review(const HttpRequest& request, const kit::Answer& answer) {
+  if (is_allowed(answer)) return {};
   auto other = impersonated(request);
   const std::string& user = other && *other ? (*other)->user : request.peer.user;
   return Error(Code::kForbidden,

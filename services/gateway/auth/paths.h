@@ -12,4 +12,8 @@ wire::RequestT path_review(const HttpRequest& request);
 // kForbidden: the answer to it denies the access.
 Status check_path_review(const HttpRequest& request, const kit::Answer& answer);
 
+// The same for any access, given as the spec of a SelfSubjectAccessReview.
+wire::RequestT access_review(const HttpRequest& request, boost::json::object access);
+bool is_allowed(const kit::Answer& answer);
+
 }  // namespace kubus::gateway

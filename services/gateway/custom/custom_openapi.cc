@@ -22,16 +22,22 @@ struct CustomOpenApi::Document {
   std::string text;  // empty until it is written
   std::vector<std::shared_ptr<Exchange>> waiting;
   std::unique_ptr<bus::Timer> expiry;
+  std::vector<std::string> foreign;
 };
 
-bool CustomOpenApi::answer(const std::shared_ptr<Exchange>& exchange) {
+bool CustomOpenApi::answer(const std::shared_ptr<Exchange>& exchange,
+                           std::vector<std::string> foreign) {
   std::optional<OpenApiRequest> wanted = openapi_request(exchange->request());
   if (!wanted) return false;
   std::vector<const schema::KindInfo*> kinds = kinds_below(wanted->prefix, ports_.kinds);
-  if (std::ranges::none_of(kinds, [](const auto* kind) { return kind->custom != nullptr; }))
+  if (foreign.empty() &&
+      std::ranges::none_of(kinds, [](const auto* kind) { return kind->custom != nullptr; }))
     return false;
   int form = static_cast<int>(wanted->form);
-  std::string tag = fmt::format(R"("{}-{}")", builtin_.digest(wanted->prefix, kinds), form);
+  std::string digest = builtin_.digest(wanted->prefix, kinds);
+  for (const std::string& text : foreign)
+    digest += fmt::format(".{}", std::hash<std::string>()(text));
+  std::string tag = fmt::format(R"("{}-{}")", digest, form);
   if (exchange->request().header("if-none-match") == tag) {
     answer_cacheable(*exchange, "", "", tag);
     return true;
@@ -40,7 +46,8 @@ bool CustomOpenApi::answer(const std::shared_ptr<Exchange>& exchange) {
   std::shared_ptr<Document>& document = documents_[key];
   if (!document || document->tag != tag) {
     document = std::make_shared<Document>();
-    *document = {key, tag, wanted->form, std::move(kinds), {}, "", {exchange}, nullptr};
+    *document = {key, tag,        wanted->form, std::move(kinds),  {},
+                 "",  {exchange}, nullptr,      std::move(foreign)};
     read_next(document);
   } else if (document->text.empty()) {
     document->waiting.push_back(exchange);
@@ -68,8 +75,9 @@ void CustomOpenApi::read_next(const std::shared_ptr<Document>& document) {
 void CustomOpenApi::write(const std::shared_ptr<Document>& document) {
   auto text = std::make_shared<std::string>();
   auto job = [text, form = document->form, kinds = document->kinds,
-              definitions = std::exchange(document->definitions, {})] {
-    *text = write_openapi(form, kinds, definitions);
+              definitions = std::exchange(document->definitions, {}),
+              foreign = std::move(document->foreign)] {
+    *text = write_openapi(form, kinds, definitions, foreign);
   };
   ports_.workers.run("openapi", std::move(job), [this, document, text] {
     document->text = std::move(*text);

@@ -18,7 +18,8 @@ class CustomOpenApi {
       : ports_(ports), definitions_(definitions), builtin_(builtin) {}
 
   // Returns false if the path is not that of such a document.
-  bool answer(const std::shared_ptr<Exchange>& exchange);
+  // `foreign`: the v2 documents of aggregated servers.
+  bool answer(const std::shared_ptr<Exchange>& exchange, std::vector<std::string> foreign = {});
 
  private:
   struct Document;

@@ -1,14 +1,12 @@
 #include "services/gateway/streams/proxy.h"
 
-#include <boost/beast/http/basic_parser.hpp>
-#include <boost/beast/http/error.hpp>
 #include <optional>
 
 #include "schemas/lib/base/strings.h"
 #include "services/common/bytestream/tls.h"
 #include "services/common/dashboard/sites.h"
+#include "services/common/reach/answer_parser.h"
 #include "services/gateway/api/answers.h"
-#include "services/gateway/streams/proxy_text.h"
 
 namespace kubus::gateway {
 namespace {
@@ -18,86 +16,46 @@ using stream::Stream;
 
 // The server notices a client that has gone only once the answer has begun.
 constexpr auto kProxyAnswerTime = std::chrono::minutes(10);
-constexpr uint32_t kMaxProxyHeaderBytes = 256 << 10;
 constexpr size_t kMaxRewrittenBytes = 2 << 20;  // larger pages pass unchanged
-constexpr int kSwitchingProtocols = 101, kFirstFinalStatus = 200;
-
-class ResponseParser final : public boost::beast::http::basic_parser<false> {
- public:
-  using ErrorCode = boost::beast::error_code;
-
-  explicit ResponseParser(bool only_head) {
-    header_limit(kMaxProxyHeaderBytes);
-    body_limit(UINT64_MAX);
-    skip(only_head);
-  }
-
-  std::string header(std::string_view name) const {
-    for (const auto& [key, value] : headers) {
-      if (key == name) return value;
-    }
-    return "";
-  }
-
-  int status = 0;
-  Headers headers;   // names in lower case; without trailers
-  std::string body;  // decoded; the owner removes what it has passed on
-
- private:
-  using Text = boost::beast::string_view;
-
-  void on_request_impl(boost::beast::http::verb, Text, Text, int, ErrorCode&) override {}
-  void on_response_impl(int code, Text, int, ErrorCode&) override { status = code; }
-  void on_field_impl(boost::beast::http::field, Text name, Text value, ErrorCode&) override {
-    if (!in_body_) headers.emplace_back(to_lower({name.data(), name.size()}), std::string(value));
-  }
-  void on_header_impl(ErrorCode&) override { in_body_ = true; }
-  void on_body_init_impl(const boost::optional<uint64_t>&, ErrorCode&) override {}
-  size_t on_body_impl(Text bytes, ErrorCode&) override {
-    body.append(bytes.data(), bytes.size());
-    return bytes.size();
-  }
-  void on_chunk_header_impl(uint64_t, Text, ErrorCode&) override {}
-  size_t on_chunk_body_impl(uint64_t, Text bytes, ErrorCode& error) override {
-    return on_body_impl(bytes, error);
-  }
-  void on_finish_impl(ErrorCode&) override {}
-
-  bool in_body_ = false;
-};
 
 class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
  public:
-  ProxyAnswer(std::shared_ptr<Exchange> exchange, ResourcePath path)
-      : exchange_(std::move(exchange)),
+  ProxyAnswer(Upstream server, std::shared_ptr<Exchange> exchange, ResourcePath path)
+      : server_(std::move(server)),
+        exchange_(std::move(exchange)),
         path_(std::move(path)),
-        url_(proxy_url(exchange_->request())),
-        only_head_(exchange_->request().method == "HEAD") {
-    parser_.emplace(only_head_);
-  }
+        only_head_(exchange_->request().method == "HEAD"),
+        parser_(only_head_) {}
 
-  void start(bus::Clock& clock, stream::StreamDialer& dialer, const stream::Ticket& ticket) {
+  void start(bus::Clock& clock) {
     keep_ = shared_from_this();
     exchange_->on_gone(calling(&ProxyAnswer::stop));
     exchange_->on_room(calling(&ProxyAnswer::on_room));
     timer_ = clock.after(kProxyAnswerTime, calling(&ProxyAnswer::on_timeout));
+    send();
+  }
+
+ private:
+  bool to_node() const {
+    return path_.kind != nullptr && path_.kind->builtin_resource() == "nodes";
+  }
+
+  void send() {
     Stream::Handlers h;
     h.data = [this](Channel, std::string_view bytes) { shared_from_this()->on_data(bytes); };
     h.room = [this] {
       if (socket_) socket_->pause(false);
     };
     h.ended = [this](const stream::End& end) { shared_from_this()->on_end(end); };
-    bool tls = path_.name.starts_with("https:") && path_.name.find(':') != path_.name.rfind(':');
-    // A kubelet answers in the stream itself, which is encrypted.
-    stream_ = tls && !to_node() ? stream::connect_tls(dialer, ticket, std::move(h))
-                                : dialer.connect(ticket, std::move(h));
+    auto connection = server_.open(std::move(h));
     // A stream that fails at once ends the exchange.
-    if (exchange_) stream_->write(Channel::kIn, proxied_head(exchange_->request(), url_));
-    if (exchange_) stream_->write(Channel::kIn, exchange_->request().body);
+    if (!exchange_) return;
+    if (!connection) return fail(connection.error());
+    stream_ = std::move(connection->stream);
+    dialed_ = connection->dialed;
+    repeatable_ = connection->was_kept && (only_head_ || exchange_->request().method == "GET");
+    stream_->write(Channel::kIn, server_.head + exchange_->request().body);
   }
-
- private:
-  bool to_node() const { return path_.kind->builtin_resource() == "nodes"; }
 
   std::function<void()> calling(void (ProxyAnswer::*method)()) {
     return [weak = weak_from_this(), method] {
@@ -110,8 +68,8 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     if (socket_) {
       socket_->send(std::string(bytes));
     } else {
-      unparsed_.append(bytes);
-      Status parsed = parse();
+      repeatable_ = false;
+      Status parsed = parser_.feed(bytes);
       parsed ? pass_on() : fail(parsed.error());
     }
     if (stream_ &&
@@ -123,51 +81,43 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     if (stream_ && owed_ > 0) stream_->consumed(std::exchange(owed_, 0));
   }
 
-  // Skips interim answers such as "100 Continue".
-  Status parse() {
-    std::string_view rest = unparsed_;
-    ResponseParser::ErrorCode code;
-    while (!rest.empty() && !parser_->is_done() && !code) {
-      rest.remove_prefix(parser_->put(boost::asio::const_buffer(rest.data(), rest.size()), code));
-      if (parser_->is_done() && parser_->status < kFirstFinalStatus &&
-          parser_->status != kSwitchingProtocols)
-        parser_.emplace(only_head_);
-    }
-    unparsed_.erase(0, unparsed_.size() - rest.size());
-    if (code == boost::beast::http::error::need_more && unparsed_.size() <= kMaxProxyHeaderBytes)
-      return {};
-    if (code) return Error(Code::kUnavailable, "malformed HTTP answer: " + code.message());
-    return {};
-  }
-
-  bool rewrites() const {
-    return to_lower(parser_->header("content-type")).starts_with("text/html") &&
-           parser_->header("content-encoding").empty() &&
-           parser_->header("content-range").empty() && parser_->body.size() <= kMaxRewrittenBytes;
+  bool rewrites() {
+    return !server_.url.prefix.empty() &&
+           to_lower(parser_.header("content-type")).starts_with("text/html") &&
+           parser_.header("content-encoding").empty() && parser_.header("content-range").empty() &&
+           parser_.answer().body.size() <= kMaxRewrittenBytes;
   }
 
   // Pages and short bodies are collected; everything else is streamed.
   void pass_on() {
-    if (!parser_->is_header_done()) return;
-    if (parser_->status == kSwitchingProtocols) return join();
+    if (!parser_.has_head()) return;
+    if (parser_.answer().status == reach::kSwitchingProtocols) return join();
     if (!streaming_) {
-      if (parser_->is_done()) return respond();
-      auto length = parser_->content_length();
+      if (parser_.is_done()) return respond();
+      auto length = parser_.length();
       if (rewrites() || (length && *length <= kRoomBytes)) return;
       streaming_ = true;
       timer_.reset();
-      exchange_->start_stream(parser_->status, "", answer_headers());
+      exchange_->start_stream(parser_.answer().status, "", answer_headers());
     }
-    exchange_->write(text_chunk(std::exchange(parser_->body, {})));
-    if (!parser_->is_done()) return;
+    exchange_->write(text_chunk(std::exchange(parser_.answer().body, {})));
+    if (!parser_.is_done()) return;
     exchange_->finish();
+    complete();
+  }
+
+  void complete() {
+    if (server_.keep && stream_ && parser_.is_reusable() && stream_->queued() == 0) {
+      on_room();
+      server_.keep({std::move(stream_), dialed_});
+    }
     stop();
   }
 
   // A Pod's page must not run in the gateway's origin, where the dashboard keeps a token. Behind
   // `kubectl proxy` the origin is another, and people use such pages.
-  Headers answer_headers() const {
-    Headers headers = proxied_headers(parser_->headers, url_);
+  Headers answer_headers() {
+    Headers headers = proxied_headers(parser_.answer().headers, server_.url);
     if (!dashboard::is_forwarded(exchange_->request()))
       headers.emplace_back("content-security-policy", "sandbox");
     return headers;
@@ -175,20 +125,21 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
 
   void respond() {
     Headers headers = answer_headers();
-    if (std::string length = parser_->header("content-length"); only_head_ && !length.empty())
+    if (std::string length = parser_.header("content-length"); only_head_ && !length.empty())
       headers.emplace_back("content-length", length);
-    std::string body = rewrites() ? rewrite_links(parser_->body, url_) : std::move(parser_->body);
-    exchange_->respond(parser_->status, "", std::move(body), std::move(headers));
-    stop();
+    std::string body = rewrites() ? rewrite_links(parser_.answer().body, server_.url)
+                                  : std::move(parser_.answer().body);
+    exchange_->respond(parser_.answer().status, "", std::move(body), std::move(headers));
+    complete();
   }
 
   void join() {
     if (!wants_upgrade(exchange_->request()))
       return fail(Error(Code::kUnavailable, "the server switched protocols without a request"));
     timer_.reset();
-    Headers headers = proxied_headers(parser_->headers, url_);
+    Headers headers = proxied_headers(parser_.answer().headers, server_.url);
     headers.emplace_back("connection", "Upgrade");
-    headers.emplace_back("upgrade", parser_->header("upgrade"));
+    headers.emplace_back("upgrade", parser_.header("upgrade"));
     socket_ = exchange_->switch_protocols(std::move(headers));
     WebSocket::Handlers h;
     h.message = [this](std::string_view bytes, bool) {
@@ -199,7 +150,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     h.room = calling(&ProxyAnswer::on_room);
     h.gone = calling(&ProxyAnswer::on_socket_gone);
     socket_->listen(std::move(h));
-    if (!unparsed_.empty()) socket_->send(std::exchange(unparsed_, {}));
+    if (std::string rest = parser_.take_rest(); !rest.empty()) socket_->send(std::move(rest));
   }
 
   // The client's last bytes still reach the Pod.
@@ -209,6 +160,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
   }
 
   void on_end(const stream::End& end) {
+    if (repeatable_) return send();
     // Earlier kubelets take the Node for a Pod, which they don't find.
     if (!end.status && end.status.error().code == Code::kNotFound && to_node()) {
       return fail(Error(Code::kUnavailable,
@@ -220,15 +172,14 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
       socket_->close();
       return stop();
     }
-    ResponseParser::ErrorCode incomplete;
-    if (parser_->is_header_done()) parser_->put_eof(incomplete);
-    if (!incomplete && parser_->is_done()) return pass_on();
-    fail(Error(Code::kUnavailable, "the server closed the connection without a complete answer"));
+    Status complete = parser_.finish();
+    complete ? pass_on() : fail(complete.error());
   }
 
   void on_timeout() { fail(Error(Code::kTimeout, "no answer within ten minutes")); }
 
   void fail(const Error& why) {
+    if (server_.failed) server_.failed();
     if (!streaming_ && !socket_)
       answer_error(*exchange_, Error(why.code, "error trying to reach service: " + why.message),
                    path_);
@@ -244,18 +195,18 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     keep_.reset();
   }
 
+  Upstream server_;
   std::shared_ptr<Exchange> exchange_;
   ResourcePath path_;
-  ProxyUrl url_;
   bool only_head_;
-  std::optional<ResponseParser> parser_;
-  std::string unparsed_;
+  reach::AnswerParser parser_;
   std::unique_ptr<Stream> stream_;
   std::shared_ptr<WebSocket> socket_;  // after an upgrade
   std::unique_ptr<bus::Timer> timer_;  // until the answer begins
   std::shared_ptr<ProxyAnswer> keep_;
   size_t owed_ = 0;
-  bool streaming_ = false;
+  bus::Instant dialed_;
+  bool streaming_ = false, repeatable_ = false;
 };
 
 }  // namespace
@@ -273,7 +224,24 @@ void redirect_to_proxy_slash(Exchange& exchange) {
 
 void answer_proxy(bus::Clock& clock, stream::StreamDialer& dialer, const stream::Ticket& ticket,
                   std::shared_ptr<Exchange> exchange, ResourcePath path) {
-  std::make_shared<ProxyAnswer>(std::move(exchange), std::move(path))->start(clock, dialer, ticket);
+  // A kubelet answers in the stream itself, which is encrypted.
+  bool tls = path.name.starts_with("https:") && path.name.find(':') != path.name.rfind(':') &&
+             !(path.kind->builtin_resource() == "nodes");
+  Upstream pod;
+  pod.url = proxy_url(exchange->request());
+  pod.head = proxied_head(exchange->request(), pod.url);
+  pod.open = [&dialer, ticket, tls](Stream::Handlers h) -> Result<reach::Connection> {
+    return reach::Connection{tls ? stream::connect_tls(dialer, ticket, std::move(h))
+                                 : dialer.connect(ticket, std::move(h)),
+                             {}};
+  };
+  answer_from(clock, std::move(pod), std::move(exchange), std::move(path));
+}
+
+void answer_from(bus::Clock& clock, Upstream server, std::shared_ptr<Exchange> exchange,
+                 ResourcePath path) {
+  std::make_shared<ProxyAnswer>(std::move(server), std::move(exchange), std::move(path))
+      ->start(clock);
 }
 
 }  // namespace kubus::gateway

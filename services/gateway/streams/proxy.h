@@ -5,8 +5,10 @@
 #include <memory>
 
 #include "services/common/bytestream/ports.h"
+#include "services/common/reach/connections.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/http/http.h"
+#include "services/gateway/streams/proxy_text.h"
 
 namespace kubus::gateway {
 
@@ -19,5 +21,17 @@ void redirect_to_proxy_slash(Exchange& exchange);
 // can't be reached is a Status. If an answer breaks off, the client's connection does too.
 void answer_proxy(bus::Clock& clock, stream::StreamDialer& dialer, const stream::Ticket& ticket,
                   std::shared_ptr<Exchange> exchange, ResourcePath path);
+
+// A server that answers in the gateway's place.
+struct Upstream {
+  ProxyUrl url;  // without a prefix, pages pass unchanged
+  std::string head;
+  std::function<Result<reach::Connection>(stream::Stream::Handlers)> open;
+  std::function<void(reach::Connection)> keep;  // optional: after a complete answer
+  std::function<void()> failed;                 // optional
+};
+// As answer_proxy(). GET and HEAD are repeated if a kept connection ends without an answer.
+void answer_from(bus::Clock& clock, Upstream server, std::shared_ptr<Exchange> exchange,
+                 ResourcePath path = {});
 
 }  // namespace kubus::gateway

@@ -115,6 +115,43 @@ class LinkRewriter {
   size_t at_ = 0, copied_ = 0;
 };
 
+// `identity`: of the user, for an aggregated server, whose connections are kept. Null for a Pod.
+std::string head_for_server(const HttpRequest& request, const ProxyUrl& url, std::string_view host,
+                            const Headers* identity) {
+  std::string path = url.path.empty() ? "/" : url.path;
+  std::string out = request.method + " " + path + url.query + " HTTP/1.1\r\n";
+  auto add = [&](std::string_view name, std::string_view value) {
+    out.append(name).append(": ").append(value).append("\r\n");
+  };
+  add("Host", host);
+  std::set<std::string> of_connection;
+  for (const std::string& name : header_items(request, "connection"))
+    of_connection.insert(to_lower(name));
+  for (const auto& [name, value] : request.headers) {
+    if (!is_listed(name, kConnectionHeaders) && !is_listed(name, kGatewayHeaders) &&
+        !name.starts_with("impersonate-") && !of_connection.contains(name) &&
+        (identity == nullptr || !name.starts_with("x-remote-")))
+      add(name, value);
+  }
+  if (identity != nullptr) {
+    for (const auto& [name, value] : *identity) add(name, value);
+  }
+  std::vector<std::string> clients = header_items(request, "x-forwarded-for");
+  clients.push_back(request.address);
+  add("X-Forwarded-For", comma_list(clients));
+  add("X-Forwarded-Host", url.host);
+  add("X-Forwarded-Proto", "https");
+  add("X-Forwarded-Uri", url.prefix + path);
+  if (auto protocols = offered_protocols(request); !protocols.empty())
+    add("Sec-WebSocket-Protocol", comma_list(protocols));
+  bool upgrade = wants_upgrade(request);
+  if (upgrade) add("Upgrade", request.header("upgrade"));
+  if (upgrade || identity == nullptr) add("Connection", upgrade ? "Upgrade" : "close");
+  if (!request.body.empty() || request.method.starts_with('P'))  // POST, PUT, PATCH
+    add("Content-Length", std::to_string(request.body.size()));
+  return out + "\r\n";
+}
+
 }  // namespace
 
 ProxyUrl proxy_url(const HttpRequest& request) {
@@ -142,34 +179,12 @@ bool wants_upgrade(const HttpRequest& request) {
 }
 
 std::string proxied_head(const HttpRequest& request, const ProxyUrl& url) {
-  std::string path = url.path.empty() ? "/" : url.path;
-  std::string out = request.method + " " + path + url.query + " HTTP/1.1\r\n";
-  auto add = [&](std::string_view name, std::string_view value) {
-    out.append(name).append(": ").append(value).append("\r\n");
-  };
-  add("Host", url.host);
-  std::set<std::string> of_connection;
-  for (const std::string& name : header_items(request, "connection"))
-    of_connection.insert(to_lower(name));
-  for (const auto& [name, value] : request.headers) {
-    if (!is_listed(name, kConnectionHeaders) && !is_listed(name, kGatewayHeaders) &&
-        !name.starts_with("impersonate-") && !of_connection.contains(name))
-      add(name, value);
-  }
-  std::vector<std::string> clients = header_items(request, "x-forwarded-for");
-  clients.push_back(request.address);
-  add("X-Forwarded-For", comma_list(clients));
-  add("X-Forwarded-Host", url.host);
-  add("X-Forwarded-Proto", "https");
-  add("X-Forwarded-Uri", url.prefix + path);
-  if (auto protocols = offered_protocols(request); !protocols.empty())
-    add("Sec-WebSocket-Protocol", comma_list(protocols));
-  bool upgrade = wants_upgrade(request);
-  if (upgrade) add("Upgrade", request.header("upgrade"));
-  add("Connection", upgrade ? "Upgrade" : "close");
-  if (!request.body.empty() || request.method.starts_with('P'))  // POST, PUT, PATCH
-    add("Content-Length", std::to_string(request.body.size()));
-  return out + "\r\n";
+  return head_for_server(request, url, url.host, nullptr);
+}
+
+std::string aggregated_head(const HttpRequest& request, const ProxyUrl& url, std::string_view host,
+                            const Headers& identity) {
+  return head_for_server(request, url, host, &identity);
 }
 
 Headers proxied_headers(const Headers& headers, const ProxyUrl& url) {

@@ -22,6 +22,10 @@ bool wants_upgrade(const HttpRequest& request);
 // Returns the request for the Pod, without its body and without the client's credentials.
 std::string proxied_head(const HttpRequest& request, const ProxyUrl& url);
 
+// The same for an aggregated server. `identity` replaces the client's headers X-Remote-*.
+std::string aggregated_head(const HttpRequest& request, const ProxyUrl& url, std::string_view host,
+                            const Headers& identity);
+
 // Returns the headers for the client: without those of the Pod's connection and the body's length,
 // and with a rewritten Location. Names must be in lower case.
 Headers proxied_headers(const Headers& headers, const ProxyUrl& url);

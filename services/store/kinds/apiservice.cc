@@ -44,6 +44,8 @@ class ApiService final : public KindBehaviour {
     check_range(spec, "groupPriorityMinimum", kMaxGroupPriority);
     check_range(spec, "versionPriority", kMaxVersionPriority);
     check_server(spec);
+    if (spec.has("service") && is_built_in(spec.text("group"), spec.text("version")))
+      spec.forbidden("service", "this API is built in, and no other server can serve it");
   }
 
   void validate_status(const json::object&, const json::object& after,
@@ -55,6 +57,14 @@ class ApiService final : public KindBehaviour {
   }
 
  private:
+  // Components read these kinds from the store, so they would not see another server's objects.
+  static bool is_built_in(std::string_view group, std::string_view version) {
+    return group != "metrics.k8s.io" &&
+           std::ranges::any_of(schema::builtin_registry().kinds(), [&](const KindInfo* kind) {
+             return kind->served() && kind->group == group && kind->version == version;
+           });
+  }
+
   static void check_range(const Checked& c, std::string_view key, int64_t max) {
     if (int64_t n = c.number(key); n < 1 || n > max)
       c.errors()->invalid(c.path(key), n, fmt::format("must be between 1 and {}", max));
