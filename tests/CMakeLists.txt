@@ -99,6 +99,8 @@ e2e_test(e2e_bridge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/bridge.sh)
 e2e_test(e2e_examples ${CMAKE_CURRENT_SOURCE_DIR}/e2e/examples.sh SKIP)
 e2e_test(e2e_client_faults ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_faults.sh SKIP)
 set_tests_properties(e2e_client_faults PROPERTIES TIMEOUT 600) # it installs and compiles three libraries
+e2e_test(e2e_operator ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operator.sh SKIP)
+set_tests_properties(e2e_operator PROPERTIES TIMEOUT 900) # it compiles Kubernetes' client
 e2e_test(e2e_secrets_at_rest ${CMAKE_CURRENT_SOURCE_DIR}/e2e/secrets_at_rest.sh)
 e2e_test(e2e_audit_and_purge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_and_purge.sh)
 e2e_test(e2e_neighbours ${CMAKE_CURRENT_SOURCE_DIR}/e2e/neighbours.sh SKIP)
@@ -122,7 +124,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 # without a node on this machine's network, the second has network namespaces of its own. Tests that measure time belong in neither.
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events e2e_for_people
-  e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling e2e_webhooks
+  e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_operator e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling e2e_webhooks
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
