@@ -27,20 +27,16 @@ int main(int argc, char** argv) {
   kit::PastClock clock(host.ports());
   if (credentials.cluster.starts_with("replay.")) clock.follow(bus::Subjects(client.cluster));
   gateway::Gateway gateway(clock.ports(), std::move(client), std::move(tokens), streams);
-<<<<<<< HEAD
-  gateway.reach_servers(reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams));
-  std::optional<gateway::WebhookCaller> webhooks;
-  if (credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.")) {
-    webhooks.emplace(host.ports(), gateway.client().subjects(), gateway.https(),
-                     std::bind_front(&gateway::Conversions::convert, &gateway.conversions()));
-  }
-=======
   gateway.reach_servers(
       reach::make_dialer(host.loop(), host.ports(), gateway.client(), streams), [&] {
         return gateway::FrontProxy{read_or_empty(options->front_proxy_certificate),
                                    read_or_empty(options->front_proxy_key)};
       });
->>>>>>> cca9c433 (gateway: serve aggregated APIs)
+  std::optional<gateway::WebhookCaller> webhooks;
+  if (credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.")) {
+    webhooks.emplace(host.ports(), gateway.client().subjects(), gateway.https(),
+                     std::bind_front(&gateway::Conversions::convert, &gateway.conversions()));
+  }
   gateway::history::HistoryApi history(
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
       options->exported_ns);
