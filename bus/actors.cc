@@ -6,20 +6,27 @@ constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
                      *kGateways = "gateway.networking.k8s.io",
                      *kRegistration = "apiregistration.k8s.io";
 
+namespace {
+
+// The first is for the dialer of services/common/reach.
+std::vector<Permit> gateway_permits() {
+  return {{{"get"}, {"services", "nodes", "pods/proxy"}},
+          {{"patch"}, {"apiservices/status"}, "", kRegistration}};
+}
+
+}  // namespace
+
 const std::vector<ActorInfo>& actors() {
   using enum Place;
   static const LaneId kServices{"", "services"}, kSlices{"discovery.k8s.io", "endpointslices"};
   static const Permit kEvents{{"create", "patch", "update"}, {"events"}},
       kElections{{"*"}, {"leases"}, "kube-system"};
-  // With the lane kSlices, what the dialer of services/common/reach needs.
-  static const Permit kDial{{"get"}, {"services", "nodes", "pods/proxy"}};
   // clang-format off
   static const std::vector<ActorInfo> kAll = {
       {.name = "store", .place = kControlPlane, .role = Role::kStore, .reach = Reach::kEverything,
        .single = true},
       {.name = "gateway", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kFollow,
-       .lanes = {kSlices, {kRegistration, "apiservices"}},
-       .permits = {kDial, {{"patch"}, {"apiservices/status"}, "", kRegistration}}, .person = true},
+       .lanes = {kSlices, {kRegistration, "apiservices"}}, .permits = gateway_permits(), .person = true},
       {.name = "scheduler", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kRead,
        .permits = {kEvents, kElections, {{"create"}, {"pods/binding", "pods/eviction"}},
                    {{"*"}, {"pods/status"}}, {{"delete"}, {"pods"}},

@@ -10,7 +10,7 @@ import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-RESOURCES = {
+RESOURCES: dict[str, dict[str, Any]] = {
     "toys.example.com": {"name": "tops", "kind": "Top", "namespaced": True},
     "external.metrics.k8s.io": {"name": "waiting", "kind": "ExternalMetricValueList", "namespaced": True},
     "metrics.k8s.io": {"name": "nodes", "kind": "NodeMetrics", "namespaced": False},
@@ -48,7 +48,7 @@ class Handler(BaseHTTPRequestHandler):
         elif "watch=" in self.path:
             self.watch()
         else:
-            users = self.headers.get_all("X-Remote-User", []) + self.headers.get_all("X-Remote-Group", [])
+            users = [value for name, value in self.headers.items() if name.lower() in ("x-remote-user", "x-remote-group")]
             self.answer({"users": users, "from": self.client_address[1], "items": [{"value": "30"}]})
 
     def echo(self) -> None:
