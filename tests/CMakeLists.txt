@@ -49,6 +49,7 @@ e2e_test(e2e_kubectl ${CMAKE_CURRENT_SOURCE_DIR}/e2e/kubectl.sh SKIP)
 e2e_test(e2e_events ${CMAKE_CURRENT_SOURCE_DIR}/e2e/events.sh)
 e2e_test(e2e_for_people ${CMAKE_CURRENT_SOURCE_DIR}/e2e/for_people.sh)
 e2e_test(e2e_undo ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo.sh SKIP)
+e2e_test(e2e_custom_history ${CMAKE_CURRENT_SOURCE_DIR}/e2e/custom_history.sh)
 e2e_test(e2e_history_api ${CMAKE_CURRENT_SOURCE_DIR}/e2e/history_api.sh)
 e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
@@ -124,7 +125,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 # without a node on this machine's network, the second has network namespaces of its own. Tests that measure time belong in neither.
 set_tests_properties(
   e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events e2e_for_people
-  e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_operator e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling e2e_webhooks
+  e2e_custom_history e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_operator e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling e2e_webhooks
   e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
   PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
 set_tests_properties(
