@@ -26,10 +26,16 @@ void add_redacted(const schema::TypeInfo& type, const std::string& prefix,
 
 std::vector<std::string> redacted_paths(const schema::Registry& kinds) {
   std::vector<std::string> out;
-  for (const schema::KindInfo* kind : kinds.kinds()) {
+  std::vector<const schema::KindInfo*> all = kinds.kinds();
+  for (const schema::KindInfo* kind : kinds.removed()) all.push_back(kind);
+  for (const schema::KindInfo* kind : all) {
     std::string prefix = kind->qualified_resource() + ":";
     size_t before = out.size();
     if (kind->stored) add_redacted(*kind->type, prefix, &out);
+    if (kind->stored && kind->type->generic()) {
+      for (const char* path : {"**.env[*].value", "**.httpHeaders[*].value"})
+        out.push_back(prefix + path);
+    }
     // kubectl's copy of the object can have earlier values, or escape them in another way.
     if (out.size() > before)
       out.push_back(prefix +

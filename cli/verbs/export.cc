@@ -33,11 +33,11 @@ Result<std::string> path_of(const std::string& text, const schema::Registry& kin
   return resource + text.substr(end);
 }
 
-Result<std::vector<std::string>> paths_of(const Invocation& call) {
+Result<std::vector<std::string>> paths_of(const Invocation& call, const schema::Registry& kinds) {
   std::vector<std::string> out;
-  if (call.options.flag("redact")) out = redacted_paths(call.kinds);
+  if (call.options.flag("redact")) out = redacted_paths(kinds);
   for (const std::string& text : call.options.list("mask")) {
-    auto path = path_of(text, kinds_for(call, text.substr(0, text.find_first_of(":/"))));
+    auto path = path_of(text, kinds);
     if (!path) return path.error();
     out.push_back(*std::move(path));
   }
@@ -58,7 +58,8 @@ Status run(const Invocation& call) {
   inquiry::Notes ignored;
   auto end = inquiry::resolve_point(**session, {"--to", call.options.text("to")}, {}, &ignored);
   if (!end) return end.error();
-  auto paths = paths_of(call);
+  (*session)->ask_for_kinds();  // no kind of the range may be missing
+  auto paths = paths_of(call, (*session)->kinds());
   if (!paths) return paths.error();
   ExportOptions options{.path = call.words[0],
                         .from = range->from ? range->from.next() : Revision(),

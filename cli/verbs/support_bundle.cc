@@ -69,7 +69,9 @@ Status add_history(const Invocation& call, const fs::path& to) {
   if (!session) return session.error();
   auto range = history_range(**session, {});
   if (!range) return range.error();
-  ExportOptions options{.path = to / "history.kubus", .masked = redacted_paths(call.kinds)};
+  (*session)->ask_for_kinds();  // no kind of the range may be missing
+  ExportOptions options{.path = to / "history.kubus",
+                        .masked = redacted_paths((*session)->kinds())};
   if (range->newest.value() - range->oldest.value() > kRevisions)
     options.from = Revision(range->newest.value() - kRevisions);
   auto fetched = fetch_archive(**session, options);

@@ -16,8 +16,8 @@ definition() {
 # version NAME STORAGE FIELD
 version() {
   echo "{name: $1, served: true, storage: $2, subresources: {status: {}}, additionalPrinterColumns: [{name: Size, type: integer, jsonPath: .spec.size}],
-    schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, properties: {size: {type: integer}, $3: {type: string}}},
-    status: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}}"
+    schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, properties: {size: {type: integer}, $3: {type: string},
+    pod: {type: object, x-kubernetes-preserve-unknown-fields: true}}}, status: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}}"
 }
 widget() { echo "{apiVersion: example.com/v1, kind: Widget, metadata: {name: $1}, spec: {$2}}"; }
 subscription() {
@@ -60,7 +60,7 @@ echo "routes: [{name: w, from: beginning, filter: {kinds: [widgets.example.com]}
 kubus user create shipper --may 'stream:*' --out "$work/shipper.json" >/dev/null 2>&1
 python3 "$(dirname "$0")/consumer.py" "$work/shipper.json" "$work/stop" >"$work/streamed" &
 eventually 20 Active kubus get subscription sizes
-expect configured ann apply -f - <<<"$(widget a 'size: 9, color: red')"
+expect configured ann apply -f - <<<"$(widget a 'size: 9, color: red, pod: {containers: [{env: [{name: WORD, value: horse}]}]}')"
 fault=$(revision)
 for file in taken bridged; do eventually 20 '"size":9' cat "$work/$file"; done
 eventually 20 'spec.size' cat "$work/followed"
@@ -88,9 +88,11 @@ equal red ann get widget a --at "$fault" -o 'jsonpath={.spec.color}'
 expect "spec.size" ann history widget/a
 expect "- spec.size: 1" kubus diff --from "$first" --to "$fault"
 expect '"a",9' api "/history/v1/table?kind=widgets.example.com&namespace=default&at=$fault"
-kubus export "$work/all.kubus" --mask widget:spec.color >/dev/null
+kubus export "$work/all.kubus" --redact --mask widget:spec.color >/dev/null
 equal 9 kubus get widget a --at "$fault" -o 'jsonpath={.spec.size}' --file "$work/all.kubus"
-refuse "" grep red <(kubus get widget a --at "$fault" -o 'jsonpath={.spec}' --file "$work/all.kubus")
+kubus get widget a --at "$fault" -o 'jsonpath={.spec}' --file "$work/all.kubus" >"$work/masked"
+expect WORD cat "$work/masked"
+refuse "" grep -E 'red|horse' "$work/masked"
 expect "spec.size" kubus history widget/a --file "$work/all.kubus"
 
 say "An undo brings the definition back with its objects"

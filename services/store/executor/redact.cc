@@ -83,9 +83,27 @@ void walk_value(const FieldInfo& field, json::value& v, std::string_view path, c
   if (field.type != nullptr && v.is_object()) walk(*field.type, v.get_object(), path, visit);
 }
 
+// Follows the path from each object in `v`.
+void walk_anywhere(json::value& v, std::string_view path, const Visit& visit) {
+  if (v.is_array()) {
+    for (json::value& item : v.get_array()) walk_anywhere(item, path, visit);
+  } else if (v.is_object()) {
+    walk(*any_field().type, v.get_object(), path, visit);
+    for (auto& [key, member] : v.get_object()) walk_anywhere(member, path, visit);
+  }
+}
+
 void walk(const TypeInfo& type, json::object& object, std::string_view path, const Visit& visit) {
   std::string_view name = take_name(&path), inside;
   const FieldInfo* field = field_in(type, name);
+  // At the start of a path into a custom object, "**." stands for any fields.
+  if (name == "**" && type.generic()) {
+    take_dot(&path);
+    for (auto& [key, member] : object) {
+      if (key != "metadata") walk_anywhere(member, path, visit);
+    }
+    return;
+  }
   json::value* v = field == nullptr ? nullptr : object.if_contains(name);
   if (v == nullptr) return;
   if (field->is_map && v->is_object()) {
