@@ -109,6 +109,7 @@ struct Reconciler::Impl {
     queue.wake();
   }
 
+  bool has_room();
   void on_ready();
   void on_finished(Run& run);
 
@@ -160,6 +161,7 @@ struct Reconciler::Impl {
   std::unordered_map<std::string, KeyState> keys;
   std::vector<std::string> parked;  // keys that wait until the informers show their own writes
   std::unordered_map<std::string, std::shared_ptr<Run>> running;
+  std::unique_ptr<bus::Timer> room_timer;
   std::optional<Fence> fence;
   bool paused = false, enabled = true;
   Stats stats;
@@ -298,9 +300,26 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   std::optional<bus::Instant> deferred_;
 };
 
+// A pass that waits for long, as for a webhook that hangs, leaves its place to other keys.
+bool Reconciler::Impl::has_room() {
+  constexpr bus::Duration kLongPass = std::chrono::milliseconds(500);
+  if (running.size() < options.at_once) return true;
+  bus::Instant now = ports.clock.now();
+  auto recent = std::ranges::count_if(
+      running, [&](const auto& entry) { return now - entry.second->began() < kLongPass; });
+  if (static_cast<size_t>(recent) < options.at_once) return true;
+  if (!room_timer && queue.ready() > 0) {
+    room_timer = ports.clock.after(kLongPass, [this] {
+      room_timer.reset();
+      queue.wake();
+    });
+  }
+  return false;
+}
+
 void Reconciler::Impl::on_ready() {
   std::weak_ptr<bool> weak = alive;
-  while (runs() && running.size() < options.at_once) {
+  while (runs() && has_room()) {
     auto key = queue.take();
     measured.set_depth(queue.ready());
     if (!key) return;

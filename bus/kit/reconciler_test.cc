@@ -242,6 +242,16 @@ TEST_F(ReconcilerTest, LimitsConcurrentPasses) {
   EXPECT_EQ(c.store.writes().size(), 20u);
 }
 
+TEST_F(ReconcilerTest, PassesThatWaitForLongDoNotHoldBackOtherKeys) {
+  start({.name = "test", .at_once = 2});
+  c.world.run_for(seconds(2));
+  on_pass = [&](Pass& pass) { pass.merge_patch(key("configmaps", "d", "missing"), "{}"); };
+  c.store.answer_after(seconds(8));
+  for (int i = 0; i < 6; ++i) pod("p" + std::to_string(i), "1");
+  c.world.run_for(seconds(3));
+  EXPECT_EQ(reconciler->stats().in_flight, 6u);
+}
+
 TEST_F(ReconcilerTest, FailuresBackOffWithoutDelayingOthers) {
   on_pass = [&](Pass& pass) {
     if (pass.key() == "bad") {
