@@ -77,6 +77,12 @@ void add_admin(const Subjects& s, Permissions* p) {
   p->answers = true;
 }
 
+// Not `answers`: it permits one reply for each subject, and all calls share theirs.
+void add_webhook_caller(const Subjects& s, Permissions* p) {
+  p->subscribe.push_back(webhook_callers(s).str());
+  p->publish.push_back(s.replies(Actor("store")).str());
+}
+
 void add_member_keeper(const Subjects& s, Permissions* p) {
   p->publish.insert(p->publish.end(), {machine_list(s).str(), machine_status(s).str(),
                                        new_leader(s).str(), member_returned(s).str()});
@@ -126,10 +132,7 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
         p.answers = true;
       }
       if (user.role == Role::kAdmin) add_admin(s, &p);
-      if (user.actor == "gateway") {
-        p.subscribe.push_back(webhook_callers(s).str());
-        p.publish.push_back(s.replies(Actor("store")).str());
-      }
+      if (user.actor == "gateway") add_webhook_caller(s, &p);
       break;
     case Role::kKubelet:
       p.publish = {prefix + "api." + escape_actor(user.actor) + ".>",

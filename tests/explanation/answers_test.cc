@@ -327,6 +327,24 @@ TEST_F(Why, SaysThatAQuotaHasBeenRestoredOrRaisedSinceTheRefusal) {
   EXPECT_THAT(text_, HasSubstr("Then ann changed resourcequota/team"));
 }
 
+TEST_F(Why, NamesTheWebhookThatRefusesPods) {
+  run_pod("old");
+  done(w_.create("validatingwebhookconfigurations", "", R"({"metadata":{"name":"gate"},"webhooks":[{
+    "name":"gate.example.com","clientConfig":{"url":"https://gate.example.com"},
+    "sideEffects":"None","admissionReviewVersions":["v1"]}]})"));
+  change("bob", "replicasets", "api", R"({"spec":{"replicas":4}})");
+  done(w_.patch("replicasets", "default", "api",
+                fmt::format(R"({{"status":{{"replicas":1,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "Internal error occurred: failed calling webhook \"gate.example.com\": timeout"}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  why();
+  EXPECT_THAT(text_, HasSubstr("The webhook gate.example.com"));
+  EXPECT_THAT(text_, ::testing::Not(HasSubstr("bob")));
+}
+
 TEST_F(Why, PointsToHelmForItsChanges) {
   run_pod("old");
   kit::WriteOptions helm;
