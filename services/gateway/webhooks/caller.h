@@ -9,6 +9,7 @@
 #include <string>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/schema/registry.h"
 #include "services/common/reach/https.h"
 
 namespace kubus::wire {
