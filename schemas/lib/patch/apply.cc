@@ -144,7 +144,8 @@ class Pruner {
     } else {
       return false;
     }
-    return hollow(v) && !f.always && !is_custom(f);
+    // What others own in a custom object stays even if it is empty, unless a default replaces it.
+    return hollow(v) && (is_custom(f) ? !f.default_value.is_null() : !f.always);
   }
 
   void keys(const FieldInfo& f, json::object& object, const FieldSet& last, const FieldSet* keep) {
@@ -247,6 +248,17 @@ Status check_applied(const json::value& applied) {
   return {};
 }
 
+// Removes the fields that the store discards in a write of this subresource. They have no effect,
+// so they can't conflict.
+void keep_writable(const schema::KindInfo& kind, std::string_view subresource, FieldSet* fields) {
+  drop_foreign_parts(kind, subresource, fields);
+  if (subresource != "status" || owned_as(*kind.type).others == nullptr) return;
+  // Unlike built-in kinds, custom ones don't take metadata with their status.
+  FieldSet status;
+  if (auto it = fields->steps.find("f:status"); it != fields->steps.end()) status.steps.insert(*it);
+  *fields = std::move(status);
+}
+
 // Returns the live object with `applied` merged, without fields that only `last` had set.
 json::value applied_to(const TypeInfo& type, const json::value& live, const json::value& applied,
                        const FieldSet& last, const FieldSet& keep) {
@@ -278,13 +290,7 @@ Result<json::value> apply(const schema::KindInfo& kind, const json::value& live,
   if (Status s = check_applied(applied); !s) return std::move(s).error();
   const TypeInfo& type = owned_as(*kind.type);
   FieldSet set = FieldSet::of(type, applied);
-  drop_foreign_parts(kind, who.subresource, &set);
-  // The status of a custom object is written without any other field.
-  if (type.others != nullptr && who.subresource == "status") {
-    FieldSet status;
-    if (auto it = set.steps.find("f:status"); it != set.steps.end()) status.steps.insert(*it);
-    set = std::move(status);
-  }
+  keep_writable(kind, who.subresource, &set);
   Manager next = who;
   next.apply = true;
   next.fields = set;
@@ -304,6 +310,8 @@ Result<json::value> apply(const schema::KindInfo& kind, const json::value& live,
   FieldSet keep = set.united(fields_of(*managers, is_other));
   json::value result = applied_to(type, live, applied, last, keep);
   auto [changed, removed] = difference(type, live, result);
+  keep_writable(kind, who.subresource, &changed);
+  keep_writable(kind, who.subresource, &removed);
   if (!force) {
     std::vector<Cause> causes = conflicts(changed, next, *managers);
     if (!causes.empty()) return conflict_error(std::move(causes));

@@ -156,7 +156,10 @@ class Walker {
           element(f, *e, &node->steps[step]);
         break;
     }
-    node->member = all_ || node->steps.empty();
+    // In a custom object, an empty list with keys sets no field, and neither does its parent.
+    bool bare =
+        is_custom(f) && shape_of(f, v) != Shape::kLeaf && (v.is_array() || !v.get_object().empty());
+    node->member = all_ || (node->steps.empty() && !bare);
   }
 
   void element(const FieldInfo& f, const json::value& e, FieldSet* node) {
@@ -174,12 +177,10 @@ class Walker {
   void members(const TypeInfo& type, const json::object& object, FieldSet* node) {
     for (const auto* entry : entries_of(object)) {
       const FieldInfo* listed = type.find(entry->key());
-      const json::value& v = entry->value();
-      if (!all_ && listed != nullptr && listed->is_list && v.is_array() && v.get_array().empty())
-        continue;
-      FieldSet& child = node->steps[field_step(entry->key())];
-      field(listed != nullptr ? *listed : *type.others, v, &child);
+      FieldSet child;
+      field(listed != nullptr ? *listed : *type.others, entry->value(), &child);
       child.member = child.member || listed == nullptr;
+      if (!child.empty()) node->steps.emplace(field_step(entry->key()), std::move(child));
     }
   }
 
@@ -285,6 +286,10 @@ class Differ {
         Walker(true).field(f, after, &out->changed);
         Walker(true).field(f, before, &out->removed);
         out->removed.member = false;
+        // Null is like an empty object or list: only the fields in it come or go.
+        bool inside = !out->changed.steps.empty() || !out->removed.steps.empty();
+        out->changed.member = !inside || !(before.is_null() || after.is_null());
+        return;
       }
     }
     switch (shape) {

@@ -34,7 +34,6 @@ class PatchTypeBuilder {
       if (key_with_default || property.type == Type::kObject || property.type == Type::kAny ||
           property.list_type != ListType::kAtomic)
         type.fields.push_back(field_of(property, depth + 1));
-      if (key_with_default) type.fields.back().default_value = property.extras().default_value;
     }
     type.fields.shrink_to_fit();
     for (size_t i = 0; i < type.fields.size(); ++i)
@@ -50,6 +49,7 @@ class PatchTypeBuilder {
   FieldInfo field_of(const Node& node, int depth) {
     FieldInfo field = patch::any_field();
     field.name = node.name;
+    field.default_value = node.extras().default_value;
     field.map_atomic = node.atomic || depth >= patch::kMaxTypedDepth;
     if (field.map_atomic) return field;
     if (node.list_type != ListType::kAtomic && node.items) {
@@ -111,6 +111,19 @@ Status check_applied_keys(const Node& node, const json::array& items, const Path
   return {};
 }
 
+Status check_resource_field(std::string_view key, const json::value& value, const Path& path) {
+  if (value.is_null()) return {};
+  if (const char* expected =
+          expected_instead(key == "metadata" ? Type::kObject : Type::kString, value))
+    return unfit(path, fmt::format("expected {}, got {}", expected, shown(value)));
+  if (!value.is_object()) return {};
+  for (const auto& member : value.get_object()) {
+    if (patch::metadata_field().type->find(member.key()) == nullptr)
+      return unfit(path.child(member.key()), "field not declared in schema");
+  }
+  return {};
+}
+
 // `open`: this node or one above it preserves unknown fields.
 Status check_applied_node(const Node& node, const json::value& value, const Path& path, bool open) {
   if (value.is_null()) return {};
@@ -121,7 +134,10 @@ Status check_applied_node(const Node& node, const json::value& value, const Path
     bool closed = node.additional ? !*node.additional
                                   : !open && (!node.properties.empty() || node.is_resource());
     for (const auto& [key, member] : *object) {
-      if (node.is_resource() && is_resource_field(key)) continue;
+      if (node.is_resource() && is_resource_field(key)) {
+        if (Status s = check_resource_field(key, member, path.child(key)); !s) return s;
+        continue;
+      }
       const Node* child = node.member(key);
       if (child == nullptr && closed) return unfit(path.child(key), "field not declared in schema");
       if (child == nullptr) continue;

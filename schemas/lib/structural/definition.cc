@@ -236,9 +236,7 @@ class VersionCheck {
 
 void check_webhook_url(const json::value& url, const Path& path, Report* report) {
   std::string_view text = as_view(url);
-  auto refuse = [&](std::string_view why) {
-    report->invalid(path, url, fmt::format("{}; desired format: https://host[/path]", why));
-  };
+  auto refuse = [&](std::string_view why) { report->invalid(path, url, why); };
   if (!text.empty() &&
       !find_format("uri", Type::kString)->accepts(text.substr(0, text.find('#'))) &&
       text.find(':') != text.npos)
@@ -246,8 +244,10 @@ void check_webhook_url(const json::value& url, const Path& path, Report* report)
   size_t start = text.find("://");
   std::string_view rest = start == text.npos ? "" : text.substr(start + 3);
   std::string_view host = rest.substr(0, rest.find_first_of("/?#"));
-  if (to_lower(text.substr(0, 6)) != "https:") refuse("'https' is the only allowed URL scheme");
-  if (host.empty() || host.ends_with('@')) refuse("host must be specified");
+  if (to_lower(text.substr(0, 6)) != "https:")
+    refuse("'https' is the only allowed URL scheme; desired format: https://host[/path]");
+  if (host.empty() || host.ends_with('@'))
+    refuse("host must be specified; desired format: https://host[/path]");
   if (host.find('@') != host.npos) refuse("user information is not permitted in the URL");
   if (text.find('#') < text.size() - 1) refuse("fragments are not permitted in the URL");
   text = text.substr(0, text.find('#'));

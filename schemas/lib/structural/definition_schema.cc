@@ -391,6 +391,10 @@ class DefaultCheck {
     auto good = [&] { return run_.report.count() == before; };
     if (in_metadata.empty()) {
       check_embedded(node, given, path, &run_);
+      for (std::string_view key : {"apiVersion", "kind"}) {
+        if (node.number == 0 && given.is_object() && !given.get_object().contains(key))
+          run_.report.required(path.child(key));
+      }
     } else {
       metadata(given, in_metadata, path);
     }

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/structural/checks.h"
@@ -159,6 +160,15 @@ class Normalizer {
     return !list.empty();
   }
 
+  // Kubernetes doesn't report unknown keywords below items and additionalProperties, so published
+  // definitions may have them.
+  bool keep_quietly(Holds holds, json::value& value, const Path& path) {
+    std::vector<codec::Problem>* problems = std::exchange(problems_, nullptr);
+    bool kept = keep(holds, value, path);
+    problems_ = problems;
+    return kept;
+  }
+
   // Normalizes the value of a keyword, and returns whether it has any meaning.
   bool keep(Holds holds, json::value& value, const Path& path) {
     switch (holds) {
@@ -181,10 +191,9 @@ class Normalizer {
         sort_all_members(value);
         return true;
       case Holds::kSchemaOrSchemas:
-        return value.is_array() ? keep_list(Holds::kSchemas, value, path)
-                                : keep(Holds::kSchema, value, path);
+        return keep_quietly(value.is_array() ? Holds::kSchemas : Holds::kSchema, value, path);
       case Holds::kSchemaOrFlag:
-        return value.is_bool() || keep(Holds::kSchema, value, path);
+        return value.is_bool() || keep_quietly(Holds::kSchema, value, path);
       case Holds::kSchema:
         keywords(kSchemaKeywords, value, path);
         return true;

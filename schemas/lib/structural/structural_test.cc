@@ -74,11 +74,11 @@ TEST(Definition, GetsDefaults) {
 
 TEST(Definition, LosesUnknownKeywordsAndHasOneOrder) {
   json::value d = parsed(R"({'spec':{'versions':[{'schema':{'openAPIV3Schema':
-      {'properties':{'b':{'odd':1},'a':{'nullable':false}},'type':'object'}}}]}})");
+      {'properties':{'b':{'odd':1},'a':{'nullable':false,'items':{'odd':1}}},'type':'object'}}}]}})");
   std::vector<codec::Problem> problems;
   ASSERT_TRUE(normalize_definition(d, &problems));
   EXPECT_EQ(json::serialize(d.at_pointer("/spec/versions/0/schema/openAPIV3Schema")),
-            R"({"type":"object","properties":{"a":{},"b":{}}})");
+            R"({"type":"object","properties":{"a":{"items":{}},"b":{}}})");
   ASSERT_EQ(problems.size(), 1u);
   EXPECT_EQ(problems[0].message,
             R"(unknown field "spec.versions[0].schema.openAPIV3Schema.properties.b.odd")");
@@ -306,6 +306,22 @@ TEST_F(Apply, RefusesConflictsUnknownFieldsAndDuplicates) {
               HasSubstr(".spec.odd: field not declared in schema"));
   EXPECT_THAT(apply("two", "{'ports':[{'name':'a'},{'name':'a'}]}").as_string().c_str(),
               HasSubstr("duplicate entries for key [name=\"a\"]"));
+}
+
+TEST_F(Apply, FillsANullWithoutAConflict) {
+  apply("one", "{'free':null}");
+  EXPECT_EQ(apply("two", "{'free':{'a':1}}"), parsed("{'free':{'a':1}}"));
+}
+
+TEST_F(Apply, IgnoresTheSpecInAWriteOfTheStatus) {
+  apply("one", "{'whole':{'a':1}}");
+  schema::KindInfo kind;
+  kind.type = &schema_->type();
+  EXPECT_TRUE(patch::apply(kind, live_, thing("{'whole':{'a':2}}"),
+                           {.name = "two", .apply = true, .subresource = "status"}, false,
+                           &managers_));
+  ASSERT_EQ(managers_.size(), 1u);
+  EXPECT_THAT(managers_[0].fields.set().paths(9), ElementsAre("spec.whole"));
 }
 
 TEST_F(Apply, OwnsVeryDeepObjectsInASetThatCanBeStored) {

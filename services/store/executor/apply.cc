@@ -96,6 +96,9 @@ Status run_apply(Scope& s) {
   if (Status st = s.custom ? s.custom->prepare_applied(*given, &unknown) : Status(); !st) return st;
   auto applied = canonical(s, *s.kind, *given, &unknown);
   if (!applied) return applied.error();
+  // The schema has judged the fields. It permits any members in an object without properties, which
+  // are then pruned.
+  if (s.kind->custom) unknown.clear();
   problems.insert(problems.end(), unknown.begin(), unknown.end());
   if (Status st = judge(s, problems); !st) return st;
   // A field that doesn't exist can't be owned, so this is rejected at any validation level, with

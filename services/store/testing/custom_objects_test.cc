@@ -88,6 +88,14 @@ TEST_F(CustomObjects, AreAppliedByTheirListTypes) {
   EXPECT_THAT(apply("one", R"({"sice":1})").message(), HasSubstr("sice"));
 }
 
+TEST_F(CustomObjects, AreAppliedWithMembersThatAnObjectWithoutPropertiesLoses) {
+  ASSERT_TRUE(w.redefine("/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/meta",
+                         R"({"type":"object"})"));
+  Got applied = apply("one", R"({"meta":{"labels":{"a":"b"}}})");
+  ASSERT_TRUE(applied) << applied.message();
+  EXPECT_EQ(applied.at("spec.meta"), parse("{}"));
+}
+
 TEST_F(CustomObjects, AreWrittenInTheVersionOfTheRequestAndStoredInOne) {
   ASSERT_TRUE(w.widget("a"));
   wire::RequestT r = w.about(Verb::Patch, "a", R"({"status":{"size":3}})");
