@@ -32,6 +32,7 @@ MEDIA_TYPES = {
     "object": "application/json",
     "merge": "application/merge-patch+json",
     "strategic": "application/strategic-merge-patch+json",
+    "apply": "application/apply-patch+yaml",
     "json": "application/json-patch+json",
 }
 

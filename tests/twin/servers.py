@@ -35,6 +35,11 @@ def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path) -> Api:
     stack.callback(lambda: subprocess.run([kubus, "down", "--state", state], capture_output=True))
     run(folder, kubus, "up", "--no-node", "--name", f"twin{os.getpid()}", "--state", str(state),
         "--api-port", "0", "--bus-port", "0", "--wait", "300")
+    return connect(state, folder)
+
+
+def connect(state: pathlib.Path, folder: pathlib.Path) -> Api:
+    """Returns a client of the Kubus cluster with this state. Writes its certificate and key to the folder."""
     config = dict(re.findall(r'([\w-]+): *"?([^\s"]+)', (state / "kubeconfig").read_text()))
     for part in ("certificate", "key"):
         (folder / f"kubus.{part}").write_bytes(base64.b64decode(config[f"client-{part}-data"]))
@@ -47,7 +52,7 @@ def free_ports(count: int) -> list[int]:
     return ports
 
 
-def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, programs: dict[str, str]) -> Api:
+def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, programs: dict[str, str], controllers: bool = True) -> Api:
     started: dict[str, subprocess.Popen[bytes]] = {}
 
     def start(name: str, *options: str) -> None:
@@ -76,6 +81,8 @@ def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, programs
             name = (ended or ["kube-apiserver"])[0]
             raise Broken(f"{name} didn't start:\n" + (folder / f"{name}.log").read_text()[-2000:])
         time.sleep(0.5)
+    if not controllers:
+        return api
     (folder / "kubeconfig").write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "twin",
         "contexts": [{"name": "twin", "context": {"cluster": "twin", "user": "twin"}}],
