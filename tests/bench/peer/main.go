@@ -1,7 +1,7 @@
 // Command peer gives any Kubernetes API server on loopback the same work, and checks the results.
 // It prints one line of JSON with the figures. tests/bench/compare runs it.
 //
-// usage: peer -server URL -ca FILE -cert FILE -key FILE [options] writes|lists|labels|watches|deploy…
+// usage: peer -server URL -ca FILE -cert FILE -key FILE [options] writes|lists|labels|watches|deploy|custom|definitions…
 package main
 
 import (
@@ -13,20 +13,23 @@ import (
 )
 
 var (
-	rateTime = flag.Duration("rate-time", 2*time.Second, "duration of each measurement of a rate")
-	podCount = flag.Int("pods", 5000, "Pods of lists and labels; a multiple of 50")
-	watchers = flag.Int("watchers", 200, "watchers of watches")
-	replicas = flag.Int("replicas", 3000, "Pods of deploy")
+	rateTime    = flag.Duration("rate-time", 2*time.Second, "duration of each measurement of a rate")
+	podCount    = flag.Int("pods", 5000, "Pods of lists and labels; a multiple of 50")
+	watchers    = flag.Int("watchers", 200, "watchers of watches")
+	replicas    = flag.Int("replicas", 3000, "Pods of deploy")
+	definitions = flag.Int("definitions", 500, "definitions that exist before definitions are timed")
 )
 
 type figures map[string]float64
 
 var works = map[string]func(*client, figures) error{
-	"writes":  measureWrites,
-	"lists":   measureLists,
-	"labels":  measureLabels,
-	"watches": measureWatches,
-	"deploy":  measureDeploy,
+	"writes":      measureWrites,
+	"lists":       measureLists,
+	"labels":      measureLabels,
+	"watches":     measureWatches,
+	"deploy":      measureDeploy,
+	"custom":      measureCustom,
+	"definitions": measureDefinitions,
 }
 
 func run() error {
@@ -37,14 +40,14 @@ func run() error {
 	flag.Parse()
 	for _, name := range flag.Args() {
 		if works[name] == nil {
-			return fmt.Errorf("unknown work %q; choose writes, lists, labels, watches or deploy", name)
+			return fmt.Errorf("unknown work %q; choose writes, lists, labels, watches, deploy, custom or definitions", name)
 		}
 	}
 	if *podCount < selected || *podCount%selected != 0 {
 		return fmt.Errorf("-pods must be a positive multiple of %d", selected)
 	}
-	if *watchers < 1 || *replicas < 1 || *rateTime <= 0 {
-		return fmt.Errorf("-watchers, -replicas and -rate-time must be positive")
+	if *watchers < 1 || *replicas < 1 || *definitions < 1 || *rateTime <= 0 {
+		return fmt.Errorf("-watchers, -replicas, -definitions and -rate-time must be positive")
 	}
 	c, err := connect(*server, *ca, *cert, *key)
 	if err != nil {
