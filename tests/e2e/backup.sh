@@ -13,6 +13,18 @@ up() { kubus up "$@" >/dev/null; }
 down() { kubus down >/dev/null; }
 
 up --no-node --api-port 0 --bus-port 0
+kubus apply -f - >/dev/null <<'YAML'
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: cogs.example.com}
+spec:
+  group: example.com
+  scope: Cluster
+  names: {plural: cogs, kind: Cog}
+  versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {teeth: {type: integer}}}}}
+YAML
+kubus apply -f - <<<'{"apiVersion":"example.com/v1","kind":"Cog","metadata":{"name":"c"},"teeth":12}' >/dev/null
 for value in 1 2 3; do put a "$value"; [[ $value == 2 ]] && second=$(revision a); done
 printf 'apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {password: horse}\n' >"$work/secret.yaml"
 kubus apply -f "$work/secret.yaml" >/dev/null
@@ -87,6 +99,7 @@ up
 diff "$work/past" <(past "$last")
 expect "$(printf horse | base64)" kubus get secret s -o json
 expect '"3"' kubus get cm a -o json
+expect '"teeth": 12' kubus get cog c -o json
 put a 4
 expect '"3" → "4"' kubus history cm/a
 expect "restored to revision $last" kubus get events -n kube-system
@@ -99,6 +112,7 @@ say "an export starts later and omits Secrets"
 expect "records" kubus export "$work/later.kubus" --from "$second" --to "$last"
 diff <(awk -v b="$second" '$1 >= b' "$work/past") <(past "$last" --file "$work/later.kubus" --since $((second - 1)))
 expect '"2"' kubus get cm a -o json --at "$second" --file "$work/later.kubus"
+expect '"teeth": 12' kubus get cog c -o json --file "$work/later.kubus"
 refuse "" kubus get cm a -o json --at $((second - 2)) --file "$work/later.kubus"
 expect "records" kubus export "$work/masked.kubus" --redact --mask secret/s:metadata.annotations
 expect '"[purged]"' kubus get cm a -o json --file "$work/masked.kubus"

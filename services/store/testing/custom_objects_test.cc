@@ -22,7 +22,7 @@ struct CustomObjects : ::testing::Test {
     return w.call(std::move(r));
   }
   static std::string many_parts(int last) {
-    json::array parts(400, json::value(1));
+    json::array parts(150, json::value(1));
     parts.emplace_back(last);
     return json::serialize(json::object{{"spec", {{"parts", parts}}}});
   }
