@@ -7,6 +7,7 @@
 #include <charconv>
 #include <map>
 
+#include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "schemas/lib/patch/schemaless.h"
 
@@ -294,7 +295,7 @@ class Differ {
     }
     switch (shape) {
       case Shape::kLeaf:
-        if (before != after) out->changed.member = true;
+        if (!same_json(before, after)) out->changed.member = true;
         break;
       case Shape::kStruct:
         fields(*f.type, before.get_object(), after.get_object(), out, fresh, depth);
@@ -345,7 +346,7 @@ class Differ {
 
   void element(const FieldInfo& f, const std::string& step, const json::value& before,
                const json::value& after, Difference* out) {
-    if (before == after) return;
+    if (same_json(before, after)) return;
     if (f.map_atomic) {
       out->changed.steps[step].member = true;
       return;

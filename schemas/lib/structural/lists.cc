@@ -1,6 +1,7 @@
 // The identity of items in lists: uniqueness, and the comparison with the old object.
 #include <algorithm>
 
+#include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/structural/checks.h"
 
@@ -60,7 +61,7 @@ bool unchanged(const Node& node, const json::value& value, const json::value* ol
            });
   }
   if (!value.is_array() || node.list_type != schema::ListType::kMap || !node.items)
-    return value == *old;
+    return same_json(value, *old);
   const json::array& items = value.get_array();
   if (items.size() != old->get_array().size()) return false;
   OldItems old_items(node, old);

@@ -3,6 +3,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/structural/structural.h"
 #include "services/store/custom/custom_write.h"
 #include "services/store/custom/definition_status.h"
@@ -38,7 +39,7 @@ class DefinitionWrite final : public CustomWrite {
 
   void validate(const json::object* before, const json::object& object,
                 validation::FieldErrors* errors) const override {
-    if (before != nullptr && kinds::same(*before, object, "spec") &&
+    if (before != nullptr && same_json(value_in(*before, "spec"), value_in(object, "spec")) &&
         approval_of(*before) == approval_of(object))
       return;
     std::string name = string_in(object_in(object, "metadata"), "name");

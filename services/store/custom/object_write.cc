@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/structural/structural.h"
@@ -152,7 +153,7 @@ class CustomObjectWrite final : public CustomWrite {
         if (member.key() == "metadata" || (kind_.has_status && member.key() == "status"))
           return false;
         const json::value* other = b.if_contains(member.key());
-        return other == nullptr || (&a == &after && *other != member.value());
+        return other == nullptr || (&a == &after && !same_json(*other, member.value()));
       });
     };
     return differs(after, before) || differs(before, after);

@@ -118,7 +118,7 @@ Status run_apply(Scope& s) {
   auto merged = merge_applied(s, draft.old, *given, who, &draft);
   if (!merged) return merged.error();
   auto fill = [&](json::object& object) { kinds::fill_defaults(*s.kind, object); };
-  if (s.subresource.empty() && !s.kind->custom)
+  if (s.subresource.empty() && s.custom == nullptr)
     patch::drop_stale_defaults(*s.kind, draft.old, owners, fill, &*merged, &draft.managers);
   auto now = canonical(s, *s.kind, *merged, nullptr);
   if (!now) return now.error();

@@ -1,6 +1,9 @@
 // Tests the life of CustomResourceDefinitions: names, versions, deletion, restarts and archives.
 #include <gmock/gmock.h>
 
+#include <boost/json/static_resource.hpp>
+
+#include "schemas/lib/patch/fieldset.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "services/store/check/tables.h"
 #include "services/store/replay/testing/archived.h"
@@ -208,6 +211,16 @@ TEST_F(DefinitionLife, IsCompactedCheckedAndLoadedFromAnArchive) {
   EXPECT_EQ(ports.kinds.by_resource("example.com", "gadgets"), nullptr);
   const auto& gadgets = *ports.kinds.ever_by_resource("example.com", "gadgets");
   EXPECT_TRUE(view.find_at(gadgets, "default", "g", horizon).value());
+}
+
+TEST(LargeDefinitions, AreComparedWithoutCopies) {
+  std::array<unsigned char, 1 << 16> room{};
+  json::static_resource memory(room.data(), room.size());
+  json::value before(widget_definition(), &memory), after(before, &memory);
+  auto next_free = [&] { return static_cast<unsigned char*>(memory.allocate(1, 1)); };
+  unsigned char* used = next_free();
+  EXPECT_TRUE(patch::difference(*kind(kDefinitions).type, before, after).changed.empty());
+  EXPECT_EQ(next_free() - used, 1);
 }
 
 TEST(OlderMembers, GetNoRecordsOfNewKinds) {

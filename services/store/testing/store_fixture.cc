@@ -140,7 +140,7 @@ Got StoreWorld::take_apart(Result<kit::Answer> answer, const schema::KindInfo& k
 Got StoreWorld::call(wire::RequestT request, const std::string& actor) {
   const wire::OperationT& op = *request.operations.at(0);
   static const schema::KindInfo kNone;
-  const auto* kind = host("store").ports().kinds.by_resource(op.group, op.resource);
+  const auto* kind = host("store").ports().kinds.ever_by_resource(op.group, op.resource);
   const schema::KindInfo& body = kind ? kind->body_of(op.subresource) : kNone;
   std::optional<Result<kit::Answer>> answer;
   client(actor).call(std::move(request),
