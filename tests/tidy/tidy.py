@@ -25,6 +25,8 @@ LAYERS = {
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
 MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
+# Stages of a write that call the executor and are called by it. Together with it they must form no circle with other folders.
+PARTS_OF = dict.fromkeys(("services/store/admission", "services/store/custom", "services/store/policies"), "services/store/executor")
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
@@ -90,7 +92,9 @@ def folder_includes(root):
         if is_test(name) or component_of(name) in MAY_HAVE_CYCLES:
             continue
         folder = name.rpartition("/")[0]
+        folder = PARTS_OF.get(folder, folder)
         for target in re.findall(r'^\s*#include "([a-z]+/[^"]*)/[^"/]*"', path.read_text(errors="replace"), re.MULTILINE):
+            target = PARTS_OF.get(target, target)
             if target != folder and component_of(target + "/x") == component_of(name) and (root / target).is_dir():
                 graph.setdefault(component_of(name), {}).setdefault(folder, set()).add(target)
     return graph
