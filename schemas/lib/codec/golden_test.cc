@@ -62,6 +62,7 @@ void drop_empty(json::value& v) {
   if (!v.is_object()) return;
   for (auto& m : v.as_object()) drop_empty(m.value());
   json::object& o = v.as_object();
+  if (o.contains("conditions") && o.at("conditions").is_null()) o.erase("conditions");
   for (const char* name : {"status", "metadata"}) {
     json::value* member = o.if_contains(name);
     if (member != nullptr && member->is_object() && member->as_object().empty()) o.erase(name);

@@ -207,7 +207,7 @@ class Differ {
       if (a.is_null()) continue;
       const json::value* b = before.if_contains(name);
       if (b != nullptr && b->is_null()) b = nullptr;
-      if (hidden(depth, name) || (b != nullptr && *b == a)) continue;
+      if (hidden(depth, name) || (b != nullptr && same_json(*b, a))) continue;
       const FieldInfo* f = type.find(name);
       if (f == nullptr) continue;
       Difference below;

@@ -44,6 +44,8 @@ TEST_F(DefinitionLife, IsEstablishedWithItsCreateAndSurvivesACrash) {
   Got made = w.define();
   ASSERT_TRUE(made) << made.message();
   EXPECT_EQ(made.text("status.acceptedNames.listKind"), "WidgetList");
+  EXPECT_EQ(made.text("spec.names.singular"), "widget");
+  EXPECT_EQ(made.text("spec.conversion.strategy"), "None");
   EXPECT_EQ(made.at("status.storedVersions"), parse(R"(["v1"])"));
   EXPECT_EQ(w.condition(kWidgets, "Established"), "True");
   EXPECT_EQ(w.update(kDefinitions, made.object).revision(), made.revision());
