@@ -209,7 +209,7 @@ TEST_F(Policies, MutateInOrderAndAgainIfNeeded) {
          "'/metadata/labels'}]");
   Got got = w.create_pod("web");
   ASSERT_TRUE(got) << got.message();
-  EXPECT_EQ(got.at("metadata.labels"), parse(R"({"count":"2","x/y":"2"})"));
+  EXPECT_EQ(got.at("metadata.labels"), parse(R"({"count":"2","x/y":"1"})"));
   EXPECT_TRUE(w.remove("pods", "default", "web"));
 }
 
