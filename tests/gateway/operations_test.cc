@@ -6,6 +6,7 @@
 #include <set>
 #include <sstream>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "tests/gateway/world.h"
 
@@ -31,6 +32,12 @@ void PrintTo(const Kind& kind, std::ostream* out) {
 #define SELECTED R"({"spec":{"selector":{"matchLabels":{"a":"b"}},)" TEMPLATE "}}"
 #define JOB \
   R"({"spec":{"template":{"spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"i"}]}}}})"
+#define WEBHOOKS                                                                         \
+  R"({"webhooks":[{"name":"a.example.com","clientConfig":{"url":"https://127.0.0.1/"},)" \
+  R"("sideEffects":"None","admissionReviewVersions":["v1"]}]})"
+#define CONSTRAINTS                                                                            \
+  R"("matchConstraints":{"resourceRules":[{"apiGroups":["example.com"],"apiVersions":["v1"],)" \
+  R"("operations":["CREATE"],"resources":["lamps"]}]})"
 #define NAMESPACED "/namespaces/default/"
 
 const std::vector<Kind>& kinds() {
@@ -59,6 +66,27 @@ const std::vector<Kind>& kinds() {
        R"({"spec":{"capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
            "hostPath":{"path":"/srv"}}})",
        R"({"phase":"Available","message":"tested"})"},
+      {"/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolicies",
+       R"({"spec":{)" CONSTRAINTS R"(,"reinvocationPolicy":"Never",
+           "mutations":[{"patchType":"JSONPatch","jsonPatch":{"expression":"[JSONPatch{op: 'remove', path: '/a'}]"}}]}})"},
+      {"/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolicybindings",
+       R"({"spec":{"policyName":"a"}})"},
+      {"/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations", WEBHOOKS},
+      {"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies",
+       R"({"spec":{)" CONSTRAINTS R"(,"validations":[{"expression":"true"}]}})",
+       R"({"observedGeneration":1})"},
+      {"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings",
+       R"({"spec":{"policyName":"a","validationActions":["Deny"]}})"},
+      {"/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", WEBHOOKS},
+      {"/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+       R"({"spec":{"group":"example.com","scope":"Cluster","names":{"plural":"a<i>s","kind":"A<i>"},
+           "versions":[{"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object"}}}]}})",
+       CONDITION,
+       {"a0s.example.com", "a1s.example.com", "a2s.example.com"}},
+      {"/apis/apiregistration.k8s.io/v1/apiservices",
+       R"({"spec":{"group":"a<i>.example.com","version":"v1","groupPriorityMinimum":1,"versionPriority":1}})",
+       CONDITION,
+       {"v1.a0.example.com", "v1.a1.example.com", "v1.a2.example.com"}},
       {"/apis/apps/v1" NAMESPACED "controllerrevisions", R"({"revision":1,"data":{"a":"b"}})"},
       {"/apis/apps/v1" NAMESPACED "daemonsets", SELECTED, CONDITION},
       {"/apis/apps/v1" NAMESPACED "deployments", SELECTED, CONDITION},
@@ -157,6 +185,8 @@ class ApiOperations : public ::testing::TestWithParam<Kind> {
     std::string text = GetParam().object, pem(std::istreambuf_iterator<char>(in), {});
     if (size_t at = text.find("<csr>"); at != std::string::npos)
       text.replace(at, 5, codec::base64(as_bytes(pem)));
+    for (size_t at = 0; (at = text.find("<i>")) != std::string::npos;)
+      text.replace(at, 3, std::to_string(i));
     json::value out = json::parse(text);
     out.as_object()["metadata"] = {{"name", GetParam().names[i]}, {"labels", {{"test", "yes"}}}};
     return out;
@@ -257,7 +287,9 @@ TEST_P(ApiOperations, ReadAndWriteTheStatus) {
   auto patched = w.call("PATCH", path(0) + "/status", patch, kMergePatch);
   ASSERT_EQ(patched.status, 200) << patched.body;
   auto got = w.call("GET", path(0) + "/status");
-  EXPECT_EQ(got.body.at("metadata").at("annotations").at("patched"), "yes");
+  // As in Kubernetes, the status of a definition can't change its metadata.
+  EXPECT_EQ(text_in(value_in(got.body.at("metadata"), "annotations"), "patched"),
+            plural() == "customresourcedefinitions" ? "" : "yes");
   const json::value written = json::parse(status);
   for (const auto& entry : written.as_object()) {
     // Defaults may have been added inside.
