@@ -207,6 +207,22 @@ TEST_F(CustomKinds, ADeprecatedVersionNamesItsSuccessor) {
   EXPECT_TRUE(get(lamps("v1"))->headers.empty());
 }
 
+TEST_F(CustomKinds, AStrictApplyIsRefusedInTheWordsOfKubernetes) {
+  define(false);
+  auto refusal = [&](std::string_view rest) {
+    std::string body = fmt::format("apiVersion: acme.test/v1\nkind: Lamp\n{}", rest);
+    return string_in(w.call("PATCH", lamps("v1", "/a?fieldManager=m&fieldValidation=Strict"), body,
+                            "application/apply-patch+yaml")
+                         .body,
+                     "message");
+  };
+  EXPECT_EQ(refusal("spec: {note: a, note: b}"),
+            R"(strict decoding error: line 3: key "note" already set in map: )"
+            R"(duplicate field "spec.note")");
+  EXPECT_EQ(refusal("metadata: {nam: a}"),
+            "failed to create typed patch object: .metadata.nam: field not declared in schema");
+}
+
 TEST_F(CustomKinds, ReadsShowDefaultsThatWereAddedLater) {
   define(false);
   create("a", "red");

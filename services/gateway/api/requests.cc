@@ -1,5 +1,7 @@
 #include "services/gateway/api/requests.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
@@ -72,6 +74,14 @@ void convert_applied(const schema::KindInfo& kind, const schema::KindInfo& stora
   (*o)["apiVersion"] = storage.api_version();
 }
 
+// Adds Kubernetes' words to `line 9: duplicate field "spec.a"`: its clients look for them.
+void name_duplicate_key(std::string* problem) {
+  size_t at = problem->find(": duplicate field \"");
+  if (at == std::string::npos) return;
+  size_t key = problem->find_last_of(".\"", problem->size() - 2) + 1;
+  problem->insert(at, fmt::format(": key \"{} already set in map", problem->substr(key)));
+}
+
 Status set_patch(const HttpRequest& request, const ResourcePath& path,
                  const schema::Registry& kinds, wire::OperationT* op) {
   std::string type = request.header("content-type");
@@ -101,6 +111,9 @@ Status set_patch(const HttpRequest& request, const ResourcePath& path,
   auto value = read_value(request, kinds, &op->problems);
   if (!value) return value.error();
   const schema::KindInfo& kind = path.kind->body_of(path.subresource);
+  if (kind.custom) {
+    for (std::string& problem : op->problems) name_duplicate_key(&problem);
+  }
   if (op->verb == wire::Verb::Apply) convert_applied(kind, kinds.storage_version(kind), &*value);
   std::string text = json::serialize(*value);
   op->patch.assign(text.begin(), text.end());

@@ -58,6 +58,15 @@ Result<json::value> merge_applied(const Scope& s, const json::value& live,
   return patch::apply(typed ? *typed : *s.kind, live, applied, who, s.op.force(), &draft->managers);
 }
 
+// Reports an unknown field of metadata as a custom kind's schema reports its own.
+Error undeclared_field(const codec::Problem& unknown) {
+  std::string_view path = unknown.message;
+  path.remove_prefix(path.find('"') + 1);
+  std::string text = "failed to create typed patch object: .";
+  text.append(path.substr(0, path.rfind('"'))).append(": field not declared in schema");
+  return {Code::kInternal, std::move(text)};
+}
+
 Status apply_new(Scope& s, const json::value& applied, const patch::Manager& who) {
   if (Status st = authorize_create(s); !st) return st;
   if (!s.subresource.empty()) return not_found(*s.kind, s.name);
@@ -99,6 +108,7 @@ Status run_apply(Scope& s) {
   // The schema has judged the fields. It permits any members in an object without properties, which
   // are then pruned.
   if (s.kind->custom) unknown.clear();
+  if (s.kind->custom && !unknown.empty()) return undeclared_field(unknown[0]);
   problems.insert(problems.end(), unknown.begin(), unknown.end());
   if (Status st = judge(s, problems); !st) return st;
   // A field that doesn't exist can't be owned, so this is rejected at any validation level, with
