@@ -8,7 +8,7 @@
 #include "schemas/bus/event_generated.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
-#include "services/gateway/custom/custom_events.h"
+#include "services/gateway/watch/custom_events.h"
 
 namespace kubus::gateway {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/gateway/custom/custom_events.h"
+#include "services/gateway/watch/custom_events.h"
 
 #include "bus/kit/requests.h"
 
