@@ -1,5 +1,6 @@
 // Server-side apply.
 #include <algorithm>
+#include <utility>
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/stale_defaults.h"
 #include "services/store/custom/custom_write.h"
@@ -108,7 +109,13 @@ Status run_apply(Scope& s) {
   // The schema has judged the fields. It permits any members in an object without properties, which
   // are then pruned.
   if (s.kind->custom) unknown.clear();
-  if (s.kind->custom && !unknown.empty()) return undeclared_field(unknown[0]);
+  // The schema has judged all fields but those of metadata. It permits any members in an object
+  // without properties, which are then pruned.
+  if (s.kind->custom) {
+    for (const codec::Problem& p : std::exchange(unknown, {})) {
+      if (p.message.find("metadata.") != std::string::npos) return undeclared_field(p);
+    }
+  }
   problems.insert(problems.end(), unknown.begin(), unknown.end());
   if (Status st = judge(s, problems); !st) return st;
   // A field that doesn't exist can't be owned, so this is rejected at any validation level, with
