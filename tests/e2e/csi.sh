@@ -14,7 +14,7 @@ spec:
   containers:
   - name: c
     image: kubus.local/web:1
-    command: [sh, -c, 'busybox ln -s /usr/lib /usr/lib64 /; exec /usr/bin/python3 -u /work/csi_plugin.py /work/data']
+    command: [/bin/sh, -c, '/bin/busybox ln -s /usr/lib /usr/lib64 /; exec /usr/bin/python3 -u /work/csi_plugin.py /work/data']
     securityContext: {privileged: true}
     volumeMounts:
     - {name: usr, mountPath: /usr, readOnly: true}
@@ -44,7 +44,7 @@ kubus apply -f - >/dev/null <<YAML
 apiVersion: storage.k8s.io/v1
 kind: CSIDriver
 metadata: {name: disks.example.com}
-spec: {podInfoOnMount: true, volumeLifecycleModes: [Persistent, Ephemeral], tokenRequests: [{audience: vault}]}
+spec: {podInfoOnMount: true, volumeLifecycleModes: [Persistent, Ephemeral], tokenRequests: [{audience: vault}], serviceAccountTokenInSecrets: true}
 ---
 apiVersion: v1
 kind: Secret
@@ -98,7 +98,7 @@ eventually 10 '["disk"]' show volumeattachments .spec.source.persistentVolumeNam
 set_status volumeattachment "$(show volumeattachments .metadata.name | jq -r '.[0]')" '{"attached": true, "attachmentMetadata": {"lun": "3"}}'
 eventually 30 votes cat "$work/plugin/data/d1/file"
 equal 2000 stat -c %g "$work/plugin/data/d1/file"
-for text in "stage d1 {'lun': '3'} {'password': 'open'} ext4 noatime mode 1" "{'key': 'mine'}" "pod.name': 'user'" '{"vault":{"token":"'; do
+for text in "stage d1 {'lun': '3'} {'password': 'open'} ext4 noatime mode 1" "'key': 'mine'" "pod.name': 'user'" '{"vault":{"token":"'; do
   expect "$text" kubus logs plugin
 done
 equal "3 mounts" mounts

@@ -7,6 +7,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/token.h"
+#include "services/common/storage/csi.h"
+#include "services/common/storage/storage.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/write.h"
@@ -69,6 +71,41 @@ bool needs_audience(const Object& pod, std::string_view audience) {
   return false;
 }
 
+// Returns the CSI drivers of the Pod's inline volumes and claims.
+std::vector<std::string> csi_drivers_of(const Scope& s, const Object& pod) {
+  auto find = [&](std::string_view resource, std::string_view ns, const std::string& name) {
+    const schema::KindInfo& kind = schema::builtin_kind("", resource);
+    Stored found = name.empty() ? Stored() : s.find(kind, ns, name);
+    return found ? found.object(kind) : Object();
+  };
+  std::vector<std::string> out;
+  const json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
+  for (const json::value& volume : array_in(kinds::object_of(spec), "volumes"))
+    out.emplace_back(text_in(object_in(kinds::object_of(volume), "csi"), "driver"));
+  for (const storage::PodClaim& used : storage::claims_of(pod)) {
+    if (Object claim = find("persistentvolumeclaims", pod.ns(), used.name))
+      out.push_back(
+          storage::csi_handle_of(find("persistentvolumes", "", storage::volume_of(claim))).driver);
+  }
+  std::erase(out, "");
+  return out;
+}
+
+// Whether the driver of one of the Pod's volumes has the audience in its tokenRequests.
+bool driver_needs_audience(const Scope& s, const Object& pod, std::string_view audience) {
+  static const schema::KindInfo& kDrivers = schema::builtin_kind("storage.k8s.io", "csidrivers");
+  for (const std::string& name : csi_drivers_of(s, pod)) {
+    Stored driver = s.find(kDrivers, "", name);
+    if (!driver) continue;
+    const json::value spec =
+        codec::part_to_value(kDrivers, driver.object(kDrivers).bytes(), "spec");
+    for (const json::value& wanted : array_in(kinds::object_of(spec), "tokenRequests")) {
+      if (text_in(kinds::object_of(wanted), "audience") == audience) return true;
+    }
+  }
+  return false;
+}
+
 // A node gets only the tokens that the Pods on it need.
 Status check_node_request(const Scope& s, const std::optional<Bound>& bound,
                           const json::array& audiences) {
@@ -84,7 +121,8 @@ Status check_node_request(const Scope& s, const std::optional<Bound>& bound,
     return refused("a node can request tokens for its own Pods only");
   for (const json::value& v : audiences) {
     std::string_view audience = kinds::text_of(v);
-    if (audience != token::kIssuer && !needs_audience(bound->pod, audience))
+    if (audience != token::kIssuer && !needs_audience(bound->pod, audience) &&
+        !driver_needs_audience(s, bound->pod, audience))
       return refused("no volume of the Pod has the audience " + in_quotes(audience));
   }
   return {};
