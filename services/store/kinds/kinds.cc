@@ -218,8 +218,16 @@ Status prepare_review(Context& ctx, const json::object* before, json::object& ob
       meta.erase(key);
   }
   if (ctx.kind.custom) return {};  // has its defaults
-  fill_defaults(ctx.kind, object);
   std::string_view name = ctx.kind.builtin_name();
+  // What an update omits keeps its value, and gets no default. A Secret's stringData becomes data.
+  if (mutate && before != nullptr) behaviour(ctx).prepare_update(ctx, *before, object);
+  if (before == nullptr && name == "Secret") behaviour(ctx).prepare_create(ctx, object);
+  const json::object given = name == "Service" ? object_in(object, "spec") : json::object();
+  fill_defaults(ctx.kind, object);
+  // These depend on fields that reviewers may still change, and reviewers set them if absent.
+  for (const char* key : {"ipFamilies", "ipFamilyPolicy"}) {
+    if (name == "Service") carry(given, make_object(object, "spec"), key);
+  }
   bool has_mutations = name == "Pod" || name == "PersistentVolumeClaim" || name == "Ingress";
   if (!mutate || before != nullptr || !has_mutations) return {};
   Status done = behaviour(ctx).admit(ctx, object);

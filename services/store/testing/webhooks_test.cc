@@ -159,6 +159,20 @@ TEST_F(Webhooks, MutateBeforeValidationAndValidateTheFinalObject) {
   EXPECT_THAT(at(got.object, "/metadata/managedFields"), Not(HasSubstr("side")));
 }
 
+TEST_F(Webhooks, MutationsSeeWhatTheyWouldInKubernetes) {
+  add(kMutating, "a", "*", always(set("/metadata/labels", R"({"seen":"yes"})")));
+  Got secret = w.create("secrets", "default",
+                        R"({"metadata":{"name":"s"},"type":"own","stringData":{"k":"hush"}})");
+  EXPECT_EQ(at(requests.back(), "/object/data/k") + at(requests.back(), "/object/stringData"),
+            "aHVzaA==");
+  secret = w.update("secrets", parse(R"({"metadata":{"name":"s","namespace":"default"}})"));
+  EXPECT_EQ(secret.text("type"), "own") << secret.message();
+  Got service = w.create("services", "default",
+                         R"({"metadata":{"name":"s"},"spec":{"ports":[{"port":80}]}})");
+  EXPECT_EQ(at(requests.back(), "/object/spec/ipFamilyPolicy"), "");
+  EXPECT_EQ(service.text("spec.ipFamilyPolicy"), "SingleStack") << service.message();
+}
+
 TEST_F(Webhooks, TheEventNamesTheWebhookThatChangedAField) {
   add(kMutating, "a", "configmaps", always(set("/data/added", R"("1")")));
   add(kMutating, "idle", "configmaps", always(set("/data/k", R"("v")")));
