@@ -110,7 +110,9 @@ def custom_objects_are_converted_for_the_webhook() -> None:
 def why_and_doctor_name_one_that_hangs() -> None:
     released = threading.Event()
     configure("mutating", "slow", "pods", lambda r: {"allowed": released.wait()}, timeoutSeconds=1)
-    kubus("create", "deployment", "web", "--image", "web")
+    api.must("POST", "/apis/apps/v1/namespaces/default/deployments", {"metadata": {"name": "web"}, "spec": {
+        "selector": {"matchLabels": {"app": "web"}},
+        "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "web"}]}}}})
     eventually(lambda: kubus("why", "deployment/web"), "slow.example.com", "mutatingwebhookconfiguration/slow")
     for words in (["doctor"], ["why"], ["why", "mutatingwebhookconfiguration/slow"]):
         contains(kubus(*words), "webhook slow.example.com of mutatingwebhookconfiguration/slow", "deadline exceeded")

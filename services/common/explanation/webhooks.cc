@@ -76,6 +76,7 @@ void blame_webhook(Reader& reader, const diagnosis::Finding& finding, Explanatio
     if (webhook->configuration) changes = changes_of(reader, webhook->configuration.key());
     if (!changes.empty()) {
       out->cause = changes.front();
+      if (out->cause->type == Change::Type::kCreated) out->cause->fields.clear();
       out->certainty = Certainty::kInferred;
     }
   }
