@@ -28,6 +28,7 @@ port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0));
 python3 "$(dirname "$0")/http_sink.py" "$port" "$work/taken" &
 kubus up --no-node --api-port 0 --bus-port 0 --stream-events --allow-subscription-addresses 127.0.0.1/32 >/dev/null
 entry certificate-authority-data "$KUBUS_STATE/kubeconfig" | base64 -d >"$work/ca"
+kubus user create shipper --may 'stream:*' --out "$work/shipper.json" >/dev/null 2>&1
 kubus user create ann --role edit -n default --kubeconfig "$work/ann" >/dev/null
 
 say "A definition and its first object in one command"
@@ -57,7 +58,6 @@ expect created kubus apply -f - <<<"$(subscription spec.size)"
 echo "routes: [{name: w, from: beginning, filter: {kinds: [widgets.example.com]}, file: {path: $work/bridged}}]" >"$work/bridge.yaml"
 "$bin/kubus" bridge --config "$work/bridge.yaml" &
 "$bin/kubus" events widgets -f --since "$first" --kubeconfig "$work/ann" >"$work/followed" &
-kubus user create shipper --may 'stream:*' --out "$work/shipper.json" >/dev/null 2>&1
 python3 "$(dirname "$0")/consumer.py" "$work/shipper.json" "$work/stop" >"$work/streamed" &
 eventually 20 Active kubus get subscription sizes
 expect configured ann apply -f - <<<"$(widget a 'size: 9, color: red, pod: {containers: [{env: [{name: WORD, value: horse}]}]}')"

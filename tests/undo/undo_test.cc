@@ -155,6 +155,8 @@ const std::map<std::string, const char*> kExcluded = {
     {"addresssets", "a controller derives them"},
     {"loadbalanceraddresses", "a controller assigns them"},
     {"lastoutputs", "kubelets write them"},
+    {"customkinds", "the store derives them"},
+    {"customresourcedefinitions", "tests/controllers/custom_objects_test.cc has them"},
     {"nodecredentials", "an undo doesn't admit a removed machine again"},
 };
 

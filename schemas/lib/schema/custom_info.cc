@@ -2,6 +2,7 @@
 
 #include <map>
 #include <mutex>
+#include <shared_mutex>
 #include <tuple>
 
 #include "schemas/lib/base/strings.h"
@@ -31,11 +32,15 @@ KindInfo custom_kind(uint16_t number, std::string_view group, std::string_view v
 const KindInfo& sketched_kind(uint16_t number, std::string_view group, std::string_view version,
                               std::string_view resource, std::string_view kind, bool namespaced) {
   using Names = std::tuple<uint16_t, std::string, std::string, std::string, std::string, bool>;
-  static std::mutex mutex;
+  static std::shared_mutex mutex;
   static auto& sketches = *new std::map<Names, KindInfo>();  // other threads may outlast exit()
-  std::lock_guard lock(mutex);
-  auto [at, added] =
-      sketches.try_emplace(Names(number, group, version, resource, kind, namespaced));
+  Names names(number, group, version, resource, kind, namespaced);
+  {
+    std::shared_lock lock(mutex);
+    if (auto at = sketches.find(names); at != sketches.end()) return at->second;
+  }
+  std::unique_lock lock(mutex);
+  auto [at, added] = sketches.try_emplace(std::move(names));
   if (added) at->second = custom_kind(number, group, version, resource, kind, namespaced);
   return at->second;
 }

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/rollback.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/common/inquiry/events.h"
 
 namespace kubus::inquiry {
@@ -112,7 +113,14 @@ Result<std::vector<UndoStep>> plan_return(Source& source, const std::vector<Obje
   for (const Object& object : objects) {
     json::value before = codec::to_value(object.kind(), object.bytes());
     bool finished = has_finished(object.kind(), before);
-    auto step = plan_against_present(source, {object.key(), std::move(before), nullptr, nullptr});
+    ObjectKey key = object.key();
+    // Under the name of another version, its fields would be misread.
+    if (const schema::KindInfo& k = *key.kind; k.custom && k.custom->conversion) {
+      std::string written = object.api_version();
+      key.kind = &schema::sketched_kind(k.number, k.group, written.substr(written.find('/') + 1),
+                                        k.resource, k.kind, k.namespaced);
+    }
+    auto step = plan_against_present(source, {key, std::move(before), nullptr, nullptr});
     if (!step) return step.error();
     bool creates = step->action == UndoStep::Action::kCreate;
     if (creates && finished)
