@@ -12,7 +12,7 @@ from tests.twin.api import Api, Broken, Json
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 # Details whose wording is Kubus' own, or changed after Kubernetes 1.34. Their fields and reasons are compared.
 OWN_WORDING = re.compile(r"must consist of|compilation failed|valid regular expression|fields are allowed at the root|OpenAPIV3Schema '|must be true or undefined"
-                         r"|must be a string|^\S*metadata: Invalid value|segment\[|evaluating rule|call arguments did not match|must result in valid metadata|must be of type (int32|double|integer|number):")
+                         r"|must be a string|^\S*metadata: Invalid value|segment\[|evaluating rule|call arguments did not match|must result in valid metadata|must be of type (int32|int64|double|integer|number):")
 # Causes that aren't compared, though the refusal is: 1.36 checks the range of integers; one repeats another cause; one is an internal error there.
 NOT_COMPARED = re.compile(r"Checked value must be of type|in order to use defaults|rules need a schema with a type|failed to construct type information")
 
@@ -98,7 +98,11 @@ class Pair:
         """Returns the response of Kubus. A PUT replaces the present version."""
         responses = []
         for api in self.servers:
-            status, text = self.put(api, path, body) if method == "PUT" and body else api.call(method, path, body, media)
+            for _ in range(20):  # Kubernetes responds with 503 while it replaces the handler of a kind
+                status, text = self.put(api, path, body) if method == "PUT" and body else api.call(method, path, body, media)
+                if status != 503 or api is self.servers[0]:
+                    break
+                time.sleep(0.1)
             responses.append((status, json.loads(text)))
         self.log.append({"method": method, "path": path, "body": body, "responses": [r[1] for r in responses]})
         self.counts[f"{'definitions' if path.startswith(DEFINITIONS) else 'objects'} {'accepted' if responses[0][0] < 300 else 'refused'}"] += 1

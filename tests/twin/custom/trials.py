@@ -131,7 +131,7 @@ def write_object(pair: Pair, path: str, schema: Json, header: Json) -> None:
             status, response = pair.send("POST", path, body | header)
             if status == 201:
                 pair.send("GET", f"{path}/{name}")
-                pair.send("PATCH", f"{path}/{name}?fieldManager=twin", without_nulls(body | header), "apply")
+                pair.send("PATCH", f"{path}/{name}?fieldManager=twin&force=true", without_nulls(body | header), "apply")
                 return
             fields = {cause.get("field", "") for cause in response.get("details", {}).get("causes", [])} - {"<nil>", "spec"}
             if not fields and not body.get("spec"):

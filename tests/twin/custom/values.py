@@ -114,6 +114,8 @@ class Values:
             return self.dice.choice(border if self.dice.random() < 4 * self.faults else valid)
         if self.fault():
             return self.dice.choice(WORDS)
+        if any("isURL(self)" in rule["rule"] for rule in schema.get("x-kubernetes-validations", [])):
+            return "https://example.com"
         text = matching(schema["pattern"], self.dice) if "pattern" in schema else self.dice.choice(WORDS)
         return text.ljust(schema.get("minLength", 0), "a")[:schema.get("maxLength")]
 
