@@ -123,8 +123,12 @@ class SchemaReader {
     e.list_keys = texts_in(schema, kListKeysKey);
     e.bounds = read_bounds(schema);
     if (std::string_view pattern = text_in(schema, "pattern"); !pattern.empty()) {
-      e.pattern = std::make_unique<Pattern>();
-      e.pattern->text = pattern;
+      std::shared_ptr<Pattern>& shared = patterns_[pattern];
+      if (!shared) {
+        shared = std::make_shared<Pattern>();
+        shared->text = pattern;
+      }
+      e.pattern = shared;
     }
     Junctors j{read_all(array_in(schema, "allOf")), read_all(array_in(schema, "anyOf")),
                read_all(array_in(schema, "oneOf")), read_child(value_in(schema, "not"))};
@@ -139,6 +143,8 @@ class SchemaReader {
   }
 
   uint32_t next_ = 0;
+  // A large schema repeats a few patterns hundreds of times.
+  std::map<std::string_view, std::shared_ptr<Pattern>> patterns_;
 };
 
 // Go also accepts (?<name>…), which RE2 of Debian 12 knows only as (?P<name>…).
@@ -168,25 +174,11 @@ Type type_named(std::string_view name) {
 }
 
 std::shared_ptr<const re2::RE2> compile_pattern(const std::string& text) {
-  static std::mutex mutex;
-  static std::map<std::string, std::weak_ptr<const re2::RE2>> programs;
-  static size_t sweep_at = 64;
-  {
-    std::lock_guard lock(mutex);
-    auto known = programs.find(text);
-    if (auto program = known == programs.end() ? nullptr : known->second.lock()) return program;
-  }
   auto program = std::make_shared<const re2::RE2>(text, re2::RE2::Quiet);
   if (!program->ok() && text.find("(?<") != text.npos) {
     auto classic = std::make_shared<const re2::RE2>(with_classic_groups(text), re2::RE2::Quiet);
     if (classic->ok()) program = classic;
   }
-  std::lock_guard lock(mutex);
-  if (programs.size() >= sweep_at) {
-    std::erase_if(programs, [](const auto& entry) { return entry.second.expired(); });
-    sweep_at = 2 * programs.size() + 64;
-  }
-  programs[text] = program;
   return program;
 }
 

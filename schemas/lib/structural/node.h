@@ -73,7 +73,6 @@ struct Format {
 // Returns null if values of the type have no such format.
 const Format* find_format(std::string_view name, Type type);
 
-// Equal patterns share their program: a large definition repeats a few of them hundreds of times.
 std::shared_ptr<const re2::RE2> compile_pattern(const std::string& text);
 
 struct Pattern {
@@ -127,7 +126,7 @@ struct Extras {
   json::array allowed;        // enum
   std::vector<std::string> required, list_keys;
   std::unique_ptr<Bounds> bounds;
-  std::unique_ptr<Pattern> pattern;
+  std::shared_ptr<const Pattern> pattern;
   std::unique_ptr<Junctors> junctors;
   std::unique_ptr<Rules> rules;
 };
