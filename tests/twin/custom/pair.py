@@ -41,9 +41,10 @@ def essence(status: int, body: Json) -> Json:
         if status == 409:  # Kubernetes lists the conflicts in its own words
             return {"status": status, "causes": sorted({c["field"] for c in causes})}
         # A fault in a schema has different consequences for its defaults and rules.
-        for consequence in (".default", "x-kubernetes-validations["):
-            if any("openAPIV3Schema" in c.get("field", "") and consequence not in c["field"] for c in body.get("details", {}).get("causes", [])):
-                causes = [c for c in causes if consequence not in c.get("field", "")]
+        fields = [c.get("field", "") for c in body.get("details", {}).get("causes", []) if "openAPIV3Schema" in c.get("field", "")]
+        for consequence in (r"\.default", r"\.default|x-kubernetes-validations\["):
+            if any(not re.search(consequence, name) for name in fields):
+                causes = [c for c in causes if not re.search(consequence, c.get("field", ""))]
         unknown = sorted(re.findall(r'unknown field "([^"]*)"', body["message"])) if status == 400 else []
         return {"status": status, "unknown": unknown, "nulls": 'Invalid value: "null"' in body["message"],
                 "causes": sorted({f"{c.get('field')}: {c.get('reason')}: {detail_of(c['message'])}" for c in causes})}
