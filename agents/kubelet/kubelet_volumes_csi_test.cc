@@ -179,6 +179,19 @@ TEST_F(KubeletCsi, RevertsOnlyCallsThatMayHaveTakenEffect) {
   }
 }
 
+TEST_F(KubeletCsi, UnstagingThatFailsGoesOnWithoutThePod) {
+  plugin_->errors[CsiCall::kUnstage] = Error(Code::kInternal, "busy");
+  user("a");
+  ASSERT_TRUE(becomes("a", "Running"));
+  mark_deleted("a", 1);
+  ASSERT_TRUE(goes("a"));
+  restart();
+  EXPECT_FALSE(std::filesystem::is_empty(dir_ + "/csi"));
+  plugin_->errors.clear();
+  world_.run_for(seconds(10));
+  EXPECT_TRUE(std::filesystem::is_empty(dir_ + "/csi"));
+}
+
 TEST_F(KubeletCsi, WaitsForTheAttachmentAndListsTheVolumeUntilItIsUnstaged) {
   driver("");
   user("a");

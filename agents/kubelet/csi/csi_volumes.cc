@@ -25,6 +25,15 @@ std::string message_of(const Status& status) {
   return status ? "" : status.error().message;
 }
 
+// Returns whether that was the last volume of the Pod.
+bool unlist(std::map<std::string, std::set<std::string>>& by_pod, const std::string& uid,
+            const std::string& id) {
+  auto at = by_pod.find(uid);
+  if (at == by_pod.end() || at->second.erase(id) == 0 || !at->second.empty()) return false;
+  by_pod.erase(at);
+  return true;
+}
+
 }  // namespace
 
 template <class F>
@@ -195,6 +204,7 @@ void CsiVolumes::finish(const std::string& id, const std::string& target, bool t
   CsiUse& use = volume.uses.at(target);
   volume.busy = false;
   volume.timer = ports_.clock.after({}, [this, id] { step(id); });
+  if (tore_down) tokens_.forget(use.uid);
   if (tore_down && outcome.status) return remove_use(id, target);
   if (Status s = save_record(tools_.state_dir, volume); !s) ports_.log.warn(s.error().message);
   if (!outcome.status)
@@ -221,6 +231,8 @@ void CsiVolumes::finish(const std::string& id, const std::string& target, bool t
       edges_.recorder.warning(use.pod, tore_down ? "FailedUnmount" : "FailedVolumeUpdate",
                               fmt::format("volume \"{}\": {}", use.name, trouble));
   }
+  // Only unstaging is left, which goes on without the Pod.
+  if (tore_down && !use.may_be_published && unlist(by_pod_, uid, id)) edges_.changed(uid);
   Result<std::string> result = tools_.state_dir + target;
   if (!use.ready && use.error) return;  // unmounted meanwhile: the next attempt is due
   if (!use.ready) result = use.error.error();
@@ -236,14 +248,11 @@ void CsiVolumes::remove_use(const std::string& id, const std::string& target) {
     waiter(Error(Code::kConflict, "the Pod has ended"));
   volume.uses.erase(target);
   if (Status s = save_record(tools_.state_dir, volume); !s) ports_.log.warn(s.error().message);
-  if (std::ranges::none_of(volume.uses, [&](const auto& use) { return use.second.uid == uid; }))
-    by_pod_[uid].erase(id);
+  bool unused =
+      std::ranges::none_of(volume.uses, [&](const auto& use) { return use.second.uid == uid; });
   if (volume.uses.empty()) volumes_.erase(id);
   report_in_use();
-  if (!by_pod_[uid].empty()) return;
-  by_pod_.erase(uid);
-  tokens_.forget(uid);
-  edges_.changed(uid);
+  if (unused && unlist(by_pod_, uid, id)) edges_.changed(uid);
 }
 
 void CsiVolumes::report_in_use() {
