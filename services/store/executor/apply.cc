@@ -106,9 +106,6 @@ Status run_apply(Scope& s) {
   if (Status st = s.custom ? s.custom->prepare_applied(*given, &unknown) : Status(); !st) return st;
   auto applied = canonical(s, *s.kind, *given, &unknown);
   if (!applied) return applied.error();
-  // The schema has judged the fields. It permits any members in an object without properties, which
-  // are then pruned.
-  if (s.kind->custom) unknown.clear();
   // The schema has judged all fields but those of metadata. It permits any members in an object
   // without properties, which are then pruned.
   if (s.kind->custom) {
