@@ -39,6 +39,8 @@ std::string words_of(const wire::Operation& op, const Error& why, const schema::
                why.code == Code::kAlreadyExists;
   auto kind = kind_of(op, kinds);
   bool confidential = !kind || *kind == nullptr || (*kind)->confidential;
+  // Only the denials of webhooks and policies have causes without a field. They see the content.
+  if (confidential && !why.causes.empty()) return "";
   return plain || (!confidential && why.code != Code::kInvalid) ? why.message : "";
 }
 
