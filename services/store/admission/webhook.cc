@@ -66,6 +66,7 @@ class Webhook final : public Reviewer {
       } else if (!holds && !ignore_) {
         decision.denial = Error(Code::kForbidden, fmt::format("a match condition of {} failed: {}",
                                                               name(), holds.error().message));
+        decision.denial->causes.push_back({"", decision.denial->message, ""});
       }
       done(std::move(decision));
     });

@@ -39,8 +39,13 @@ std::string words_of(const wire::Operation& op, const Error& why, const schema::
                why.code == Code::kAlreadyExists;
   auto kind = kind_of(op, kinds);
   bool confidential = !kind || *kind == nullptr || (*kind)->confidential;
-  // Only the denials of webhooks and policies have causes without a field. They see the content.
-  if (confidential && !why.causes.empty()) return "";
+  // Denials of webhooks and policies have causes without a field. What follows the
+  // reviewer's name can quote the object, or a Secret that is a policy's parameter.
+  if (!why.causes.empty()) {
+    size_t end = why.message.find(" denied ");
+    if (end != std::string::npos) return why.message.substr(0, end) + " denied it";
+    if (confidential) return "";
+  }
   return plain || (!confidential && why.code != Code::kInvalid) ? why.message : "";
 }
 

@@ -78,6 +78,7 @@ TEST_F(Policies, DenyFromTheNextWriteOnAndAfterARestart) {
   EXPECT_EQ(refused.message(),
             "pods \"long\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'p' denied "
             "request: long in default");
+  EXPECT_THAT(audited(), ElementsAre(::testing::EndsWith("with binding 'p' denied it")));
   EXPECT_TRUE(w.create_pod("web"));
   w.restart();
   EXPECT_FALSE(w.create_pod("long"));
