@@ -13,7 +13,9 @@
 #include "bus/kit/kind_follower.h"
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
@@ -109,10 +111,12 @@ class GarbageCollector : public Controller {
   bool waits_for(const Object& object, const Object& owner) const;
   void drop_finalizer(kit::Pass& pass, const Object& object, std::string_view name);
   Object find(const ObjectKey& key) const;
+  bool is_aggregated(std::string_view api_version) const;
 
   bus::Ports ports_;
   kit::Client& client_;
   Informers& informers_;
+  kit::Informer& api_services_;
   std::map<uint16_t, kit::Informer*> kinds_;  // the built-in ones, by number
   Graph graph_;
   kit::Recorder recorder_;
@@ -127,6 +131,7 @@ GarbageCollector::GarbageCollector(Shared& shared)
     : ports_(shared.ports),
       client_(shared.client),
       informers_(shared.informers),
+      api_services_(shared.informers.of("apiregistration.k8s.io", "apiservices")),
       kinds_(by_kind(shared)),
       recorder_(shared.ports, shared.client, {.component = "garbage-collector-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "gc", .at_once = kMaxOperations},
@@ -181,6 +186,18 @@ Object GarbageCollector::find(const ObjectKey& key) const {
   return at == informers_.custom().end() ? Object() : at->second->find(key.ns, key.name);
 }
 
+// The store lacks the objects of such a version, even if a definition has or had their kind.
+bool GarbageCollector::is_aggregated(std::string_view api_version) const {
+  size_t slash = api_version.find('/');
+  if (slash == std::string_view::npos) return false;
+  std::string name(api_version.substr(slash + 1));
+  name.append(".").append(api_version.substr(0, slash));
+  Object found = api_services_.find("", name);
+  if (!found) return false;
+  json::value spec = codec::part_to_value(found.kind(), found.bytes(), "spec");
+  return value_in(spec, "service").is_object();
+}
+
 // ---- actions ----
 
 void GarbageCollector::reconcile(kit::Pass& pass) {
@@ -219,7 +236,9 @@ std::unique_ptr<wire::OperationT> GarbageCollector::operation_for(const Object& 
   for (const auto* r : *refs) {
     const auto* kind = owner_kind(*r, ports_.kinds);
     std::string uid(text_of(r->uid()));
-    if (!kind || (!kind->custom && !kinds_.contains(kind->number))) {
+    bool stored = kind != nullptr && (kind->custom ? !is_aggregated(text_of(r->api_version()))
+                                                   : kinds_.contains(kind->number));
+    if (!stored) {
       of_unknown_kinds_.insert(uid);
       links.push_back({uid, Owner::kPresent});  // an unknown kind: keep the object
       continue;
