@@ -24,11 +24,18 @@ void KindFollower::on_change(std::function<void(uint16_t)> handler) {
 
 void KindFollower::learn(const Informer::Change& change) {
   const Object& object = change.now ? change.now : change.before;
-  if (Status s = learn_kind(ports_.kinds, object); !s) return ports_.log.error(s.error().message);
+  if (change.now) {
+    if (Status s = learn_kind(ports_.kinds, object); !s) return ports_.log.error(s.error().message);
+  }
   const auto* spec = object.as<custom::v1::CustomKind>()->spec();
-  auto number = static_cast<uint16_t>(*spec->number());
-  // Only a restore removes a CustomKind.
-  if (!change.now) ports_.kinds.remove(*ports_.kinds.by_number(number));
+  if (spec == nullptr) return;
+  auto number = static_cast<uint16_t>(spec->number().value_or(0));
+  // Only a restore removes a CustomKind. Its number may belong to another kind by now.
+  if (!change.now) {
+    const schema::KindInfo* kind = ports_.kinds.by_number(number);
+    if (kind == nullptr || !kind->custom || kind->qualified_resource() != object.name()) return;
+    ports_.kinds.remove(*kind);
+  }
   for (const auto& handler : handlers_) handler(number);
 }
 
