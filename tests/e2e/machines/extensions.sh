@@ -22,7 +22,7 @@ make_lan a b
 on a kubus up --no-node --address 10.77.0.1 >/dev/null
 read -ra join < <(on a kubus token create)
 on b "${join[@]}" >/dev/null
-on a kubus image import "$bin/../images/web.tar" >/dev/null
+on b kubus image import "$bin/../images/web.tar" >/dev/null
 cp "$here/../extension_server.py" "$work"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=toys -addext subjectAltName=DNS:toys.default.svc \
   -keyout "$work/server.key" -out "$work/server.crt" 2>/dev/null
