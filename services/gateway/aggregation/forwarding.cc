@@ -169,9 +169,10 @@ Result<json::array> discovered_resources(std::string_view body, std::string_view
     if (slash == 0) continue;
     // Adapters of metrics list subresources without their resources.
     json::object& entry = by_name[std::string(name.substr(0, slash))];
+    const char* scope = flag_in(r, "namespaced") ? "Namespaced" : "Cluster";
     if (entry.empty()) {
       entry = {{"resource", name.substr(0, slash)},
-               {"scope", flag_in(r, "namespaced") ? "Namespaced" : "Cluster"},
+               {"scope", scope},
                {"singularResource", ""},
                {"responseKind", discovered_kind({}, "", "")},
                {"verbs", json::array()}};
@@ -184,6 +185,7 @@ Result<json::array> discovered_resources(std::string_view body, std::string_view
                                   {"verbs", discovered_words(r, "verbs")}});
       continue;
     }
+    entry["scope"] = scope;
     entry["responseKind"] = std::move(kind);
     entry["singularResource"] = text_in(r, "singularName");
     for (const char* key : {"verbs", "shortNames", "categories"}) {
