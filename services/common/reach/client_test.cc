@@ -177,6 +177,8 @@ TEST_F(Reach, FindsAReadyEndpointOfAService) {
 TEST(ReachLocation, EncodesPathsAndNeedsHttps) {
   EXPECT_EQ(locate_service("a", "b", 1, "x y/?%").target, "/x%20y/%3F%25");
   EXPECT_EQ(authority_of(locate_url("https://[fd00::1]/x")->to), "[fd00::1]:443");
+  EXPECT_EQ(locate_url("https://example.org//a//b/")->target, "/a/b");
+  EXPECT_EQ(locate_service("a", "b", 1, "").target, "/");
   EXPECT_FALSE(locate_url("http://example.org"));
 }
 

@@ -4,18 +4,29 @@
 
 #include <cctype>
 #include <charconv>
+#include <filesystem>
 
 #include "schemas/lib/base/ip.h"
 #include "services/common/reach/client.h"
 #include "services/common/targets/url.h"
 
 namespace kubus::reach {
+namespace {
+
+// Kubernetes cleans paths, and controller-runtime's tests rely on it: theirs begin with "//".
+std::string clean_path(std::string_view path) {
+  std::string out = std::filesystem::path(fmt::format("/./{}", path)).lexically_normal().string();
+  if (out.size() > 1 && out.ends_with('/')) out.pop_back();
+  return out;
+}
+
+}  // namespace
 
 Result<Location> locate_url(const std::string& url) {
   auto parsed = targets::parse_url(url);
   if (!parsed) return parsed.error();
   if (!parsed->tls) return Error(Code::kBadRequest, fmt::format("\"{}\" must use https", url));
-  Location out{{.host = parsed->host}, parsed->target};
+  Location out{{.host = parsed->host}, clean_path(parsed->target)};
   std::from_chars(parsed->port.data(), parsed->port.data() + parsed->port.size(), out.to.port);
   return out;
 }
@@ -36,7 +47,7 @@ std::string encoded_path(std::string_view path) {
 }
 
 Location locate_service(std::string ns, std::string name, int port, std::string_view path) {
-  std::string target = fmt::format("{}{}", path.starts_with('/') ? "" : "/", encoded_path(path));
+  std::string target = encoded_path(clean_path(path));
   return {{.ns = std::move(ns), .service = std::move(name), .port = port}, std::move(target)};
 }
 
