@@ -303,7 +303,9 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
 // A pass that waits for long, as for a webhook that hangs, leaves its place to other keys.
 bool Reconciler::Impl::has_room() {
   constexpr bus::Duration kLongPass = std::chrono::milliseconds(500);
+  constexpr size_t kMostRounds = 16;  // else a slow store would get ever more requests
   if (running.size() < options.at_once) return true;
+  if (running.size() >= kMostRounds * options.at_once) return false;
   bus::Instant now = ports.clock.now();
   auto recent = std::ranges::count_if(
       running, [&](const auto& entry) { return now - entry.second->began() < kLongPass; });
