@@ -455,8 +455,10 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
 }
 
 void remove_volumes(const std::string& dir) {
-  unmount_below(dir);
+  // The kernel lists mounts without links. The files in one that stayed would be deleted too.
   std::error_code code;
+  fs::path real = fs::weakly_canonical(dir, code);
+  unmount_below(code ? dir : real.string());
   fs::remove_all(dir, code);
 }
 
