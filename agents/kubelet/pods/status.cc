@@ -218,6 +218,7 @@ class StatusBuilder {
       initialized.message = "containers with incomplete status: [" + uninitialized_ + "]";
     }
     set({"PodReadyToStartContainers", network});
+    if (network) date_sandbox(*sandbox);
     set(initialized);
     set(pod_ready);
     set(ready);
@@ -230,6 +231,14 @@ class StatusBuilder {
     if (!ignored.empty()) set({kIgnored, true, "NotImplemented", ignored});
     set_resize_conditions();
     if (pod_.restarts_all) set_restart_condition(done);
+  }
+
+  // After a restart of the machine a sandbox can be replaced before its loss was reported. The time
+  // tells diagnosis that the containers ended with it, and didn't crash.
+  void date_sandbox(const SandboxStatus& sandbox) {
+    json::value& since = (*find("PodReadyToStartContainers"))["lastTransitionTime"];
+    std::string created = codec::format_time(sandbox.created_at / kSecond);
+    if (!since.is_string() || std::string_view(since.get_string()) < created) since = created;
   }
 
   // It holds until the first container has started again.

@@ -56,6 +56,18 @@ TEST_F(StatusTest, AnEvictedPodFailsWhenItsContainersHaveEnded) {
   EXPECT_FALSE(condition(status(), "DisruptionTarget"));
 }
 
+TEST_F(StatusTest, ASandboxThatWasReplacedUnnoticedRenewsItsCondition) {
+  Object pod = object_of("pods", R"({"metadata":{"name":"web"},
+      "spec":{"containers":[{"name":"c","image":"i"}]},
+      "status":{"conditions":[{"type":"PodReadyToStartContainers","status":"True",
+                               "lastTransitionTime":"1970-01-01T00:00:01Z"}]}})");
+  observed_.sandboxes[0].created_at = 7 * kSecond;
+  json::object now =
+      status_of(pod, read_pod(pod), observed_, memory_, {"n", "192.0.2.1", "r"}, 9 * kSecond);
+  EXPECT_EQ(condition(now, "PodReadyToStartContainers")->at("lastTransitionTime"),
+            "1970-01-01T00:00:07Z");
+}
+
 TEST_F(StatusTest, EphemeralContainersAffectNothing) {
   const char* spec =
       R"("ephemeralContainers":[{"name":"d","image":"i","targetContainerName":"c"}],)";
