@@ -101,6 +101,7 @@ Result<std::vector<std::string>> layers_of(const ImageRecipe& recipe) {
 
 std::string config_of(const ImageRecipe& recipe, const std::vector<std::string>& layers) {
   json::object run{{"WorkingDir", recipe.working_dir}};
+  if (!recipe.user.empty()) run["User"] = recipe.user;
   if (!recipe.entrypoint.empty()) run["Entrypoint"] = texts(recipe.entrypoint);
   if (!recipe.command.empty()) run["Cmd"] = texts(recipe.command);
   std::vector<std::string> environment{"PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"};

@@ -22,6 +22,7 @@ struct ImageRecipe {
   std::vector<ImageFile> files;     // the layer above them
   std::vector<std::string> entrypoint, command, environment;  // environment: "NAME=value"
   std::string working_dir = "/";
+  std::string user;  // "1000" or "1000:1000"; empty: root
 };
 
 // Missing parent directories are added. kBadRequest: no name, a relative path, a path given twice;

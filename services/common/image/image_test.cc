@@ -22,6 +22,7 @@ class ImageTest : public testing::Test {
     recipe_.name = "kubus.local/tool:1";
     recipe_.files = {{"/usr/bin/tool", dir_ + "/tool", ""}, {"/bin", "", "usr/bin"}};
     recipe_.entrypoint = {"/bin/tool"};
+    recipe_.user = "1000";
   }
   void TearDown() override { std::filesystem::remove_all(dir_); }
 
@@ -33,8 +34,9 @@ TEST_F(ImageTest, HasItsNameAndFiles) {
   auto bytes = build_image(recipe_);
   ASSERT_TRUE(bytes.ok());
   EXPECT_EQ(bytes->size() % 512, 0u);
-  for (const char* part : {"oci-layout", "index.json", "blobs/sha256/", "kubus.local/tool:1",
-                           "usr/bin/tool", "#!/bin/sh", "\"Entrypoint\":[\"/bin/tool\"]"}) {
+  for (const char* part :
+       {"oci-layout", "index.json", "blobs/sha256/", "kubus.local/tool:1", "usr/bin/tool",
+        "#!/bin/sh", "\"User\":\"1000\"", "\"Entrypoint\":[\"/bin/tool\"]"}) {
     EXPECT_NE(bytes->find(part), std::string::npos) << part;
   }
 }

@@ -23,6 +23,7 @@ int main(int argc, char** argv) {
   options.list("entrypoint", "WORD", "Command that containers run").take_several();
   options.list("cmd", "WORD", "Arguments of the command").take_several();
   options.list("env", "NAME=VALUE", "Environment variable");
+  options.text("user", "UID[:GID]", "User that containers run as; by default root");
   options.text("output,o", "FILE", "Archive to write").require();
   if (auto end = program.parse(argc, argv)) return *end;
   const kubus::OptionValues& given = program.values();
@@ -31,6 +32,7 @@ int main(int argc, char** argv) {
   recipe.entrypoint = given.list("entrypoint");
   recipe.command = given.list("cmd");
   recipe.environment = given.list("env");
+  recipe.user = given.text("user");
   recipe.layers = given.list("layer");
   for (const std::string& entry : given.list("add")) recipe.files.push_back(file_of(entry));
   kubus::Status done = kubus::agents::write_image(recipe, given.text("output"));
