@@ -262,6 +262,8 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
   }
   way.undo = undone->revision;
   if (removes) {
+    constexpr std::string_view kNone = "none is known; ";
+    if (way.advice.starts_with(kNone)) way.advice.erase(0, kNone.size());
     way.advice = fmt::format("It deletes {}. {}", name_in(whole, whole.ns),
                              joined(trial.remark, " ", fmt::format("Or {}.", way.advice)));
     return;
