@@ -154,7 +154,7 @@ class Calls(unittest.IsolatedAsyncioTestCase):
             self.assertEqual([(await anext(feed)).name or "Reset" for _ in range(6)], ["Reset", *"abcde"])
 
     async def test_custom_objects(self) -> None:
-        spec = {"all": [None, True, -1, 70000, -2**40, 0.5, 0.1, "ü" * 300, [], {}], "": {"a.b": ""}}
+        spec: dict[str, Any] = {"all": [None, True, -1, 70000, -2**40, 0.5, 0.1, "ü" * 300, [], {}], "": {"a.b": ""}}
         cactus = {"apiVersion": "example.org/v1", "kind": "Cactus", "metadata": {"name": "py"}, "spec": spec}
         created = await self.cluster.create(cactus)
         self.assertEqual((created.object or {})["spec"], spec)
