@@ -23,7 +23,7 @@ Labels unified_settings(const std::string& root) {
   std::error_code code;
   if (!std::filesystem::exists(root + "/cgroup.controllers", code)) return {};
   Labels out{{"memory.oom.group", "1"}};
-  if (accounts_for_swap(root)) out["memory.swap.max"] = "0";
+  if (accounts_for_swap(root)) out.emplace("memory.swap.max", "0");
   return out;
 }
 
