@@ -25,7 +25,9 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
      {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
       "patch events", "update events", "create tokenreviews", "create subjectaccessreviews",
-      "apply lastoutputs"}},
+      "apply lastoutputs", "get csidrivers",
+      // It may learn that one doesn't exist, and this cluster has none.
+      "get volumeattachments"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},
@@ -102,7 +104,8 @@ bool is_refused(const Result<kit::Answer>& answer) {
 
 int probe(Connection& admin, const std::string& node, const bus::Credentials& stolen) {
   std::string role = stolen.actor.substr(0, stolen.actor.find(':'));
-  const std::set<std::string>& permitted = kPermitted.at(role);
+  std::set<std::string> permitted = kPermitted.at(role);
+  permitted.insert("follow customkinds");  // as discovery, it is open to all
   Connection agent(stolen);
   int tried = 0, refused = 0, wrong = 0;
   for (const schema::KindInfo* kind : schema::builtin_registry().kinds()) {
