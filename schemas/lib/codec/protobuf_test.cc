@@ -201,6 +201,11 @@ std::string written(const schema::TypeInfo& type, const json::object& object) {
     EXPECT_NE(f.proto_number, 0u) << type.name << "." << f.name;
     (f.proto_inside != 0 ? embedded[f.proto_inside] : out) += all(f, *v);
   }
+  // 2003 is message 3 inside of message 2.
+  while (!embedded.empty() && embedded.rbegin()->first >= 1000) {
+    auto inner = embedded.extract(embedded.rbegin()->first);
+    embedded[inner.key() / 1000] += bytes(inner.key() % 1000, inner.mapped());
+  }
   for (const auto& [n, message] : embedded) out += bytes(n, message);
   return out;
 }

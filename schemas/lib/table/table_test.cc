@@ -25,7 +25,7 @@ void fill_allocated(json::value& v, std::string_view key = "") {
     } else {
       v = 30007;
     }
-  } else if (v.is_string() && v.as_string() == "set") {
+  } else if (v == "set" || v == "<time>") {
     v = "2026-11-23T05:00:00Z";
   }
 }

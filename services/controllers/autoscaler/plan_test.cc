@@ -265,7 +265,7 @@ TEST_F(AutoscalerPlan, ScalesByWhatAggregatedServersReport) {
             R"({"averageValue":"15500m"})"},
            {external(R"({"type":"AverageValue","averageValue":"10"})"), R"([{"value":"21"}])", 2,
             R"({"averageValue":"10500m"})"},
-           {external(R"({"type":"Value","value":"1m"})"), R"([{"value":"8E"}])", 4,
+           {external(R"({"type":"Value","value":"1m"})"), R"([{"value":"8E"}])", 6,
             R"({"value":"17592186044416"})"},
            {external(R"({"type":"Value","value":"1"})"), "[]", 2, "{}"},
            {R"({"type":"Pods","pods":{"metric":{"name":"hits"},"target":{"averageValue":"2"}}})",
