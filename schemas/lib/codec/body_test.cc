@@ -99,7 +99,7 @@ TEST(Body, KeepsItsVersionOnlyIfAWebhookConverts) {
   schema::KindInfo v2 = widgets("v2");
   EXPECT_EQ(json::parse(text_of_object(v2, bytes)).at("apiVersion"), "example.com/v2");
   schema::CustomInfo converted;
-  converted.conversion.emplace();
+  converted.conversion = schema::CustomInfo::Webhook{};
   v2.custom = std::make_shared<schema::CustomInfo>(converted);
   EXPECT_EQ(json::parse(text_of_object(v2, bytes)).at("apiVersion"), "example.com/v1");
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {

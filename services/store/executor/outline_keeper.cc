@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/history/file/entries.h"
 #include "services/common/history/record.h"
 #include "services/common/outline/answers.h"

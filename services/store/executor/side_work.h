@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/result.h"
 #include "services/store/intake/incoming.h"
 
 namespace kubus::store {

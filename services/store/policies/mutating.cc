@@ -137,8 +137,11 @@ void mutate(Session& session, const CompiledPolicy& policy, const json::value& p
     Result<cel::Value> change = evaluation.run(mutation);
     Result<json::value> next =
         change ? mutated_by(session, *change, current(), type) : change.error();
-    if (next) effects->object = *std::move(next);
-    if (!next) fail(next.error());
+    if (next) {
+      effects->object = *std::move(next);
+    } else {
+      fail(next.error());
+    }
     if (session.interrupted()) return;
   }
 }
