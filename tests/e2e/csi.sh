@@ -14,11 +14,11 @@ spec:
   containers:
   - name: c
     image: kubus.local/web:1
-    command: [/bin/sh, -c, '/bin/busybox ln -s /usr/lib /usr/lib64 /; exec /usr/bin/python3 -u /work/csi_plugin.py /work/data']
+    command: [/bin/sh, -c, '/bin/busybox ln -s /usr/lib /usr/lib64 /; exec /usr/bin/python3 -u /plugin/csi_plugin.py /plugin/data']
     securityContext: {privileged: true}
     volumeMounts:
     - {name: usr, mountPath: /usr, readOnly: true}
-    - {name: work, mountPath: /work}
+    - {name: work, mountPath: /plugin}
     - {name: socket, mountPath: /csi}
     - {name: registry, mountPath: /var/lib/kubelet/plugins_registry}
     - {name: plugins, mountPath: /var/lib/kubelet/plugins, mountPropagation: Bidirectional}
