@@ -2,13 +2,19 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <boost/json/object.hpp>
+
 #include "cli/cluster/stats.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/explanation/webhooks.h"
 
 namespace kubus::cli {
+namespace {
 
+// `troubled`: a TroubledWebhook of the store's statistics.
 Finding finding_of_webhook(const boost::json::object& troubled) {
   std::string_view resource = text_in(troubled, "resource");
   if (resource.ends_with('s')) resource.remove_suffix(1);
@@ -29,23 +35,59 @@ Finding finding_of_webhook(const boost::json::object& troubled) {
               "repair the webhook's server; if it is gone for good, `kubus delete {}`", object))};
 }
 
-std::optional<Check> check_webhooks(Session& session, const ObjectKey* configuration) {
+}  // namespace
+
+std::optional<std::vector<FailingWebhook>> failing_webhooks(Session& session,
+                                                            const explanation::Options& options,
+                                                            const ObjectKey* configuration) {
   constexpr std::chrono::seconds kTimeout{2};
-  size_t count = 0;
+  std::vector<Object> configurations;
   for (const char* name : {"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}) {
     const schema::KindInfo& kind = schema::builtin_kind("admissionregistration.k8s.io", name);
     if (configuration != nullptr && *configuration->kind != kind) continue;
-    if (auto all = session.list_all(kind, "", "", "")) count += all->items.size();
+    if (auto all = session.list_all(kind, "", "", ""))
+      configurations.insert(configurations.end(), all->items.begin(), all->items.end());
   }
-  if (count == 0) return std::nullopt;
+  if (configurations.empty()) return std::nullopt;
   auto stats = request_stats(session, "store", {"0"}, kTimeout);
   if (!stats || stats->empty()) return std::nullopt;
-  Check out{"webhooks", {}, "none has failed lately"};
+  explanation::Reader reader(session, options);
+  std::vector<FailingWebhook> out;
   for (const boost::json::value& one : array_in(stats->begin()->second, "troubled_webhooks")) {
-    bool asked =
-        configuration == nullptr || (text_in(one, "resource") == configuration->kind->resource &&
-                                     text_in(one, "configuration") == configuration->name);
-    if (asked && one.is_object()) out.problems.push_back(finding_of_webhook(one.get_object()));
+    auto defines = [&](const ObjectKey& key) {
+      return text_in(one, "resource") == key.kind->resource &&
+             text_in(one, "configuration") == key.name;
+    };
+    if (!one.is_object() || (configuration != nullptr && !defines(*configuration))) continue;
+    auto own = std::ranges::find_if(configurations, defines, &Object::key);
+    auto service = own == configurations.end()
+                       ? std::nullopt
+                       : explanation::service_of_webhook(*own, text_in(one, "name"));
+    if (service && usage::number_in(one, "waiting") == 0 &&
+        explanation::is_back(reader, *service, text_in(one, "error")))
+      continue;
+    out.push_back({finding_of_webhook(one.get_object()), std::nullopt});
+    if (!service) continue;
+    auto answer = explanation::explain(session, *service, options);
+    if (answer && answer->state != explanation::Explanation::State::kHealthy)
+      out.back().service = *std::move(answer);
+  }
+  return out;
+}
+
+std::optional<Check> check_webhooks(Session& session) {
+  explanation::Options options;
+  options.output = options.way_back = false;
+  auto failing = failing_webhooks(session, options, nullptr);
+  if (!failing) return std::nullopt;
+  Check out{"webhooks", {}, "none is failing"};
+  for (auto& [finding, service] : *failing) {
+    if (service && service->cause) {
+      finding.remedy = fmt::format("{}; `kubus why {}` shows the way back",
+                                   explanation::short_text(*service->cause, "", service->now_ns),
+                                   explanation::name_in(service->subject, ""));
+    }
+    out.problems.push_back(std::move(finding));
   }
   return out;
 }

@@ -43,11 +43,14 @@ void print_tree(const CauseTree& tree, const std::string& output) {
 // Prints the webhooks that fail now, and returns whether there are any. Only the store's memory has
 // them, so the past has none.
 bool print_webhooks(Session& session, const ReadPoint& at, const ObjectKey* configuration) {
-  auto check = at.revision ? std::nullopt : check_webhooks(session, configuration);
-  if (!check) return false;
-  for (const auto& [what, remedy] : check->problems)
-    std::printf("The %s\n  way back  %s\n\n", what.c_str(), remedy.c_str());
-  return !check->problems.empty();
+  auto failing =
+      at.revision ? std::nullopt : failing_webhooks(session, options_at(at), configuration);
+  if (!failing) return false;
+  for (const auto& [finding, service] : *failing) {
+    std::string rest = service ? to_text(*service, "") : "  way back  " + finding.remedy + "\n";
+    std::printf("The %s\n%s\n", finding.what.c_str(), rest.c_str());
+  }
+  return !failing->empty();
 }
 
 void print_overview(const explanation::Overview& all, const std::string& ns) {

@@ -345,6 +345,134 @@ TEST_F(Why, NamesTheWebhookThatRefusesPods) {
   EXPECT_THAT(text_, ::testing::Not(HasSubstr("bob")));
 }
 
+TEST_F(Why, FollowsAWebhookToWhoStoppedItsPodsUntilItHasEndpointsAgain) {
+  run_pod("old");
+  create("ann", "services", R"({"metadata":{"name":"hook"},
+                                "spec":{"selector":{"app":"api"},"ports":[{"port":443}]}})");
+  create("ann", "endpoints", R"({"metadata":{"name":"hook"},"subsets":[{"ports":[{"port":443}],
+    "addresses":[{"ip":"10.1.0.2","targetRef":{"kind":"Pod","name":"old"}}]}]})");
+  done(w_.create("validatingwebhookconfigurations", "", R"({"metadata":{"name":"gate"},"webhooks":[{
+    "name":"gate.example.com","clientConfig":{"service":{"namespace":"default","name":"hook"}},
+    "sideEffects":"None","admissionReviewVersions":["v1"]}]})"));
+  uint64_t fault = change("bob", "replicasets", "api", R"({"spec":{"replicas":0}})");
+  remove("system:evictor", "pods", "old");
+  change("system:evictor", "endpoints", "hook", R"({"subsets":null})");
+  create("carl", "replicasets", R"({"metadata":{"name":"web"},"spec":{"replicas":1,
+    "selector":{"matchLabels":{"app":"web"}},"template":{"metadata":{"labels":{"app":"web"}},
+    "spec":{"containers":[{"name":"c","image":"web"}]}}}})");
+  done(w_.patch("replicasets", "default", "web",
+                fmt::format(R"({{"status":{{"replicas":0,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "failed calling webhook \"gate.example.com\": no endpoints available for service \"hook\""}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  EXPECT_EQ(why("ann", key("replicasets", "web")).way_back.undo, fault) << text_;
+  EXPECT_THAT(text_, HasSubstr("bob changed replicaset/api"));
+
+  undo("ann", fault);
+  change("system:evictor", "endpoints", "hook",
+         R"({"subsets":[{"ports":[{"port":443}],"addresses":[{"ip":"10.1.0.3"}]}]})");
+  create("ann", "endpointslices", R"({"metadata":{"name":"hook","labels":
+    {"kubernetes.io/service-name":"hook"}},"addressType":"IPv4","ports":[{"port":443}],
+    "endpoints":[{"addresses":["10.1.0.3"]}]})");
+  EXPECT_FALSE(why("ann", key("replicasets", "web")).cause) << text_;
+  EXPECT_THAT(text_, HasSubstr("has one again"));
+}
+
+// Lamps name a Socket, which names a Secret. The test plays their operator.
+class WhyCustom : public Why {
+ protected:
+  WhyCustom() {
+    w_.grant(kOperator, "", "operator", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+    for (const char* name : {"Lamp", "Socket"}) {
+      done(w_.create("customresourcedefinitions", "",
+                     fmt::format(R"({{"metadata":{{"name":"{0}s.example.com"}},"spec":{{
+        "group":"example.com","scope":"Namespaced","names":{{"plural":"{0}s","kind":"{1}"}},
+        "versions":[{{"name":"v1","served":true,"storage":true,"subresources":{{"status":{{}}}},
+        "schema":{{"openAPIV3Schema":
+          {{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}}}}]}}}})",
+                                 to_lower(name), name)));
+    }
+    add("socket", R"({"power":{"loginSecretRef":{"name":"login","key":"word"}}})");
+  }
+
+  // Each kind has one object.
+  ObjectKey the(const char* word) {
+    return {w_.host("store").ports().kinds.by_user_word(word), "default", "a"};
+  }
+  uint64_t add(const char* word, const char* spec) {
+    json::value object = parse(fmt::format(R"({{"metadata":{{"name":"a"}},"spec":{}}})", spec));
+    return done(w_.as("ann", kit::create_request(*the(word).kind, "default", object, {}).value()));
+  }
+  uint64_t add_lamp() {
+    return add("lamp", R"({"socketRef":{"name":"a","kind":"Socket"},"secretName":"light"})");
+  }
+  uint64_t edit(const char* word, const char* patch) {
+    return done(w_.as("bob", kit::merge_patch_request(the(word), patch, {})));
+  }
+  void fail(const char* word, const std::string& message = "it fails") {
+    kit::WriteOptions options;
+    options.subresource = "status";
+    std::string patch = fmt::format(R"({{"status":{{"conditions":[{{"type":"Ready",
+      "status":"False","lastTransitionTime":"{}","message":"{}"}}]}}}})",
+                                    now(), message);
+    done(w_.as(kOperator, kit::merge_patch_request(the(word), patch, options)));
+    wait(15);
+  }
+
+  static constexpr const char* kOperator = "system:serviceaccount:default:operator";
+};
+
+TEST_F(WhyCustom, BlamesWhoBrokeTheObjectThatItNames) {
+  uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
+  fail("socket", "no voltage");
+  wait(3600);
+  add_lamp();
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("because       socket.example.com/a"));
+  EXPECT_THAT(text_, HasSubstr("no voltage"));
+}
+
+TEST_F(WhyCustom, FollowsReferencesToADeletedSecret) {
+  add_lamp();
+  uint64_t fault = remove("bob", "secrets", "login");
+  fail("socket");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, BlamesAnEarlierDeletionAndNoResultOfTheOperator) {
+  create(kOperator, "secrets", R"({"metadata":{"name":"light"}})");
+  uint64_t fault = done(w_.as("bob", kit::delete_request(the("socket"), 0, {})));
+  add_lamp();
+  change(kOperator, "secrets", "light", R"({"stringData":{"a":"b"}})");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, BlamesItsOwnChangeIfThatNamesABrokenObject) {
+  add("lamp", "{}");
+  edit("socket", R"({"spec":{"volts":0}})");
+  fail("socket");
+  uint64_t fault = edit("lamp", R"({"spec":{"socketRef":{"name":"a"}}})");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, ShowsAllOfTheOperatorsMessage) {
+  uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
+  std::string message;
+  for (int i = 0; i < 60; ++i) message += fmt::format("step{}: failed: ", i);
+  fail("socket", message + "set volts.");
+  UserSource source(w_, "ann");
+  std::string text = to_text(explain(source, the("socket"), {}).value(), "default");
+  for (int i = 0; i < 60; ++i) EXPECT_THAT(text, HasSubstr(fmt::format("step{}:", i)));
+  EXPECT_THAT(text, HasSubstr("volts."));
+  EXPECT_THAT(text, HasSubstr(fmt::format("kubus undo {}", fault)));
+}
+
 TEST_F(Why, PointsToHelmForItsChanges) {
   run_pod("old");
   kit::WriteOptions helm;

@@ -33,7 +33,7 @@ class UserSource : public inquiry::Source {
     }
     return *std::move(answer);
   }
-  const schema::Registry& kinds() const override { return schema::builtin_registry(); }
+  const schema::Registry& kinds() const override { return world_.host("store").ports().kinds; }
   int64_t now_ns() override {
     return world_.host("store").ports().clock.wall_seconds() * 1'000'000'000;
   }

@@ -143,9 +143,23 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
   return problem;
 }
 
+// Returns the problem of the Service behind the webhook whose failure refuses the finding's Pods.
+std::optional<Finding> problem_of_webhook(Reader& reader, const Finding& finding) {
+  auto key = failing_webhook_service(reader, finding);
+  if (!key) return std::nullopt;
+  auto problem = reader.diagnose(*key, false);
+  if (Object service = reader.get(*key); service && !problem)
+    return without_backends(reader, service);
+  // A webhook can block its own Pods.
+  return problem && problem->reason != diagnosis::Reason::kPodsRefused &&
+                 problem->related != finding.subject
+             ? problem
+             : std::nullopt;
+}
+
 // Returns the problem of another object that the finding follows from.
-std::optional<Finding> root_of(Reader& reader, const Finding& finding) {
-  if (diagnosis::is_custom(*finding.subject.kind)) return problem_below(reader, finding.subject);
+std::optional<Finding> root_of(Reader& reader, const Finding& finding, const ObjectKey& asked) {
+  if (diagnosis::is_custom(*finding.subject.kind)) return root_of_custom(reader, finding, asked);
   if (!finding.related) return problem_of_webhook(reader, finding);
   std::string_view resource = finding.related->kind->builtin_resource();
   bool leads = finding.consequence || resource == "persistentvolumeclaims" || resource == "nodes";
@@ -170,10 +184,11 @@ void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* o
       out->since_ns = std::min(out->since_ns, root.start * kSecond);
     follow(reader, root, depth + 1, out);
   };
-  if (auto root = depth < kMaxRoots ? root_of(reader, finding) : std::nullopt) {
+  if (auto root = depth < kMaxRoots ? root_of(reader, finding, out->subject) : std::nullopt) {
     descend(*root);
     // It names the webhook that leads there.
-    if (finding.reason == diagnosis::Reason::kPodsRefused) out->message = finding.message;
+    if (finding.reason == diagnosis::Reason::kPodsRefused || out->message.empty())
+      out->message = finding.message;
     return;
   }
   Case problem = case_of(reader, finding, out);

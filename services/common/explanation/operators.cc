@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
@@ -11,11 +12,14 @@
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/diagnosis/source_view.h"
 #include "services/common/explanation/changes.h"
+#include "services/common/references/references.h"
 
 namespace kubus::explanation {
 namespace {
 
-constexpr size_t kMaxOwnerLevels = 5;
+constexpr size_t kMaxOwnerLevels = 5, kMaxNamed = 16;
+// An operator may report a problem at an object before it reports it at the cause.
+constexpr int64_t kReportSeconds = 10;
 // How long after a change its effect may show.
 constexpr int64_t kOperatorDelay = 600 * kSecond;
 
@@ -50,11 +54,84 @@ std::optional<Change> latest_edit(Reader& reader, const ObjectKey& key,
   for (Change& change : changes_of(reader, key)) {
     std::erase_if(change.fields, [](const auto& f) { return f.path.starts_with("metadata."); });
     if (!in_time(change)) continue;
-    if (change.type == Change::Type::kDeleted) break;
     if (change.type == Change::Type::kCreated) change.fields.clear();
-    if (change.type == Change::Type::kCreated || !change.fields.empty()) return std::move(change);
+    if (change.type != Change::Type::kChanged || !change.fields.empty()) return std::move(change);
   }
   return std::nullopt;
+}
+
+// Conditions have whole seconds.
+int64_t start_ns_of(const diagnosis::Finding& finding) {
+  return (finding.start + 1) * kSecond;
+}
+
+bool is_recent(const diagnosis::Finding& finding, const Change& change) {
+  return start_ns_of(finding) - change.time_ns <= kOperatorDelay;
+}
+
+// Returns the latest edit of an object before the finding's subject had its problem.
+std::optional<Change> edit_before(Reader& reader, const diagnosis::Finding& finding,
+                                  const ObjectKey& key) {
+  return latest_edit(reader, key, [&](const Change& change) {
+    if (change.time_ns >= start_ns_of(finding)) return false;
+    return change.type == Change::Type::kCreated ||
+           !reader.diagnose(finding.subject, false, Revision(change.revision - 1), change.time_ns);
+  });
+}
+
+// Returns the objects that a custom object names, except its owners. `at` 0: as in Reader::get().
+std::vector<ObjectKey> named_by(Reader& reader, const ObjectKey& key, Revision at = {}) {
+  std::vector<ObjectKey> out;
+  for (references::Reference& one :
+       references::references_of(*key.kind, json_of(reader.get(key, at)), reader.kinds())) {
+    if (out.size() == kMaxNamed) break;
+    if (one.target == key || std::ranges::count(out, one.target) > 0) continue;
+    if (levels_up_to(reader, key, one.target) == 0) out.push_back(std::move(one.target));
+  }
+  return out;
+}
+
+// Whether the edit made an existing object name `input`. The edit is then the cause.
+bool adds_reference(Reader& reader, const std::optional<Change>& edit, const ObjectKey& input) {
+  return edit && edit->type == Change::Type::kChanged &&
+         std::ranges::count(named_by(reader, edit->object, Revision(edit->revision - 1)), input) ==
+             0;
+}
+
+// Returns who has written the object's status last; "" if that is long ago.
+std::string operator_of(Reader& reader, const ObjectKey& key) {
+  constexpr uint32_t kMaxVersions = 16;
+  for (const kit::EventView& event : reader.versions(key, kMaxVersions, false)) {
+    if (text_of(event->subresource()) == "status") return change_of(event).author;
+  }
+  return "";
+}
+
+// Returns the last change before the problem of each object that the subject names, newest first.
+std::vector<Change> changes_of_inputs(Reader& reader, const diagnosis::Finding& finding) {
+  std::string its_operator = operator_of(reader, finding.subject);
+  std::vector<Change> out;
+  for (const ObjectKey& input : named_by(reader, finding.subject)) {
+    auto change = edit_before(reader, finding, input);
+    if (!change || change->type == Change::Type::kCreated || change->by_cluster) continue;
+    // A reference may also name the operator's result.
+    if (change->by_person || change->author != its_operator) out.push_back(*std::move(change));
+  }
+  std::ranges::sort(out, std::greater<>(), &Change::revision);
+  return out;
+}
+
+// Whether the change of an input explains the problem better than the subject's `own` last edit.
+bool is_likelier(Reader& reader, const diagnosis::Finding& finding, const Change& change,
+                 const std::optional<Change>& own) {
+  bool deleted = change.type == Change::Type::kDeleted;
+  if (!own || change.revision > own->revision) return deleted || is_recent(finding, change);
+  if (adds_reference(reader, own, change.object)) return false;
+  // A missing Secret may be one that the operator has yet to create.
+  if (deleted)
+    return !change.object.kind->confidential || mentions(finding.message, change.object.name);
+  return !change.object.kind->confidential &&
+         reader.diagnose(change.object, false, Revision(own->revision), own->time_ns);
 }
 
 Repair repair_of(const Change& cause) {
@@ -82,24 +159,48 @@ std::optional<diagnosis::Finding> problem_below(Reader& reader, const ObjectKey&
   return out;
 }
 
+std::optional<diagnosis::Finding> root_of_custom(Reader& reader, const diagnosis::Finding& finding,
+                                                 const ObjectKey& asked) {
+  auto below = problem_below(reader, finding.subject);
+  if (below && !diagnosis::is_custom(*below->subject.kind)) return below;
+  auto own = edit_before(reader, finding, finding.subject);
+  for (const ObjectKey& input : named_by(reader, finding.subject)) {
+    // The certificate in a Secret expires because its operator fails, not the other way round.
+    if (input == asked || input.kind->confidential || adds_reference(reader, own, input)) continue;
+    auto root = reader.diagnose(input, false);
+    if (root && root->start <= finding.start + kReportSeconds) return root;
+  }
+  return below;
+}
+
 Repair find_custom_cause(Reader& reader, const Case& problem, Explanation* out) {
-  // Conditions have whole seconds.
-  int64_t began = (problem.finding.start + 1) * kSecond;
-  auto edit = latest_edit(reader, problem.finding.subject, [&](const Change& change) {
-    if (change.time_ns >= began) return false;
-    return change.type == Change::Type::kCreated ||
-           !reader.diagnose(change.object, false, Revision(change.revision - 1), change.time_ns);
-  });
-  if (!edit) {
-    out->notes.emplace_back("The history doesn't reach back to a time when it worked.");
+  const diagnosis::Finding& finding = problem.finding;
+  auto own = edit_before(reader, finding, finding.subject);
+  std::optional<Change> cause;
+  for (Change& change : changes_of_inputs(reader, finding)) {
+    if (!cause && is_likelier(reader, finding, change, own)) {
+      cause = std::move(change);
+    } else if (is_recent(finding, change)) {
+      out->others.push_back(std::move(change));
+    }
+  }
+  if (cause) {
+    std::vector<Change> all = changes_of(reader, cause->object);
+    if (!all.empty() && all.front().revision > cause->revision) {
+      out->notes.push_back(fmt::format("Then {}; the next try may succeed.",
+                                       short_text(all.front(), out->subject.ns, reader.now_ns())));
+    }
+  } else if (own && is_recent(finding, *own)) {
+    if (own->type == Change::Type::kCreated)
+      out->notes.emplace_back("Nobody has changed it between its creation and the problem.");
+    cause = own;
+  } else {
+    if (!own) out->notes.emplace_back("The history doesn't reach back to a time when it worked.");
+    if (own && !reader.lacks_rights()) out->certainty = Certainty::kNoChange;
     return {};
   }
-  out->certainty = Certainty::kNoChange;
-  if (began - edit->time_ns > kOperatorDelay) return {};
-  if (edit->type == Change::Type::kCreated)
-    out->notes.emplace_back("Nobody has changed it between its creation and the problem.");
   out->certainty = Certainty::kInferred;
-  out->cause = *std::move(edit);
+  out->cause = std::move(cause);
   out->since_ns = std::max(out->since_ns, out->cause->time_ns);
   return repair_of(*out->cause);
 }
@@ -111,7 +212,9 @@ void blame_custom_owner(Reader& reader, Explanation* out, Repair* repair) {
     if (!owner || !diagnosis::is_custom(*owner->kind)) return;
     auto asked = latest_edit(
         reader, *owner, [&](const Change& change) { return change.revision < write.revision; });
-    if (!asked || write.time_ns - asked->time_ns > kOperatorDelay) return;
+    if (!asked || asked->type == Change::Type::kDeleted ||
+        write.time_ns - asked->time_ns > kOperatorDelay)
+      return;
     // An operator may have a person's credentials. It is who has created the object.
     std::vector<Change> own = changes_of(reader, write.object);
     auto created = std::ranges::find(own, Change::Type::kCreated, &Change::type);

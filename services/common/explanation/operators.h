@@ -1,5 +1,5 @@
-// Explanations that lead through custom objects: down to what an operator has created for one, and
-// up from an operator's write to the change that asked for it.
+// Explanations that lead through custom objects: to what one names, down to what an operator has
+// created for one, and up from an operator's write to the change that asked for it.
 #pragma once
 
 #include "services/common/explanation/cause.h"
@@ -10,7 +10,12 @@ namespace kubus::explanation {
 // built-in kinds come first, as they say more; then the farthest.
 std::optional<diagnosis::Finding> problem_below(Reader& reader, const ObjectKey& owner);
 
-// As find_cause(), for a custom object that isn't ready.
+// Returns the problem that a custom object's finding follows from: of an object that it owns or
+// names. `asked`: the subject of the answer, to which a reference must not lead back.
+std::optional<diagnosis::Finding> root_of_custom(Reader& reader, const diagnosis::Finding& finding,
+                                                 const ObjectKey& asked);
+
+// As find_cause(), for a custom object that isn't ready: a change of it or of an object it names.
 Repair find_custom_cause(Reader& reader, const Case& problem, Explanation* out);
 
 // If a program made the cause after a change of the custom object that owns what it wrote, makes

@@ -170,6 +170,8 @@ Aspects aspects_of(references::Use use) {
       return kAdmission | kSetup | kImage;
     case references::Use::kRouting:
       return kRouting | kCertificate;
+    case references::Use::kOperator:
+      break;
   }
   return 0;
 }

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/diagnosis/diagnose.h"
 #include "services/common/explanation/cause.h"
 #include "services/common/inquiry/people.h"
 
@@ -18,6 +19,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t kMaxLines = 8, kMaxColumns = 100, kLabelColumns = 16, kMaxValueColumns = 40;
+constexpr size_t kMaxMessageLines = 50;
+constexpr int kUnabridged = -1;  // the rank of a row whose further lines don't count for kMaxLines
 
 bool continues_character(char c) {
   return (static_cast<unsigned char>(c) & 0xC0) == 0x80;
@@ -191,9 +194,13 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   std::vector<Row> rows{{0, "", headline(e, ns)}};
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
-  // An exit code says little beside the program's own words.
-  if (e.output.empty() || !e.message.starts_with("exit code"))
+  if (diagnosis::is_custom(*e.root.value_or(e.subject).kind)) {
+    // Operators put the remedy into the message, often at its end.
+    rows.push_back({kUnabridged, "reported", e.message, kMaxMessageLines});
+  } else if (e.output.empty() || !e.message.starts_with("exit code")) {
+    // An exit code says little beside the program's own words.
     rows.push_back({6, "reported", gist_of(e.message), 3});
+  }
   if (!e.output.empty()) rows.push_back({4, "last output", e.output.back(), 1});
   rows.push_back(cause_row(e));
   rows.push_back({8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});
@@ -235,6 +242,8 @@ void share_lines(std::vector<Row>* rows) {
   for (Row& row : *rows) ranked.push_back(&row);
   std::ranges::stable_sort(ranked, {}, &Row::rank);
   size_t left = kMaxLines;
+  if (const Row& first = *ranked.front(); first.rank == kUnabridged)
+    left += wrapped(first.text, columns_of(first), first.max_lines).size() - 1;
   for (bool first : {true, false}) {
     for (Row* row : ranked) {
       size_t wanted = wrapped(row->text, columns_of(*row), row->max_lines).size();

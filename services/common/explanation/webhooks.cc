@@ -35,10 +35,7 @@ std::optional<NamedWebhook> webhook_in(Reader& reader, const diagnosis::Finding&
       for (const boost::json::value& webhook : array_in(whole, "webhooks")) {
         if (text_in(webhook, "name") != out.name) continue;
         out.configuration = object;
-        const auto& service = object_in(object_in(webhook, "clientConfig"), "service");
-        if (service.empty()) return out;
-        out.service = {&schema::builtin_kind("", "services"), string_in(service, "namespace"),
-                       string_in(service, "name")};
+        out.service = service_of_webhook(object, out.name);
         return out;
       }
     }
@@ -48,16 +45,38 @@ std::optional<NamedWebhook> webhook_in(Reader& reader, const diagnosis::Finding&
 
 }  // namespace
 
-std::optional<diagnosis::Finding> problem_of_webhook(Reader& reader,
-                                                     const diagnosis::Finding& finding) {
+std::optional<ObjectKey> service_of_webhook(const Object& configuration, std::string_view name) {
+  boost::json::object whole = json_of(configuration);
+  for (const boost::json::value& webhook : array_in(whole, "webhooks")) {
+    const auto& service = object_in(object_in(webhook, "clientConfig"), "service");
+    if (text_in(webhook, "name") != name || service.empty()) continue;
+    return ObjectKey{&schema::builtin_kind("", "services"), string_in(service, "namespace"),
+                     string_in(service, "name")};
+  }
+  return std::nullopt;
+}
+
+bool is_back(Reader& reader, const ObjectKey& service, std::string_view error) {
+  if (!mentions(error, "no endpoints available") &&
+      !mentions(error, fmt::format("\"{}\" not found", service.name)))
+    return false;
+  for (const Object& slice :
+       reader.list(schema::builtin_kind("discovery.k8s.io", "endpointslices"), service.ns,
+                   fmt::format("kubernetes.io/service-name={}", service.name), 0)) {
+    boost::json::object whole = json_of(slice);
+    for (const boost::json::value& endpoint : array_in(whole, "endpoints")) {
+      if (!array_in(whole, "ports").empty() &&
+          flag_in(object_in(endpoint, "conditions"), "ready", true))
+        return true;
+    }
+  }
+  return false;
+}
+
+std::optional<ObjectKey> failing_webhook_service(Reader& reader,
+                                                 const diagnosis::Finding& finding) {
   auto webhook = webhook_in(reader, finding);
-  if (!webhook || !webhook->fails || !webhook->service) return std::nullopt;
-  auto problem = reader.diagnose(*webhook->service, false);
-  // A webhook can block its own Pods.
-  return problem && problem->reason != diagnosis::Reason::kPodsRefused &&
-                 problem->related != finding.subject
-             ? problem
-             : std::nullopt;
+  return webhook && webhook->fails ? webhook->service : std::nullopt;
 }
 
 void blame_webhook(Reader& reader, const diagnosis::Finding& finding, Explanation* out,
@@ -72,6 +91,12 @@ void blame_webhook(Reader& reader, const diagnosis::Finding& finding, Explanatio
     out->notes.clear();
     out->certainty = Certainty::kUnknown;
     *repair = {};
+    if (webhook->fails && webhook->service && is_back(reader, *webhook->service, finding.message)) {
+      out->notes.push_back(
+          fmt::format("The webhook {} had no ready endpoint, and has one again.", name));
+      repair->by_hand = "none is needed: the cluster tries again, after a pause";
+      return;
+    }
     std::vector<Change> changes;
     if (webhook->configuration) changes = changes_of(reader, webhook->configuration.key());
     if (!changes.empty()) {

@@ -40,6 +40,7 @@ class Drawing {
  public:
   Drawing(const Context& context, const Family& family)
       : view_(context.view),
+        kinds_(context.reader.kinds()),
         family_(family),
         key_(family.workload.key()),
         finding_(diagnosis::diagnose(view_, family.workload)) {}
@@ -123,11 +124,11 @@ class Drawing {
   }
 
   void add_inputs() {
-    std::vector<Reference> all = references::references_of(*key_.kind, family_.value);
+    std::vector<Reference> all = references::references_of(*key_.kind, family_.value, kinds_);
     // An object is optional only if every reference to it is.
     std::ranges::stable_partition(all, [](const Reference& one) { return !one.optional; });
     for (const Reference& one : all) {
-      if (!is_own_input(one.target)) {
+      if (one.use != references::Use::kOperator && !is_own_input(one.target)) {
         auto object = one.target.kind->namespaced ? view_.find(one.target) : std::nullopt;
         if (!object || *object) continue;
       }
@@ -250,6 +251,7 @@ class Drawing {
   }
 
   diagnosis::View& view_;
+  const schema::Registry& kinds_;
   const Family& family_;
   ObjectKey key_;
   std::optional<diagnosis::Finding> finding_;

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/diagnosis/checks.h"
+#include "services/common/diagnosis/diagnose.h"
 #include "services/common/graph/parts.h"
 #include "services/common/inquiry/last_output.h"
 #include "services/common/inquiry/object_reads.h"
@@ -74,7 +75,9 @@ void add_members(diagnosis::View& view, const Object& workload,
 Family family_of(diagnosis::SourceView& view, const Object& workload) {
   Family out{workload, explanation::json_of(workload), {}, {}};
   std::string_view kind = workload.kind().builtin_name();
-  if (kind == "Pod") {
+  if (diagnosis::is_custom(workload.kind())) {
+    out.pods_known = false;
+  } else if (kind == "Pod") {
     out.pods.push_back({workload, pod_standing(workload, view.moment()), ""});
   } else if (kind == "CronJob") {
     out.sets = view.dependents(workload, schema::builtin_kind("batch", "Job"));
@@ -184,13 +187,14 @@ void add_workload(const Context& context, const Object& workload, const Query& q
   if (std::string selector = diagnosis::selector_of(workload); !selector.empty())
     out->json["selector"] = selector;
   add_past(context, family, add_boxes(context, family, &out->json), out);
-  out->json["outputs"] = outputs_of(context.reader, family);
+  if (!diagnosis::is_custom(workload.kind()))
+    out->json["outputs"] = outputs_of(context.reader, family);
 }
 
 }  // namespace
 
 bool has_graph(const schema::KindInfo& kind) {
-  return diagnosis::is_workload(kind);
+  return diagnosis::is_workload(kind) || diagnosis::is_custom(kind);
 }
 
 Result<Graph> graph_of(inquiry::Source& source, const Query& query) {

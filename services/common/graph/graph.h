@@ -29,7 +29,7 @@ struct Graph {
   std::vector<Change> changes;
 };
 
-// Whether the kind is Pod or creates Pods.
+// Whether the kind is Pod, creates Pods, or is a custom kind.
 bool has_graph(const schema::KindInfo& kind);
 
 // kForbidden: the reader may not get the workload. Other

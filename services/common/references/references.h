@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
+#include "schemas/lib/schema/registry.h"
 
 namespace kubus::references {
 
@@ -17,6 +18,7 @@ enum class Use : uint8_t {
   kStorage,
   kAdmission,  // needed to create a Pod
   kRouting,
+  kOperator,  // a custom object names it; only its operator knows what for
 };
 
 struct Reference {
@@ -28,8 +30,12 @@ struct Reference {
 
 // Returns the references of a Pod, a workload's Pod template, a claim, an Ingress or an
 // HTTPRoute. A target may occur several times. Owners are no references.
+//
+// Those of a custom object are found by the names of its fields: `issuerRef: {name, kind, group}`,
+// `passwordSecretRef: {name, key}`, `secretName`. Their targets are of `kinds`.
 std::vector<Reference> references_of(const schema::KindInfo& kind,
-                                     const boost::json::object& object);
+                                     const boost::json::object& object,
+                                     const schema::Registry& kinds = schema::builtin_registry());
 
 // Returns the spec of a Pod, or of a workload's Pod template; empty for other kinds.
 const boost::json::object& pod_spec_of(const schema::KindInfo& kind,

@@ -54,7 +54,7 @@ Answer answer_graph(const Question& q) {
   auto key = a.object();
   if (!key) return key.error();
   if (!graph::has_graph(*key->kind))
-    return bad_parameter("kind", "must be Pod or a kind that creates Pods");
+    return bad_parameter("kind", "must be Pod or a kind that creates Pods, or a custom kind");
   auto at = inquiry::resolve_point(q.source, a.point("at"), {}, q.notes);
   if (!at) return at.error();
   auto revision = at->revision ? Result<Revision>(at->revision)

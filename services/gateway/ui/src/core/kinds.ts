@@ -166,6 +166,11 @@ export function paramsOf(ref: Ref): { kind: string; namespace: string; name: str
   return { kind: ref.resource, namespace: ref.namespace, name: ref.name };
 }
 
+/** Whether the resource's group is an operator's. Discovery doesn't say which kinds have a definition. */
+export function isCustom(resource: string): boolean {
+  return /\..+\./.test(resource) && !/\.(k8s|kubus)\.io$/.test(resource);
+}
+
 export function isWorkload(resource: string): boolean {
   return WORKLOADS.includes(resource);
 }

@@ -1,6 +1,6 @@
 import { useRef } from 'react';
 import { count, formatNumber, safe } from '../core/format';
-import { kinds, paramsOf, refOf } from '../core/kinds';
+import { isCustom, kinds, paramsOf, refOf } from '../core/kinds';
 import { goTo, useMoment } from '../core/moment';
 import { useQuery } from '../core/query';
 import { useParam } from '../core/router';
@@ -169,18 +169,22 @@ function Body({ graph }: { graph: Graph }) {
           {pruned.length > 0 && <Note icon="clock">The history no longer has {listOf(pruned)} for this moment.</Note>}
         </div>
       </Panel>
-      <div className="workload-panels">
-        <div className="stack">
-          <LastOutputs graph={graph} explained={troubled?.role === 'workload'} />
-          <Logs graph={graph} />
-          {graph.rollout && <RecentChanges graph={graph} />}
+      {isCustom(refOf(graph.subject).resource) ? (
+        <RecentChanges graph={graph} />
+      ) : (
+        <div className="workload-panels">
+          <div className="stack">
+            <LastOutputs graph={graph} explained={troubled?.role === 'workload'} />
+            <Logs graph={graph} />
+            {graph.rollout && <RecentChanges graph={graph} />}
+          </div>
+          <div className="stack">
+            {!troubled && rollout}
+            <Usage graph={graph} />
+            {!graph.rollout && <RecentChanges graph={graph} />}
+          </div>
         </div>
-        <div className="stack">
-          {!troubled && rollout}
-          <Usage graph={graph} />
-          {!graph.rollout && <RecentChanges graph={graph} />}
-        </div>
-      </div>
+      )}
     </>
   );
 }

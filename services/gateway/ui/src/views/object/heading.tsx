@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { safe } from '../../core/format';
-import { findKind, isWorkload } from '../../core/kinds';
+import { findKind, isCustom, isWorkload } from '../../core/kinds';
 import { pathOf } from '../../core/router';
 import type { Ref } from '../../core/types';
 import { Icon } from '../../parts/icon';
@@ -17,9 +17,10 @@ interface HeadingProps {
   children?: ReactNode;
 }
 
-/** The top of the views Workload and Object. A workload has both, and links between them. */
+/** The top of the views Workload and Object. A workload or custom object has both, and links between them. */
 export function Heading({ object, view, badge, created, children }: HeadingProps) {
   const kind = findKind(object);
+  const custom = isCustom(object.resource);
   const tab = (to: typeof view, title: string) => (
     <Link to={pathOf(to, object)} aria-current={to === view ? 'page' : undefined}>
       {title}
@@ -47,9 +48,9 @@ export function Heading({ object, view, badge, created, children }: HeadingProps
         )}
         {children}
       </p>
-      {(view === 'workload' || isWorkload(object.resource)) && (
+      {(view === 'workload' || isWorkload(object.resource) || (custom && kind?.namespaced)) && (
         <nav className="object-views" aria-label="Pages of this workload">
-          {tab('workload', 'Workload')}
+          {tab('workload', custom ? 'Graph' : 'Workload')}
           {tab('object', 'YAML and versions')}
         </nav>
       )}
