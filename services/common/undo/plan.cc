@@ -9,6 +9,9 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/schema/custom_info.h"
+#include "services/common/inquiry/object_reads.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/references/references.h"
 #include "services/common/undo/content.h"
@@ -160,6 +163,13 @@ class Planner {
       if (!after) return lost_or_error(t.key, after.error());
       t.after = *std::move(after);
     }
+    if (!t.before.is_null() && !deletes(last) &&
+        needs_conversion(t.key,
+                         {Revision(first.revision().value() - 1), last.revision(), Revision()})) {
+      return lost_step(t.key,
+                       "it has been converted to another version; apply the output of `kubus get "
+                       "--at` with kubectl");
+    }
     json::value before = t.before, after = t.after;
     auto step = plan_against_present(source_, std::move(t));
     if (step && step->action == UndoStep::Action::kPatch) note_needs(step->key, before, after);
@@ -167,10 +177,23 @@ class Planner {
     return step;
   }
 
+  // Whether the object's fields at these revisions belong to versions that only a webhook converts.
+  bool needs_conversion(const ObjectKey& key, std::initializer_list<Revision> revisions) {
+    const schema::KindInfo* kind = source_.kinds().by_number(key.kind->number);
+    if (kind == nullptr || !kind->custom || !kind->custom->conversion) return false;
+    std::set<std::string> versions;
+    for (Revision at : revisions) {
+      if (auto found = read_objects(source_, {kind, key.ns, {key.name}}, "", "", at))
+        versions.insert(found->front().api_version());
+    }
+    return versions.size() > 1;
+  }
+
   void note_needs(const ObjectKey& key, const json::value& before, const json::value& after) {
     if (!before.is_object() || !after.is_object()) return;
-    auto kept = references::references_of(*key.kind, after.get_object());
-    for (references::Reference& one : references::references_of(*key.kind, before.get_object())) {
+    auto kept = references::references_of(*key.kind, after.get_object(), source_.kinds());
+    for (references::Reference& one :
+         references::references_of(*key.kind, before.get_object(), source_.kinds())) {
       if (std::ranges::count(kept, one.target, &references::Reference::target) == 0)
         needs_.emplace(std::move(one.target), key);
     }
@@ -228,6 +251,9 @@ class Planner {
             lost_step(key, fmt::format("its objects don't return: {}", lost->note)));
         continue;
       }
+      std::erase_if(*objects, [](const Object& o) {
+        return returns_with_owner(o.kind(), codec::to_value(o.kind(), o.bytes()));
+      });
       for (const Object& object : *objects) deleted_.emplace(object.uid(), object.key());
       auto steps = plan_return(source_, *objects);
       if (!steps) return steps.error();

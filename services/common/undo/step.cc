@@ -349,6 +349,7 @@ bool has_finished(const schema::KindInfo& kind, const json::value& object) {
 }
 
 bool returns_with_owner(const schema::KindInfo& kind, const json::value& object) {
+  if (kind.number >= schema::kFirstCustomNumber) return has_controller(object);
   for (const char* resource :
        {"pods", "replicasets", "jobs", "controllerrevisions", "endpointslices", "resourceclaims"}) {
     if (kind.builtin_resource() == resource) return has_controller(object);
