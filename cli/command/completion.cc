@@ -136,8 +136,8 @@ std::vector<Slot> slots_of(const std::string& form, const Options& options) {
 
 class Completer {
  public:
-  Completer(std::string current, const schema::Registry& kinds, const ListNames& list_names)
-      : current_(std::move(current)), kinds_(kinds), list_names_(list_names) {}
+  Completer(std::string current, const ListKinds& list_kinds, const ListNames& list_names)
+      : current_(std::move(current)), list_kinds_(list_kinds), list_names_(list_names) {}
 
   // `before`: the arguments before the current one, the verb first if there is one.
   Completions run(const Texts& before) {
@@ -260,10 +260,17 @@ class Completer {
     }
   }
 
-  // Offers plurals, or singulars if there is a suffix.
+  // Offers plurals, or singulars if there is a suffix. A custom kind gets its group if the word
+  // alone means another kind, or if a dot has been typed.
   void offer_kinds(const std::string& prefix, const std::string& suffix) {
-    for (const schema::KindInfo* kind : kinds_.kinds()) {
-      if (kind->stored) offer(prefix + (suffix.empty() ? kind->resource : kind->singular) + suffix);
+    const schema::Registry& kinds = list_kinds_(scope_);
+    bool dotted = current_.find('.', prefix.size()) != std::string::npos;
+    for (const schema::KindInfo* kind : kinds.kinds()) {
+      if (!kind->stored) continue;
+      std::string word = suffix.empty() ? kind->resource : kind->singular;
+      if (kind->custom && (dotted || !schema::same_kind(kinds.by_user_word(word), kind)))
+        word.append(".").append(kind->group);
+      offer(prefix + word + suffix);
     }
     if (verb_ != "get" || !suffix.empty()) return;
     for (const char* more : {"all", "componentstatuses"}) offer(prefix + more);
@@ -277,7 +284,8 @@ class Completer {
   }
 
   void offer_names(const std::string& kind_word, const std::string& prefix) {
-    const schema::KindInfo* kind = kinds_.by_user_word(kind_word);
+    const schema::KindInfo* kind = schema::builtin_registry().by_user_word(kind_word);
+    if (kind == nullptr && !kind_word.empty()) kind = list_kinds_(scope_).by_user_word(kind_word);
     if (kind == nullptr) return;
     for (const std::string& name : list_names_(*kind, scope_)) {
       if (std::ranges::count(words_, prefix + name) == 0) offer(prefix + name);
@@ -289,7 +297,7 @@ class Completer {
   }
 
   std::string current_, verb_;
-  const schema::Registry& kinds_;
+  const ListKinds& list_kinds_;
   const ListNames& list_names_;
   Texts words_, scope_;
   bool offered_kinds_ = false;
@@ -302,10 +310,10 @@ std::string completion_script() {
   return kScript;
 }
 
-Completions complete(std::vector<std::string> arguments, const schema::Registry& kinds,
+Completions complete(std::vector<std::string> arguments, const ListKinds& list_kinds,
                      const ListNames& list_names) {
   if (arguments.empty()) return {};
-  Completer completer(std::move(arguments.back()), kinds, list_names);
+  Completer completer(std::move(arguments.back()), list_kinds, list_names);
   arguments.pop_back();
   return completer.run(verb_first(std::move(arguments)));
 }

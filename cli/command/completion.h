@@ -23,8 +23,11 @@ struct Completions {
 using ListNames = std::function<std::vector<std::string>(const schema::KindInfo& kind,
                                                          const std::vector<std::string>& options)>;
 
+// Returns the kinds of the cluster that `options` choose. Called only if kinds are needed.
+using ListKinds = std::function<const schema::Registry&(const std::vector<std::string>& options)>;
+
 // Completes the last argument, which may be empty.
-Completions complete(std::vector<std::string> arguments, const schema::Registry& kinds,
+Completions complete(std::vector<std::string> arguments, const ListKinds& list_kinds,
                      const ListNames& list_names);
 
 }  // namespace kubus::cli

@@ -6,6 +6,7 @@
 #include "cli/command/command_line.h"
 #include "cli/command/kubectl.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli {
@@ -17,12 +18,17 @@ using Texts = std::vector<std::string>;
 std::string completed(const std::string& line) {
   Texts arguments = split(line, ' ');
   if (line.ends_with(' ')) arguments.emplace_back();
-  Completions found = complete(arguments, schema::builtin_registry(),
-                               [](const schema::KindInfo& kind, const Texts& options) {
-                                 std::string name = "my-" + kind.singular;
-                                 for (const std::string& o : options) name += o;
-                                 return Texts{name};
-                               });
+  schema::Registry kinds(schema::builtin_registry());
+  uint16_t number = schema::kFirstCustomNumber;
+  kinds.put({schema::custom_kind(number, "example.com", "v1", "widgets", "Widget", true)});
+  kinds.put({schema::custom_kind(++number, "example.com", "v1", "secrets", "Secret", true)});
+  Completions found = complete(
+      arguments, [&](const Texts&) -> const schema::Registry& { return kinds; },
+      [](const schema::KindInfo& kind, const Texts& options) {
+        std::string name = "my-" + kind.singular;
+        for (const std::string& o : options) name += o;
+        return Texts{name};
+      });
   std::string out = found.files ? "FILES" : "";
   for (const std::string& word : found.words) out.append(out.empty() ? "" : " ").append(word);
   return out;
@@ -39,6 +45,11 @@ TEST(Completion, FollowsUsageAndOptions) {
       {"rollout pause ", "deployment/"},
       {"rollout status deploy/", "deploy/my-deployment"},
       {"compose -f x.yaml d", "down"},
+      {"get wid", "widgets"},
+      {"get widgets.e", "widgets.example.com"},
+      {"get secre", "secrets secrets.example.com"},
+      {"get widgets ", "my-widget"},
+      {"why widget.example.com/", "widget.example.com/my-widget"},
       {"get deplo", "deployments"},
       {"get pods,nod", "pods,nodecredentials pods,nodes"},
       {"-n shop get -l a=b po ", "my-pod-nshop"},

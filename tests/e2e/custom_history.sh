@@ -47,6 +47,8 @@ first=$(revision)
 equal $'NAME   SIZE\na      1' kubus get wd
 equal widget.example.com/a ann get toys -o name
 expect "Color: red" ann describe widget a
+equal widgets kubus completion words -- get widg
+equal widget/a kubus completion words -- why --kubeconfig "$work/ann" widget/
 refuse 'spec.colour' ann apply -f - <<<"$(widget b 'colour: red')"
 expect created ann create -f - <<<"$(widget b 'size: 5')"
 expect labeled ann label widget/b team=x
@@ -78,6 +80,25 @@ expect '"reason":"NotReady"' api '/history/v1/diagnosis?kind=wd&namespace=defaul
 ann undo "$fault" --yes >/dev/null
 equal 1 ann get widget a -o 'jsonpath={.spec.size}'
 
+say "The graph has what a custom object names"
+widget c 'pod: {widgetRef: {name: a}, tokenSecretName: absent}' | kubus apply -f - >/dev/null
+api '/history/v1/graph?kind=wd&namespace=default&name=c' >"$work/graph"
+equal "a:input absent:input c:workload" python3 -c \
+  'import json, sys; print(*sorted(b["name"] + ":" + b["role"] for b in json.load(open(sys.argv[1]))["boxes"]))' "$work/graph"
+
+say "An undo leaves controlled custom objects to their operator"
+# part OWNER: creates the widget "part".
+part() {
+  echo "{apiVersion: example.com/v1, kind: Widget, metadata: {name: part, ownerReferences: [{apiVersion: example.com/v1, kind: Widget, name: $1,
+    uid: $(kubus get widget "$1" -o 'jsonpath={.metadata.uid}'), controller: true}]}}" | kubus create -f - >/dev/null
+}
+part c
+kubus delete widget c >/dev/null
+eventually_gone 20 kubus get widget part
+kubus undo widget/c --yes >/dev/null
+equal $'widget.example.com/a\nwidget.example.com/c' kubus get widgets -o name
+part c
+
 say "The past stays readable"
 definition "$(version v1 false shade), $(version v2 true shade)" | kubus apply -f - >/dev/null
 equal red ann get widget a --at "$fault" -o 'jsonpath={.spec.color}'
@@ -97,6 +118,7 @@ expect "spec.size" kubus history widget/a --file "$work/all.kubus"
 
 say "An undo brings the definition back with its objects"
 kubus undo crd/widgets.example.com --yes >/dev/null
+refuse "not found" kubus get widget part
 equal 1 ann get widget a -o 'jsonpath={.spec.size}'
 ann patch widget a -p '{"spec": {"size": 7}}' >/dev/null
 eventually 30 '"size":7' cat "$work/taken"
