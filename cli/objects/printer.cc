@@ -15,6 +15,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/table/table.h"
 
 namespace kubus::cli {
@@ -22,8 +23,15 @@ namespace {
 
 namespace json = boost::json;
 
+// Whether only a webhook could show the object in the version of its kind.
+bool is_unconverted(const Object& object) {
+  const schema::KindInfo& kind = object.kind();
+  return kind.custom && kind.custom->conversion && object.api_version() != kind.api_version();
+}
+
 json::value with_type(const Object& object) {
-  json::object o{{"apiVersion", object.kind().api_version()}, {"kind", object.kind().kind}};
+  std::string version = is_unconverted(object) ? object.api_version() : object.kind().api_version();
+  json::object o{{"apiVersion", version}, {"kind", object.kind().kind}};
   json::value fields = codec::to_value(object.kind(), object.bytes());
   for (auto& member : fields.as_object())
     o.insert_or_assign(member.key(), std::move(member.value()));
@@ -153,10 +161,16 @@ void ObjectPrinter::print_rows(const schema::KindInfo& kind, std::span<const Obj
     for (size_t i = 0; i < cells.size() && i < kind.columns.size(); ++i) {
       if (!shown(kind.columns[i])) continue;
       bool prefixed = columns_.with_kind && kind.columns[i].name == "Name";
+      if (is_unconverted(o) && !kind.columns[i].path.starts_with(".metadata."))
+        cells[i] = "<unknown>";
       row.push_back(prefixed ? display_name(kind, o.name()) : cell_text(cells[i]));
     }
   }
   std::cout << aligned(std::move(rows), &widths_);
+  if (std::ranges::any_of(objects, is_unconverted)) {
+    std::cerr << "note: some objects aren't stored as " << kind.api_version()
+              << "; `-o yaml` shows them as they are stored, and `kubectl get` converts them\n";
+  }
 }
 
 void print_objects(const schema::KindInfo& kind, const std::vector<Object>& objects, Output output,

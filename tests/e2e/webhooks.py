@@ -107,6 +107,50 @@ def custom_objects_are_converted_for_the_webhook() -> None:
         assert [(r["object"]["spec"], r["requestKind"]["version"]) for r in asked] == [({own: 1}, other)], asked
 
 
+def the_cli_shows_and_stores_nothing_wrongly_converted() -> None:
+    def apply(version: str, name: str, field: str) -> str:
+        (work / "widget.json").write_text(json.dumps(
+            {"apiVersion": f"example.com/{version}", "kind": "Widget", "metadata": {"name": name}, "spec": {field: 7}}))
+        return kubus("apply", "-f", str(work / "widget.json"), "--force-conflicts")
+
+    contains(apply("v2", "c", "new"), "stored as example.com/v1", "kubectl")
+    contains(apply("v1", "c", "old"), "created")
+    contains(apply("v2", "c", "new"), "stored as example.com/v1", "kubectl")
+    contains(kubus("patch", "widget/c", "-p", '{"spec": {"old": 8}}'), "patched")
+    edit = kubus("get", "widget/c", "-o", "jsonpath={.metadata.resourceVersion}")
+    path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/widgets.example.com"
+    definition = api.must("GET", path)
+    for version in definition["spec"]["versions"]:
+        version["storage"] = version["name"] == "v2"
+        version["additionalPrinterColumns"] = [{"name": "New", "type": "integer", "jsonPath": ".spec.new"}]
+    api.must("PUT", path, definition)
+    eventually(lambda: kubus("get", "widget/c"), "<unknown>", "`kubectl get` converts")
+    shown = ("get", "widget/c", "-o", "jsonpath={.apiVersion} {.spec}")
+    contains(kubus(*shown), 'example.com/v1 {"old":8}')
+    api.must("PUT", "/apis/example.com/v2/widgets/c", api.must("GET", "/apis/example.com/v2/widgets/c") | {"spec": {"new": 9}})
+    contains(kubus("undo", edit, "--yes"), "converted to another version")
+    contains(kubus(*shown), 'example.com/v2 {"new":9}')
+    contains(kubus(*shown, "--at", edit), 'example.com/v1 {"old":8}')
+
+
+def why_and_doctor_follow_the_service() -> None:
+    labels = {"app": "hook"}
+    api.must("POST", "/apis/apps/v1/namespaces/shop/deployments", {"metadata": {"name": "hook"}, "spec": {
+        "selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "hook"}]}}}})
+    api.must("POST", "/api/v1/namespaces/shop/services", {"metadata": {"name": "hook"}, "spec": {"selector": labels, "ports": [{"port": 443}]}})
+    eventually(lambda: kubus("get", "endpoints/hook", "-n", "shop"), ":443")
+    kubus("scale", "deployment/hook", "-n", "shop", "--replicas", "0")
+    eventually(lambda: kubus("get", "pods", "-n", "shop"), "nothing found")
+    configure("validating", "gate", "podtemplates", lambda r: {"allowed": True}, clientConfig={"service": {"namespace": "shop", "name": "hook"}})
+    contains(refusal("/api/v1/namespaces/default/podtemplates", {"metadata": {"name": "t"}, "template": {
+        "spec": {"containers": [{"name": "c", "image": "c"}]}}})["message"], "no endpoints available")
+    eventually(lambda: kubus("doctor"), "gate.example.com", "admin changed deployment/hook")
+    answer = kubus("why", "validatingwebhookconfiguration/gate")
+    contains(answer, "admin changed deployment/hook", "kubus undo ")
+    kubus("undo", answer.split("kubus undo ")[1].split()[0], "--yes")
+    eventually(lambda: str("gate.example.com" in kubus("doctor") + kubus("why")), "False")
+
+
 def why_and_doctor_name_one_that_hangs() -> None:
     released = threading.Event()
     configure("mutating", "slow", "pods", lambda r: {"allowed": released.wait()}, timeoutSeconds=1)
@@ -122,6 +166,7 @@ def why_and_doctor_name_one_that_hangs() -> None:
 
 
 for step in (the_history_names_the_webhook, a_refusal_keeps_its_status, the_certificate_is_checked, a_new_namespace_gets_a_reviewed_account,
-             custom_objects_are_converted_for_the_webhook, why_and_doctor_name_one_that_hangs):
+             custom_objects_are_converted_for_the_webhook, the_cli_shows_and_stores_nothing_wrongly_converted, why_and_doctor_follow_the_service,
+             why_and_doctor_name_one_that_hangs):
     print(step.__name__.replace("_", " "), flush=True)
     step()

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/patch/rollback.h"
 #include "schemas/lib/structural/structural.h"
 #include "services/store/custom/custom_write.h"
 #include "services/store/custom/definitions.h"
@@ -74,9 +75,10 @@ std::optional<Object> conversion_in(ByteView field, const KindInfo& to, Revision
 Error request_conversion(const Scope& s, Payload object, const KindInfo& to) {
   s.out->object = std::move(object);
   s.out->convert_to = to.api_version();
-  return {Code::kBadRequest,
-          fmt::format("the object must be converted to {}, which needs the Kubernetes API",
-                      to.api_version())};
+  return {
+      Code::kBadRequest,
+      fmt::format("the object must be converted to {}, which needs the Kubernetes API; use kubectl",
+                  to.api_version())};
 }
 
 class CustomObjectWrite final : public CustomWrite {
@@ -114,6 +116,14 @@ class CustomObjectWrite final : public CustomWrite {
   // The registry lags behind the open batch, and no object may outlast its definition.
   Status admit(kinds::Context&, json::object& object) const override {
     std::string name = kind_.qualified_resource();
+    // status.storedVersions wouldn't list its version. An undo restores what was stored before.
+    if (kind_.custom->conversion && !kind_.stored && !can_convert(s_) &&
+        text_of(s_.op.field_manager()) != patch::kUndoManager) {
+      return Error(Code::kBadRequest,
+                   fmt::format("{} are stored as {}; write it in that version, or through the "
+                               "Kubernetes API (kubectl), which converts it",
+                               name, s_.env.ports.kinds.storage_version(kind_).api_version()));
+    }
     bool terminating = kind_.custom->terminating;
     if (s_.view().revision_of(custom_kinds(), "", name) != kind_.custom->revision) {
       Stored definition = s_.find(definition_kind(), "", name);
@@ -266,7 +276,7 @@ Result<Payload> in_request_version(const Scope& s, const Stored& stored) {
     if (s.custom == nullptr) return stored.bytes;
     return Error(Code::kBadRequest,
                  fmt::format("the object is stored as {}; write it in that version, or through "
-                             "the Kubernetes API, which converts it",
+                             "the Kubernetes API (kubectl), which converts it",
                              written));
   }
   auto converted = conversion_in(bytes_of(s.op.converted_old()), kind, stored.revision);
