@@ -118,6 +118,11 @@ bool hollow(const json::value& v) {
 // Removes the fields of `last` from values, except those in `keep` and their parents.
 class Pruner {
  public:
+  // What keeps an entry of a list or map. In an apply, an owner of fields inside it doesn't: a
+  // container that leaves a manifest is removed although somebody else has changed its image.
+  enum class EntryStays : uint8_t { kForItsFields, kIfOwned };
+  explicit Pruner(EntryStays rule = EntryStays::kForItsFields) : rule_(rule) {}
+
   void fields(const TypeInfo& type, json::object& object, const FieldSet& last,
               const FieldSet* keep) {
     for (const auto& [step, was] : last.steps) {
@@ -125,11 +130,17 @@ class Pruner {
       const FieldInfo* f = member_of(type, name);
       json::value* v = object.if_contains(name);
       if (f == nullptr || v == nullptr) continue;
-      if (gone(*f, *v, was, child_of(keep, step))) object.erase(name);
+      const FieldSet* kept = child_of(keep, step);
+      if ((f == type.others && entry_gone(was, kept)) || gone(*f, *v, was, kept))
+        object.erase(name);
     }
   }
 
  private:
+  bool entry_gone(const FieldSet& was, const FieldSet* keep) const {
+    return was.member && (keep == nullptr || (rule_ == EntryStays::kIfOwned && !keep->member));
+  }
+
   // Whether `v` must be removed entirely.
   bool gone(const FieldInfo& f, json::value& v, const FieldSet& was, const FieldSet* keep) {
     // The defaults in a part of a custom object go with the last of its owned fields.
@@ -144,8 +155,11 @@ class Pruner {
     } else {
       return false;
     }
-    // What others own in a custom object stays even if it is empty, unless a default replaces it.
-    return hollow(v) && (is_custom(f) ? !f.default_value.is_null() : !f.always);
+    if (!is_custom(f)) return hollow(v) && !f.always;
+    // What others own in a custom object stays even if it is empty. Null keeps its owners, too, and
+    // is replaced by the default.
+    if (hollow(v) && !f.default_value.is_null()) v = nullptr;
+    return false;
   }
 
   void keys(const FieldInfo& f, json::object& object, const FieldSet& last, const FieldSet* keep) {
@@ -154,7 +168,7 @@ class Pruner {
       const FieldSet* kept = child_of(keep, step);
       json::value* v = object.if_contains(key);
       if (v == nullptr) continue;
-      if (kept == nullptr && was.member) {
+      if (entry_gone(was, kept)) {
         object.erase(key);
       } else if (f.kind == ValueKind::kTable && v->is_object()) {
         fields(*f.type, v->get_object(), was, kept);
@@ -168,7 +182,7 @@ class Pruner {
       std::string step = step_of(f, e);
       const FieldSet* was = child_of(&last, step);
       const FieldSet* kept = child_of(keep, step);
-      if (was != nullptr && was->member && kept == nullptr) continue;
+      if (was != nullptr && entry_gone(*was, kept)) continue;
       if (was != nullptr && f.kind == ValueKind::kTable && e.is_object()) {
         json::object before = e.get_object();
         fields(*f.type, e.get_object(), *was, kept);
@@ -182,6 +196,8 @@ class Pruner {
     }
     list = std::move(out);
   }
+
+  EntryStays rule_;
 };
 
 // `.spec.containers[name="web"].image`, as apply reports it.
@@ -263,7 +279,19 @@ void keep_writable(const schema::KindInfo& kind, std::string_view subresource, F
 json::value applied_to(const TypeInfo& type, const json::value& live, const json::value& applied,
                        const FieldSet& last, const FieldSet& keep) {
   json::value out = merged(type, live.get_object(), applied.get_object());
-  Pruner().fields(type, out.get_object(), last, &keep);
+  Pruner(Pruner::EntryStays::kIfOwned).fields(type, out.get_object(), last, &keep);
+  return out;
+}
+
+// Returns an owner for all fields of an object without managers, so that an apply can't overwrite
+// them unnoticed.
+std::vector<Manager> first_managers(const schema::KindInfo& kind, const json::value& live,
+                                    Manager who) {
+  who.name = "before-first-apply";
+  who.apply = false;
+  who.fields = {};
+  std::vector<Manager> out;
+  note_update(kind, difference(*kind.type, nullptr, live), who, &out);
   return out;
 }
 
@@ -299,6 +327,8 @@ Result<json::value> apply(const schema::KindInfo& kind, const json::value& live,
     tidy_managers(managers);
     return applied;
   }
+  // A manifest without fields leaves no manager, and repeating it must change nothing.
+  if (managers->empty() && !set.empty()) *managers = first_managers(kind, live, who);
   FieldSet last;
   int64_t last_time = 0;
   auto is_other = [&](const Manager& m) { return !same_manager(m, next); };

@@ -168,9 +168,34 @@ TEST_F(Apply, ConflictsNameTheOwnerUnlessForced) {
   EXPECT_EQ(managers_[0].name, "y");
 }
 
+TEST_F(Apply, ConflictsWithTheFieldsOfAnObjectWithoutManagers) {
+  live_ = V(R"({"data":{"a":"1"}})");
+  ASSERT_TRUE(run("{}", manager("x", 1, true)));
+  EXPECT_TRUE(managers_.empty());
+  Result<json::value> r = run(R"({"data":{"a":"2"}})", manager("x", 1, true));
+  ASSERT_FALSE(r);
+  EXPECT_EQ(r.error().causes.at(0).message, "conflict with \"before-first-apply\" using v1");
+  ASSERT_TRUE(run(R"({"data":{"b":"2"}})", manager("x", 1, true)));
+  ASSERT_EQ(managers_.size(), 2u);
+  EXPECT_EQ(managers_[1].fields.set().to_fields_v1(), V(R"({"f:data":{".":{},"f:a":{}}})"));
+}
+
 TEST_F(Apply, RefusesManagedFieldsInWhatIsApplied) {
   EXPECT_FALSE(run(R"({"metadata":{"managedFields":[{"manager":"q"}]}})", manager("x", 1, true)));
   EXPECT_FALSE(run("[]", manager("x", 1, true)));
+}
+
+TEST(ApplyLists, LoseAnElementWithTheFieldsThatOthersUpdatedInIt) {
+  json::value one = V(R"({"spec":{"containers":[{"name":"a"}]}})");
+  json::value two = V(R"({"spec":{"containers":[{"name":"a"},{"name":"b"}]}})");
+  json::value edited = V(R"({"spec":{"containers":[{"name":"a"},{"name":"b","image":"i"}]}})");
+  std::vector<Manager> managers;
+  ASSERT_TRUE(patch::apply(pod(), nullptr, two, manager("x", 1, true), false, &managers));
+  note_update(pod(), difference(*pod().type, two, edited), manager("editor", 2), &managers);
+  Result<json::value> r = patch::apply(pod(), edited, one, manager("x", 3, true), false, &managers);
+  ASSERT_TRUE(r);
+  EXPECT_EQ(*r, one);
+  EXPECT_EQ(managers.size(), 1u);
 }
 
 TEST(ApplyLists, KeepTheAppliedOrderAmongWhatIsLive) {

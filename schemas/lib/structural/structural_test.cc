@@ -273,6 +273,12 @@ class Apply : public ::testing::Test {
     return live_.at("spec");
   }
 
+  void update(const char* manager, std::string_view spec) {
+    patch::note_update({}, patch::difference(schema_->type(), live_, thing(spec)),
+                       {.name = manager}, &managers_);
+    live_ = thing(spec);
+  }
+
   std::shared_ptr<const Schema> schema_ =
       schema_with(fmt::format(R"({{'type':'object','properties':{{'ports':{},{}}}}})", kPorts, R"(
       'pools':{'type':'object','additionalProperties':{'type':'object','properties':{'a':{'type':'integer'},'b':{'type':'integer'}}}},
@@ -297,6 +303,21 @@ TEST_F(Apply, MergesMapsOfObjectsKeyedListsAndUnknownFields) {
 TEST_F(Apply, RemovesDefaultsWithTheLastFieldBesideThem) {
   EXPECT_EQ(apply("one", "{'tls':{'key':'k'}}"), parsed("{'tls':{'key':'k','mode':'on'}}"));
   EXPECT_EQ(apply("one", "{}"), parsed("{}"));
+}
+
+TEST_F(Apply, RemovesAnEntryWithTheFieldsThatOthersUpdatedInIt) {
+  apply("one", "{'pools':{'x':{'a':1}},'free':{'u':{'v':1}},'tls':{'key':'k'}}");
+  update("two", "{'pools':{'x':{'a':2}},'free':{'u':{'v':2}},'tls':{'key':'l','mode':'on'}}");
+  EXPECT_EQ(apply("one", "{}"), parsed("{'pools':{},'free':{},'tls':{'key':'l','mode':'on'}}"));
+}
+
+TEST_F(Apply, GivesAnEmptiedObjectItsDefaultAndKeepsItsOwners) {
+  schema_ = schema_with(R"({'type':'object','properties':{'limits':
+      {'type':'object','additionalProperties':{'type':'integer'},'default':{'cpu':1}}}})");
+  apply("one", "{'limits':{}}");
+  apply("two", "{'limits':{'pods':2}}");
+  EXPECT_EQ(apply("two", "{}"), parsed("{'limits':{'cpu':1}}"));
+  EXPECT_THAT(managers_.at(0).fields.set().paths(9), ElementsAre("spec.limits"));
 }
 
 TEST_F(Apply, RefusesConflictsUnknownFieldsAndDuplicates) {
