@@ -8,13 +8,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from tests.twin.api import Api, Broken, Json
+from tests.twin.custom.faults import fault_of_definition, fault_of_object
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 # Details whose wording is Kubus' own, or changed after Kubernetes 1.34. Their fields and reasons are compared.
 OWN_WORDING = re.compile(r"must consist of|compilation failed|valid regular expression|fields are allowed at the root|OpenAPIV3Schema '|must be true or undefined"
                          r"|must be a string|^\S*metadata: Invalid value|segment\[|evaluating rule|call arguments did not match|must result in valid metadata|must be of type (int32|int64|double|integer|number):")
-# Causes that aren't compared, though the refusal is: 1.36 checks the range of integers; one repeats another cause; one is an internal error there.
-NOT_COMPARED = re.compile(r"Checked value must be of type|in order to use defaults|rules need a schema with a type|failed to construct type information")
+# Causes that aren't compared, though the refusal is: 1.36 checks the range of integers; one repeats another cause; a rule without a type is an internal error there.
+NOT_COMPARED = re.compile(r"Checked value must be of type|in order to use defaults|rules need a schema with a type|failed to construct type information"
+                          r"|failed to convert to declType")
 
 
 def detail_of(message: str) -> str:
@@ -64,22 +66,6 @@ def first_difference(ours: Any, theirs: Any, path: str = "") -> str:
     return f"{path}: Kubus {json.dumps(ours)[:400]}, Kubernetes {json.dumps(theirs)[:400]}"
 
 
-def situation_of(ours: Json, theirs: Json, path: str) -> str:
-    """Returns the name of a known fault of Kubernetes that explains a difference, or ""."""
-    if ours.get("object") and ours["object"] == theirs.get("object"):
-        if not theirs["owners"]:
-            return "Kubernetes drops all managedFields"
-        if any(name.startswith("before-first-apply") for name in theirs["owners"]):
-            return "Kubernetes invents a manager for an object that has none"
-    elif "spec" in theirs and ours.get("causes") and all(re.search(r"\.default.*of type integer,string", cause) for cause in ours["causes"]):
-        return "Kubernetes doesn't check the type of an int-or-string's default"
-    elif "force=" in path:
-        emptied = re.search(r"Kubus (\{\}|\[\]), Kubernetes null$", first_difference(ours, theirs))
-        if emptied or theirs.get("nulls"):
-            return "Kubernetes turns what an apply empties into null"
-    return ""
-
-
 class Listed(Exception):
     """The servers disagree for a known reason."""
 
@@ -109,11 +95,23 @@ class Pair:
         self.counts[f"{'definitions' if path.startswith(DEFINITIONS) else 'objects'} {'accepted' if responses[0][0] < 300 else 'refused'}"] += 1
         ours, theirs = essence(*responses[0]), essence(*responses[-1])
         if ours != theirs:
-            if situation := situation_of(ours, theirs, path):
+            if situation := self.known_fault(ours, theirs, path, body or {}):
                 raise Listed(situation)
             said = [r[1]["message"][:300] for r in responses if r[0] >= 300 and ours["status"] != theirs["status"]]
             raise Differs(" ".join([method, path, first_difference(ours, theirs), *said]))
         return responses[0]
+
+    def known_fault(self, ours: Json, theirs: Json, path: str, body: Json) -> str:
+        """Returns the name of a fault of Kubernetes that explains a difference, or ""."""
+        if path.startswith(DEFINITIONS):
+            return fault_of_definition(ours, theirs)
+        if "force=" in path and (theirs.get("nulls") or re.search(r"Kubus (\{\}|\[\]), Kubernetes null$", first_difference(ours, theirs))):
+            return "Kubernetes turns what an apply empties into null"
+        accepted = [entry["responses"][0] for entry in self.log[:-1] if "dryRun" not in entry["path"]]
+        versions = [found for found in accepted if found["kind"] == "CustomResourceDefinition"][-1]["spec"]["versions"]
+        schema = next(version["schema"]["openAPIV3Schema"] for version in versions if version["name"] == path.split("/")[3])
+        stored = [found for found in accepted if found["metadata"].get("name", "") == body.get("metadata", {}).get("name")]
+        return fault_of_object(ours, theirs, schema, [body, *stored[-1:]])
 
     @staticmethod
     def put(api: Api, path: str, body: Json) -> tuple[int, bytes]:
