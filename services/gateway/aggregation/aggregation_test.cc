@@ -5,6 +5,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/gateway/aggregation/aggregator.h"
 #include "services/gateway/aggregation/api_servers.h"
 #include "services/gateway/aggregation/forwarding.h"
 #include "services/gateway/api/openapi_v2.h"
@@ -107,7 +108,9 @@ struct CheckingGateway : reach::Https {
   CheckingGateway(kit::testing::Cluster& cluster, const std::string& name)
       : ports(cluster.host(name).ports()), client(ports, cluster.client_options(name)) {}
 
-  std::unique_ptr<reach::Call> send(const reach::Server&, reach::Request, Done done) override {
+  std::unique_ptr<reach::Call> send(const reach::Server&, reach::Request request,
+                                    Done done) override {
+    documents += request.target == "/openapi/v2";
     auto call = std::make_unique<Pending>();
     call->timer = ports.clock.after(1ms, [this, done] {
       done(reach::Answer{status, {}, R"({"resources":[{"name":"a"}]})"});
@@ -118,6 +121,7 @@ struct CheckingGateway : reach::Https {
   bus::Ports ports;
   kit::Client client;
   int status = 200;
+  int documents = 0;  // requests for OpenAPI
   ApiServers servers{ports, client, *this, [] { return FrontProxy(); }};
 };
 
@@ -172,6 +176,34 @@ TEST_F(ApiServerChecks, NameWhatIsMissing) {
   cluster.store.erase({&kind, "", "v1.g"});
   cluster.world.run_for(1s);
   EXPECT_TRUE(first.servers.versions().empty());
+}
+
+TEST_F(ApiServerChecks, OpenApiIsKeptForAWhileIfTheApisStayTheSame) {
+  struct NoRoute : reach::Dialer {
+    std::unique_ptr<stream::Stream> dial(const reach::Destination&,
+                                         stream::Stream::Handlers) override {
+      return nullptr;
+    }
+  } dialer;
+  Aggregator aggregator(first.ports, first.client, dialer, first, [] { return FrontProxy(); });
+  // Returns how many documents two concurrent readers get.
+  auto read_twice = [&] {
+    size_t texts = 0;
+    for (int i = 0; i < 2; ++i)
+      aggregator.read_openapi([&](const std::vector<std::string>& all) { texts += all.size(); });
+    cluster.world.run_for(1s);
+    return texts;
+  };
+  EXPECT_EQ(read_twice(), 0u);
+  put_service(443);
+  put_slice("true");
+  cluster.world.run_for(5s);
+  EXPECT_EQ(read_twice(), 2u);
+  EXPECT_EQ(read_twice(), 2u);
+  EXPECT_EQ(first.documents, 1);
+  cluster.world.run_for(30s);
+  EXPECT_EQ(read_twice(), 2u);
+  EXPECT_EQ(first.documents, 2);
 }
 
 TEST_F(ApiServerChecks, ComeToRestIfGatewaysDisagree) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 
 #include "bus/kit/reports.h"
 #include "schemas/lib/base/json_fields.h"
@@ -21,6 +22,7 @@ namespace json = boost::json;
 
 // A store of an earlier release has no APIServices.
 constexpr bus::Duration kStartPatience = std::chrono::seconds(2);
+constexpr bus::Duration kKeepOpenApi = std::chrono::seconds(30);
 
 // Returns the APIService and the request that an autoscaler's query stands for.
 Result<std::pair<std::string, reach::Request>> metrics_request(const json::value& query) {
@@ -146,25 +148,42 @@ void Aggregator::on_metrics_query(const bus::Message& message) {
   send(*server, std::move(request->second), std::move(reply));
 }
 
+struct Aggregator::Documents {
+  std::string apis;    // the available ones, with their resources
+  size_t missing = 0;  // answers
+  std::vector<std::string> texts;
+  std::vector<std::function<void(std::vector<std::string>)>> waiting;
+
+  void add(Result<reach::Answer> answer) {
+    constexpr int kOk = 200;
+    if (answer && answer->status == kOk && !answer->body.empty())
+      texts.push_back(std::move(answer->body));
+    if (--missing != 0) return;
+    std::ranges::sort(texts);
+    for (const auto& done : std::exchange(waiting, {})) done(texts);
+  }
+};
+
 void Aggregator::read_openapi(std::function<void(std::vector<std::string>)> done) {
-  constexpr int kOk = 200;
   std::map<reach::Destination, reach::Server> available;
+  std::string apis;
   for (const ForeignVersion& api : versions()) {
-    if (auto server = servers_.server(fmt::format("{}.{}", api.version, api.group)))
-      available.emplace(server->to, *server);
+    std::string name = fmt::format("{}.{}", api.version, api.group);
+    auto server = servers_.server(name);
+    if (!server) continue;
+    available.emplace(server->to, *server);
+    apis.append(name).append(json::serialize(api.resources));
   }
-  if (available.empty()) return done({});
-  auto texts = std::make_shared<std::vector<std::string>>();
-  for (const auto& [to, server] : available) {
-    send(server, own_request("/openapi/v2"),
-         [texts, done, count = available.size()](Result<reach::Answer> answer) {
-           texts->push_back(answer && answer->status == kOk ? std::move(answer->body) : "");
-           if (texts->size() < count) return;
-           std::erase(*texts, "");
-           std::ranges::sort(*texts);
-           done(std::move(*texts));
-         });
+  if (!documents_ || documents_->apis != apis) {
+    documents_ = std::make_shared<Documents>(Documents{std::move(apis), available.size(), {}, {}});
+    documents_expiry_ = ports_.clock.after(kKeepOpenApi, [this] { documents_.reset(); });
+    for (const auto& [to, server] : available) {
+      send(server, own_request("/openapi/v2"),
+           [documents = documents_](Result<reach::Answer> a) { documents->add(std::move(a)); });
+    }
   }
+  if (documents_->missing == 0) return done(documents_->texts);
+  documents_->waiting.push_back(std::move(done));
 }
 
 void Aggregator::send(const reach::Server& server, reach::Request request,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "services/common/reach/connections.h"
@@ -24,10 +25,12 @@ class Aggregator {
   bool answer(const std::shared_ptr<Exchange>& exchange, const HttpServer::Handler& again);
   const std::vector<ForeignVersion>& versions() const { return servers_.versions(); }
   // Calls `done` with the OpenAPI v2 documents of the servers that answer, as JSON; at once if none
-  // is available.
+  // is available. They are fetched again after 30 s, or when the available APIs change.
   void read_openapi(std::function<void(std::vector<std::string>)> done);
 
  private:
+  struct Documents;
+
   void release_held();
   void forward(const std::shared_ptr<Exchange>& exchange, const std::string& name,
                const Peer& user);
@@ -42,6 +45,8 @@ class Aggregator {
   std::unique_ptr<bus::Timer> starting_;
   std::vector<std::function<void()>> held_;
   std::list<std::unique_ptr<reach::Call>> calls_;
+  std::shared_ptr<Documents> documents_;
+  std::unique_ptr<bus::Timer> documents_expiry_;
   std::unique_ptr<bus::Subscription> subscription_;
 };
 
