@@ -147,6 +147,8 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-view", kRead, "autoscaling", "horizontalpodautoscalers horizontalpodautoscalers/status"},
     {"system:aggregate-to-view", kRead, "batch", "cronjobs cronjobs/status jobs jobs/status"},
     {"system:aggregate-to-view", kRead, "discovery.k8s.io", "endpointslices"},
+    {"system:aggregate-to-view", kRead, "gateway.networking.k8s.io",
+     "gateways gateways/status httproutes httproutes/status referencegrants"},
     {"system:aggregate-to-view", kRead, "kubus.io", "problems queues queues/status subscriptions subscriptions/status"},
     {"system:aggregate-to-view", kRead, "metrics.k8s.io", "pods"},
     {"system:aggregate-to-view", kRead, "networking.k8s.io", "ingresses ingresses/status networkpolicies"},
@@ -165,12 +167,15 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-edit", kWrite, "autoscaling", "horizontalpodautoscalers"},
     {"system:aggregate-to-edit", kWrite, "batch", "cronjobs jobs"},
     {"system:aggregate-to-edit", kReadWrite, "coordination.k8s.io", "leases"},
+    {"system:aggregate-to-edit", kWrite, "gateway.networking.k8s.io", "httproutes referencegrants"},
     {"system:aggregate-to-edit", kWrite, "kubus.io", "queues subscriptions"},
     {"system:aggregate-to-edit", kWrite, "networking.k8s.io", "ingresses networkpolicies"},
     {"system:aggregate-to-edit", kWrite, "policy", "poddisruptionbudgets"},
     {"system:aggregate-to-edit", kWrite, "resource.k8s.io", "resourceclaims resourceclaimtemplates"},
 
     {"system:aggregate-to-admin", "create", "authorization.k8s.io", "localsubjectaccessreviews"},
+    // A Gateway opens ports on the nodes, and can admit the routes of other namespaces.
+    {"system:aggregate-to-admin", kWrite, "gateway.networking.k8s.io", "gateways"},
     {"system:aggregate-to-admin", kReadWrite, kGroup, "rolebindings roles"},
 };
 // clang-format on

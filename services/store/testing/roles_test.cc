@@ -197,6 +197,23 @@ TEST_F(RolesTest, AggregatedOnesFollowTheirParts) {
   EXPECT_FALSE(w.may("jane", List, "nodes", ""));
 }
 
+TEST_F(RolesTest, DefaultOnesIncludeTheGatewayApi) {
+  // Each user is called like the role.
+  for (std::string role : {"view", "edit", "admin"}) {
+    ASSERT_TRUE(w.create("rolebindings", "default",
+                         R"({"metadata":{"name":")" + role +
+                             R"("},"subjects":[{"kind":"User","name":")" + role +
+                             R"("}],"roleRef":{"kind":"ClusterRole","name":")" + role + R"("}})"));
+  }
+  EXPECT_TRUE(w.may("view", List, "gateways", "default"));
+  EXPECT_TRUE(w.may("view", List, "httproutes", "default"));
+  EXPECT_FALSE(w.may("view", Delete, "httproutes", "default", "a"));
+  EXPECT_TRUE(w.may("edit", Delete, "httproutes", "default", "a"));
+  EXPECT_TRUE(w.may("edit", Delete, "referencegrants", "default", "a"));
+  EXPECT_FALSE(w.may("edit", Delete, "gateways", "default", "a"));
+  EXPECT_TRUE(w.may("admin", Delete, "gateways", "default", "a"));
+}
+
 TEST_F(RolesTest, PermitImpersonation) {
   w.grant("bob", "default", "reader", kReadPods);
   auto list = [&](std::vector<std::string> groups) {
