@@ -1,5 +1,8 @@
 #include "services/store/admission/reviews.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace kubus::store {
 namespace {
 
@@ -27,8 +30,18 @@ Result<PhaseProgress*> Reviews::progress(Phase phase, std::string name,
       return Error(Code::kConflict, "the object kept changing during admission");
     entry.progress = {};
   }
-  entry.progress.basis = basis;
+  entry.progress.basis = std::move(basis);
   return &entry.progress;
+}
+
+std::optional<Revision> Reviews::reviewed_revision(const std::string& name) const {
+  std::optional<Revision> out;
+  for (Phase phase : {Phase::kMutate, Phase::kValidate}) {
+    auto found = entries_.find({operation_, phase, name});
+    if (found == entries_.end()) continue;
+    out = std::max(out.value_or(Revision()), Revision(found->second.progress.basis.revision));
+  }
+  return out;
 }
 
 std::function<void()> Reviews::await(const std::shared_ptr<ReviewStep>& step) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -29,9 +30,13 @@ struct ReviewStep {
 
 // One phase of one object. The values have apiVersion and kind.
 struct PhaseProgress {
-  // The state of the object that was reviewed: its revision before the request, and the number of
-  // the request's own change that it had last.
-  using Basis = std::pair<uint64_t, uint64_t>;
+  // The state of the object that was reviewed.
+  struct Basis {
+    uint64_t revision = 0;    // before the request
+    uint64_t own_change = 0;  // the number of the request's own change that it had last
+    std::string content;      // what other objects can change about it; often empty
+    bool operator==(const Basis&) const = default;
+  };
   enum class Asked : uint8_t { kNo, kReinvokable, kOutdated };
 
   Basis basis;
@@ -66,6 +71,8 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
   // Returns the progress of an object of the operation; a new one if the object has changed.
   // kConflict: it changed too often.
   Result<PhaseProgress*> progress(Phase phase, std::string name, PhaseProgress::Basis basis);
+  // Returns the latest revision at which an object of the operation was reviewed; nullopt: never.
+  std::optional<Revision> reviewed_revision(const std::string& name) const;
 
   // Marks the step as open. The function that it returns closes it.
   std::function<void()> await(const std::shared_ptr<ReviewStep>& step);

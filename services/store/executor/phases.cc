@@ -1,6 +1,7 @@
 #include "services/store/executor/phases.h"
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 #include "schemas/bus/admission_causes.h"
 #include "schemas/bus/envelope_generated.h"
@@ -81,6 +82,26 @@ Reviewed reviewed_draft(const Scope& s, const Draft& draft, std::string_view nam
   const KindInfo& version = *draft.kind;
   return {review_target(s, draft.before ? "UPDATE" : "CREATE", name), version,
           s.subresource == "scale" ? &version.body_of("scale") : &version, draft.before.revision};
+}
+
+// Whether other objects decide a part of the content: LimitRanges, ServiceAccounts, classes or a
+// definition. Other kinds aren't compared, because some get new times or addresses in each run.
+bool depends_on_others(const KindInfo& kind) {
+  std::string_view resource = kind.builtin_resource();
+  return kind.custom || resource == "pods" || resource == "persistentvolumeclaims" ||
+         resource == "ingresses";
+}
+
+// Returns an object as text, without the parts that have the time of the run.
+std::string timeless_text(const json::value& object) {
+  std::string out;
+  for (const char* key : {"labels", "annotations"})
+    out += json::serialize(object_in(object_in(object, "metadata"), key));
+  for (const auto& member : object.get_object()) {
+    if (member.key() != "metadata" && member.key() != "status")
+      out.append(json::serialize(member.key())).append(json::serialize(member.value()));
+  }
+  return out;
 }
 
 // Records what the mutations changed.
@@ -180,6 +201,7 @@ Status validate_object(Scope& s, const Draft& draft) {
     if (Status st = show_scale(s, object); !st) return st;
     return old_value(s, Phase::kValidate, draft, old);
   };
+  if (depends_on_others(*draft.kind)) what.content = [&] { return timeless_text(draft.now); };
   auto done = run_phase(s, Phase::kValidate, what);
   return done ? Status() : done.error();
 }

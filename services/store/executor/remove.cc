@@ -6,6 +6,8 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/storage/kept.h"
 #include "services/common/storage/storage.h"
+#include "services/store/admission/pass.h"
+#include "services/store/admission/reviews.h"
 #include "services/store/custom/custom_write.h"
 #include "services/store/custom/definitions.h"
 #include "services/store/custom/kind_table.h"
@@ -127,6 +129,32 @@ RemoveOptions options_of(const wire::Operation& op) {
   return out;
 }
 
+// Selects the objects of a collection whose deletions are reviewed. A run deletes none while an
+// answer is missing, so later runs don't wait for objects that have changed or appeared meanwhile:
+// the page ends before them. New objects before the first reviewed one stay.
+Status select_reviewed_page(Scope& s, PageLimits limits, ListPage* page) {
+  if (Status st = select_page(s, limits, page); !st) return st;
+  auto reviewed = [&](const Stored& stored) {
+    return s.admission->reviews()->reviewed_revision(std::string(stored.object(*s.kind).name()));
+  };
+  auto is_current = [&](const Stored& stored) {
+    return stored.revision > s.admission->start() || reviewed(stored) == stored.revision;
+  };
+  std::vector<Stored>& items = page->items;
+  auto first =
+      std::ranges::find_if(items, [&](const Stored& o) { return reviewed(o).has_value(); });
+  if (first == items.end()) return {};
+  auto end = std::find_if_not(first + 1, items.end(), is_current);
+  auto added = first - items.begin();
+  if (end != items.end()) {
+    limits.objects = static_cast<size_t>(end - items.begin());
+    *page = {};
+    if (Status st = select_page(s, limits, page); !st) return st;
+  }
+  items.erase(items.begin(), items.begin() + added);
+  return {};
+}
+
 }  // namespace
 
 Status remove_object(Scope& s, Draft* draft) {
@@ -185,11 +213,14 @@ Status run_remove_collection(Scope& s) {
   if (kinds::is_aged(*s.kind)) limits = {kMaxEventsRemoved, kMaxEventBytesRemoved, true};
   // The Events of a Namespace are deleted with it, and can't be left for another request.
   bool with_namespace = kinds::is_aged(*s.kind) && s.caller.actor == "controllers";
-  if (!with_namespace && is_reviewed(s, "DELETE")) limits.objects = kMaxReviewedRemovals;
+  bool reviewed = !with_namespace && is_reviewed(s, "DELETE");
+  if (reviewed) limits.objects = kMaxReviewedRemovals;
   if (s.op.limit() != 0) limits.objects = std::min<size_t>(limits.objects, s.op.limit());
   if (s.op.max_bytes() != 0) limits.bytes = std::min<size_t>(limits.bytes, s.op.max_bytes());
   ListPage page;
-  if (Status st = select_page(s, limits, &page); !st) return st;
+  Status selected =
+      reviewed ? select_reviewed_page(s, limits, &page) : select_page(s, limits, &page);
+  if (!selected) return selected;
   std::vector<Payload> items;
   Revision last = s.view().revision();
   size_t bytes = 0;

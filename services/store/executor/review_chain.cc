@@ -235,9 +235,11 @@ class ReviewChain {
 // The revision of a change by the request itself differs from run to run.
 PhaseProgress::Basis basis_of(const Scope& s, const Reviewed& what) {
   Revision start = s.admission->start();
-  if (what.before <= start) return {what.before.value(), 0};
+  std::string content = what.content ? what.content() : "";
+  if (what.before <= start) return {what.before.value(), 0, std::move(content)};
   auto then = s.view().find_at(*s.kind, what.target.ns, what.target.name, start);
-  return {then ? then->revision.value() : 0, what.before.value() - start.value()};
+  return {then ? then->revision.value() : 0, what.before.value() - start.value(),
+          std::move(content)};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include "services/store/admission/reviews.h"
 #include "services/store/executor/scope.h"
@@ -22,6 +23,8 @@ struct Reviewed {
   std::function<Status(json::value*)> normalize = {};
   // Applies the built-in mutations again, after reviewers have changed the object. May be empty.
   std::function<Status(json::value*)> complete = {};
+  // Returns a text that changes if the object needs a new review. May be empty.
+  std::function<std::string()> content = {};
 };
 
 // Returns the finished phase, and adds its warnings to the outcome; null if no rule matches.

@@ -251,6 +251,24 @@ TEST_F(Webhooks, ConcurrentPatchesLoseNothing) {
   EXPECT_EQ(w.get("configmaps", "default", "a").at("data").as_object().size(), 10u);
 }
 
+TEST_F(Webhooks, ValidateAgainIfAnotherObjectChangesTheResult) {
+  add(kValidating, "a", "pods", always(allow()));
+  delay = seconds(3);
+  auto r = w.request(wire::Verb::Create, "pods", "default", "");
+  r.operations[0]->object = w.encode(
+      "pods",
+      parse(R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"i"}]}})"));
+  w.client("admin").call(std::move(r), [](const Result<kit::Answer>&) {});
+  w.world.run_for(seconds(1));
+  ASSERT_TRUE(w.create("limitranges", "default", R"({"metadata":{"name":"l"},"spec":{"limits":[
+      {"type":"Container","default":{"cpu":"2"}}]}})"));
+  w.world.run_for(seconds(10));
+  Got pod = w.get("pods", "default", "p");
+  EXPECT_EQ(at(pod.object, "/spec/containers/0/resources/limits/cpu"), "2");
+  ASSERT_EQ(called.size(), 2u);
+  EXPECT_EQ(requests.back().at("object").at("spec"), pod.at("spec"));
+}
+
 TEST_F(Webhooks, AnotherGatewayTakesOver) {
   ASSERT_TRUE(map());
   add(kValidating, "a", "configmaps", always(allow()));
@@ -301,6 +319,33 @@ TEST_F(Webhooks, ReviewEachDeletionOfACollectionOnce) {
   servers["a"] = always(allow());
   EXPECT_TRUE(w.call(all()));
   EXPECT_TRUE(w.list("configmaps", "default").items.empty());
+}
+
+TEST_F(Webhooks, ASlowOneLetsTheDeletionOfABusyCollectionProceed) {
+  for (const char* name : {"m", "n", "z"})
+    ASSERT_TRUE(map(fmt::format(R"({{"name":"{}"}})", name)));
+  add(kValidating, "a", "", always(allow()),
+      R"({"rules":[{"operations":["DELETE"],"apiGroups":[""],"apiVersions":["v1"],)"
+      R"("resources":["configmaps"]}]})");
+  delay = seconds(1);
+  auto r = w.request(wire::Verb::DeleteCollection, "configmaps", "default", "");
+  std::string token;
+  w.client("admin").call(r, [&](const Result<kit::Answer>& a) {
+    if (a && a->outcome().continue_token()) token = a->outcome().continue_token()->str();
+  });
+  for (int i = 0; i < 8; ++i) {
+    w.world.run_for(milliseconds(400));
+    ASSERT_TRUE(
+        w.patch("configmaps", "default", "z", fmt::format(R"({{"data":{{"k":"{}"}}}})", i)));
+    ASSERT_TRUE(map(fmt::format(R"({{"name":"a{}"}})", 9 - i)));
+  }
+  EXPECT_EQ(w.get("configmaps", "default", "n").code(), Code::kNotFound);
+  ASSERT_NE(token, "");
+  r.operations[0]->continue_token = token;
+  ASSERT_TRUE(w.call(r));
+  EXPECT_EQ(w.get("configmaps", "default", "z").code(), Code::kNotFound);
+  EXPECT_EQ(at(requests.back(), "/oldObject/data/k"), "7");
+  EXPECT_EQ(called.size(), 4u);
 }
 
 TEST_F(Webhooks, ReviewSubresourcesAndConnections) {
