@@ -157,11 +157,9 @@ void Store::silence() {
   connections_.reset();
   maintenance_->stop();
   definition_keeper_->stop();
-  upgrade_timer_.reset();
   intake_->silence();
 }
 
-// Runs again once older members of a replicated store are upgraded.
 void Store::create_first_objects() {
   FirstObjects first{
       allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
@@ -173,16 +171,8 @@ void Store::create_first_objects() {
   first.now_unix_seconds = ports_.clock.wall_seconds();
   first.cluster_ca = options_.cluster_ca;
   first.front_proxy_ca = options_.front_proxy_ca;
-  first.new_kinds = executor_->takes_new_kinds();
   if (auto request = first_objects(state_->latest(), first, ports_.random.uuid()))
     intake_->push_own(*std::move(request));
-  if (!first.new_kinds) await_upgrade();
-}
-
-void Store::await_upgrade() {
-  upgrade_timer_ = ports_.clock.after(std::chrono::seconds(1), [this] {
-    executor_->takes_new_kinds() ? create_first_objects() : await_upgrade();
-  });
 }
 
 void Store::serve() {

@@ -73,7 +73,6 @@ class Store {
         std::unique_ptr<ClusterAllocator> allocator, std::unique_ptr<token::Signer> signer);
   void serve();
   void create_first_objects();
-  void await_upgrade();
   void listen();
   void silence();
   void keep_audit();
@@ -96,7 +95,6 @@ class Store {
   std::unique_ptr<Heads> heads_;
   std::unique_ptr<Maintenance> maintenance_;
   std::shared_ptr<DefinitionKeeper> definition_keeper_;
-  std::unique_ptr<bus::Timer> upgrade_timer_;
   std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
 };
 

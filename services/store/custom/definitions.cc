@@ -65,12 +65,18 @@ Result<std::shared_ptr<const structural::Schema>> Definitions::schema_of(
       added->definition.assign(definition.bytes().begin(), definition.bytes().end());
     }
   }
-  std::shared_ptr<Compiled> compiled = entry.versions.at(version.version);
+  const std::shared_ptr<Compiled>& cached = entry.versions.at(version.version);
+  const Compiled* compiled = cached.get();
   if (!compiled->ready) {
-    return s.env.side->defer(version.qualified_resource(), "schema", [compiled] {
-      compiled->compile();
-      return nullptr;
-    });
+    // A request that also changes the definition drops the entry in each of its runs.
+    std::string key = fmt::format("schema {} {} {}", entry.uid, entry.generation, version.version);
+    compiled = s.env.side->find<Compiled>(key);
+    if (compiled == nullptr) {
+      return s.env.side->defer(version.qualified_resource(), std::move(key), [cached] {
+        cached->compile();
+        return cached;
+      });
+    }
   }
   if (!compiled->schema) return no_such_resource(version.api_version(), version.resource);
   return compiled->schema;

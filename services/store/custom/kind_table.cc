@@ -114,7 +114,9 @@ class Consequences {
     draft.owned = true;
     if (load(inner, &draft)) {
       spec["number"] = number_of(draft.before);
-      if (!served) s_.env.definitions->forget(number_of(draft.before));
+      // Later writes of the open batch need the new schema, although the registry has the old kind.
+      if (!served || !kinds::same(object_in(draft.old, "spec"), spec, "definitionGeneration"))
+        s_.env.definitions->forget(number_of(draft.before));
       draft.now = draft.old;
       draft.now.get_object()["spec"] = std::move(spec);
       // Compared in the stored form, which has no empty fields.

@@ -26,6 +26,7 @@ using validation::FieldErrors;
 struct Findings {
   FieldErrors errors;
   std::vector<std::string> warnings;
+  std::shared_ptr<const structural::Schema> schema;  // keeps its address unique, for the key
 };
 
 // Returns the version of the kind that `api_version` names; null if it has none.
@@ -185,10 +186,10 @@ class CustomObjectWrite final : public CustomWrite {
     std::string_view prefix = before == nullptr ? text_in(meta, "generateName") : "";
     std::string_view name = text_in(meta, "name");
     bool generated = !prefix.empty() && name.starts_with(prefix.substr(0, name.size() / 2));
-    std::string key = fmt::format(
-        "rules {} {} {} {} {} {}", kind_.custom->revision.value(), kind_.version, status,
-        before ? text_in(object_in(*before, "metadata"), "resourceVersion") : "", prefix,
-        generated ? std::to_string(name.size()) : std::string(name));
+    std::string key =
+        fmt::format("rules {} {} {} {} {} {}", fmt::ptr(schema_.get()), kind_.version, status,
+                    before ? text_in(object_in(*before, "metadata"), "resourceVersion") : "",
+                    prefix, generated ? std::to_string(name.size()) : std::string(name));
     for (const auto& member : object.get_object()) {
       if (member.key() != "metadata")
         key.append(json::serialize(member.key())).append(json::serialize(member.value()));
@@ -220,6 +221,7 @@ class CustomObjectWrite final : public CustomWrite {
         json::value(old, json::storage_ptr()), json::value(object, json::storage_ptr()));
     auto job = [schema = schema_, inputs, status] {
       auto out = std::make_shared<Findings>();
+      out->schema = schema;
       const json::value* was = inputs->first.is_null() ? nullptr : &inputs->first;
       schema->validate(inputs->second, {.old = was, .status = status, .warnings = &out->warnings},
                        &out->errors);

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "schemas/bus/envelope_generated.h"
+#include "services/store/custom/definitions.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/executor.h"
-#include "services/store/executor/new_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -37,6 +37,7 @@ void Executor::set_duty(Duty duty) {
   parked_.clear();
   env_.lookups.clear();
   env_.quotas = {};
+  env_.definitions = std::make_shared<Definitions>();
   admission_.invalidate();
   replier_.set_warning(
       duty == Duty::kNoMajority ? std::string(kNoMajority) + "; this may be out of date" : "");
@@ -46,10 +47,6 @@ void Executor::set_lease(bus::Instant until) {
   bool expired = !has_lease();
   lease_ = until;
   if (expired) wake();
-}
-
-bool Executor::takes_new_kinds() const {
-  return outdated_members(env_).empty();
 }
 
 Following Executor::following() {

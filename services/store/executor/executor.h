@@ -78,9 +78,6 @@ class Executor {
   void set_members_outdated(std::function<std::vector<std::string>()> f) {
     env_.members_outdated = std::move(f);
   }
-  // Whether objects of kinds that need kKindsFormat can be written: no member of a replicated store
-  // runs an older program.
-  bool takes_new_kinds() const;
   // `f` gets each batch of this leader, after its events were published.
   void on_published(std::function<void(const Committed&)> f) { on_published_ = std::move(f); }
   // Keeps caches and refusals in step with the leader.

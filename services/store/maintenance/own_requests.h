@@ -19,7 +19,6 @@ struct FirstObjects {
   std::string reserved_address;  // for token::kFirstMachineAnnotation; "": it stays as it is
   std::vector<std::string> service_ranges = {};  // of ServiceCIDR kubernetes, IPv4 first
   int64_t now_unix_seconds = 0;
-  bool new_kinds = true;  // whether objects of kinds that need kKindsFormat can be written
   // PEM, for the ConfigMap extension-apiserver-authentication; "": it isn't published.
   std::string cluster_ca = {}, front_proxy_ca = {};
 };

@@ -159,6 +159,31 @@ TEST_F(DefinitionLife, AdmitsNoObjectInTheBatchThatDeletesIt) {
   EXPECT_EQ(w.store().state().committed().count(w.custom("widgets"), std::nullopt), 0u);
 }
 
+TEST_F(DefinitionLife, ChecksObjectsByTheSchemaOfTheOpenBatch) {
+  ASSERT_TRUE(w.define());
+  ASSERT_TRUE(w.widget("first"));
+  auto limit_size = [&](int maximum) {
+    wire::RequestT r = w.request(Verb::Patch, kDefinitions, "", kWidgets);
+    std::string patch =
+        fmt::format(R"([{{"op":"add","value":{},"path":"/spec/versions/0/schema/openAPIV3Schema)"
+                    R"(/properties/spec/properties/size/maximum"}}])",
+                    maximum);
+    r.operations[0]->patch_type = wire::PatchType::Json;
+    r.operations[0]->patch.assign(patch.begin(), patch.end());
+    for (auto [name, body] : {std::pair("small", R"({"spec":{"size":2}})"),
+                              std::pair("large", R"({"spec":{"size":5}})")})
+      r.operations.push_back(std::move(w.about(Verb::Create, name, body).operations[0]));
+    return r;
+  };
+  // Its schema has the same generation as the next one.
+  wire::RequestT dry = limit_size(1);
+  dry.dry_run = true;
+  ASSERT_TRUE(w.call(std::move(dry)));
+  ASSERT_TRUE(w.call(limit_size(3)));
+  EXPECT_TRUE(w.read("small"));
+  EXPECT_EQ(w.read("large").code(), Code::kNotFound);
+}
+
 TEST_F(DefinitionLife, TakesOverAKindOfTheGatewayApiAndGivesItBack) {
   const char* name = "gateways.gateway.networking.k8s.io";
   Got typed = w.create("gateways", "default", R"({"metadata":{"name":"g"},"spec":{
@@ -232,6 +257,8 @@ TEST(OlderMembers, GetNoRecordsOfNewKinds) {
   wire::RequestT r = w.request(Verb::Create, kDefinitions, "", "");
   r.operations[0]->object = w.encode(kDefinitions, widget_definition());
   EXPECT_THAT(w.call(r).message(), HasSubstr("waiting for b"));
+  EXPECT_THAT(w.create("problems", "default", R"({"metadata":{"name":"p"}})").message(),
+              HasSubstr("waiting for b"));
   EXPECT_TRUE(w.create_pod("a"));
   older.clear();
   EXPECT_TRUE(w.create_pod("b"));
