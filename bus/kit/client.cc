@@ -1,6 +1,7 @@
 #include "bus/kit/client.h"
 
 #include <boost/json/value.hpp>
+#include <deque>
 
 #include "bus/kit/calls.h"
 #include "bus/kit/requests.h"
@@ -11,6 +12,9 @@ namespace kubus::kit {
 namespace {
 
 constexpr int kListAttempts = 3;
+// Further calls of list_all() wait here. The store lets 128 lists of an actor wait, and each of up
+// to five machines runs a process of that actor.
+constexpr size_t kMaxListings = 24;
 
 Result<Object> object_of(const schema::KindInfo& kind, const Payload& payload,
                          const flatbuffers::Vector<uint8_t>& bytes) {
@@ -104,6 +108,19 @@ struct Client::Impl {
     });
   }
 
+  void start_listings() {
+    for (; listings < kMaxListings && !queued.empty(); queued.pop_front()) {
+      ++listings;
+      next_page(queued.front());
+    }
+  }
+
+  void finish(Listing& l, Result<Page> all) {
+    --listings;
+    start_listings();
+    l.done(std::move(all));  // last: it may destroy the client
+  }
+
   void next_page(std::shared_ptr<Listing> l) {
     list(*l, 0, l->all.continue_token, [this, l](Result<Page> page) {
       // The list's revision was compacted: start again.
@@ -112,12 +129,12 @@ struct Client::Impl {
         l->all = {};
         return next_page(l);
       }
-      if (!page) return l->done(std::move(page).error());
+      if (!page) return finish(*l, std::move(page).error());
       l->all.revision = page->revision;
       l->all.continue_token = std::move(page->continue_token);
       for (Object& o : page->items) l->all.items.push_back(std::move(o));
       if (!l->all.continue_token.empty()) return next_page(l);
-      l->done(std::move(l->all));
+      finish(*l, std::move(l->all));
     });
   }
 
@@ -125,6 +142,8 @@ struct Client::Impl {
   bus::Subjects subjects;
   const schema::Registry& kinds;
   Calls calls;
+  size_t listings = 0;  // under way
+  std::deque<std::shared_ptr<Listing>> queued;
 };
 
 Client::Client(bus::Ports ports, ClientOptions options)
@@ -149,13 +168,14 @@ void Client::list(const schema::KindInfo& kind, std::string_view ns,
 void Client::list_all(const schema::KindInfo& kind, std::string_view ns,
                       std::string_view label_selector, std::string_view field_selector,
                       Done<Page> done) {
-  impl_->next_page(std::make_shared<Impl::Listing>(Impl::Listing{&kind,
-                                                                 std::string(ns),
-                                                                 std::string(label_selector),
-                                                                 std::string(field_selector),
-                                                                 {},
-                                                                 1,
-                                                                 std::move(done)}));
+  impl_->queued.push_back(std::make_shared<Impl::Listing>(Impl::Listing{&kind,
+                                                                        std::string(ns),
+                                                                        std::string(label_selector),
+                                                                        std::string(field_selector),
+                                                                        {},
+                                                                        1,
+                                                                        std::move(done)}));
+  impl_->start_listings();
 }
 
 void Client::create(const schema::KindInfo& kind, std::string_view ns,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/member_subjects.h"
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/selectors/selectors.h"
@@ -52,7 +53,10 @@ struct Informer::Impl {
 
   // A reconnect ends the outage that caused the backoff.
   void on_state(bus::BusState state) {
-    if (state != bus::BusState::kConnected) return;
+    if (state == bus::BusState::kConnected) retry_soon();
+  }
+
+  void retry_soon() {
     failures = 0;
     if (retry) retry = ports.clock.after(backoff(), [this] { list(); });
   }
@@ -61,10 +65,14 @@ struct Informer::Impl {
     if (!page) {
       ports.log.warn("cannot list " + options.kind->resource + ": " + page.error().message);
       retry = ports.clock.after(backoff(), [this] { list(); });
-      // During an upgrade the store may not know the kind yet, and so has no such objects.
-      if (page.error().code == Code::kNotFound) mark_synced();
-      return;
+      if (page.error().code != Code::kNotFound) return;
+      // During an upgrade the store may not know the kind yet, and so has no such objects. The next
+      // leader may know it.
+      leaders = ports.bus.subscribe(bus::Pattern::given(bus::new_leader(client.subjects()).str()),
+                                    [this](const bus::Message&) { retry_soon(); });
+      return mark_synced();
     }
+    leaders.reset();
     failures = 0;
     listed = page->revision;
     std::weak_ptr<bool> weak = alive;
@@ -270,7 +278,7 @@ struct Informer::Impl {
   bool synced = false;
   int failures = 0;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
-  std::unique_ptr<bus::Subscription> states;
+  std::unique_ptr<bus::Subscription> states, leaders;
 };
 
 Informer::Informer(bus::Ports ports, Client& client, InformerOptions options)

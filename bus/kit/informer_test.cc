@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 
 #include "bus/kit/testing/cluster.h"
+#include "bus/member_subjects.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::kit {
@@ -57,6 +58,18 @@ TEST_F(InformerTest, IsEmptyUntilTheStoreKnowsItsKind) {
   map("b");
   c.world.settle();
   EXPECT_EQ(told, "+a! +b ");
+}
+
+TEST_F(InformerTest, AsksANewLeaderForAnUnknownKindAtOnce) {
+  map("a");
+  schema::KindInfo added = kind("configmaps");
+  added.resource = "novelties";
+  auto informer = make({.kind = &added});
+  c.world.run_for(seconds(300));
+  added.resource = "configmaps";
+  c.host("leader").ports().bus.publish(bus::new_leader(client.subjects()), {});
+  c.world.run_for(milliseconds(500));
+  EXPECT_EQ(told, "+a! ");
 }
 
 TEST_F(InformerTest, ListsThenFollows) {

@@ -49,14 +49,12 @@ void KindFollower::ask_for_head() {
   waiting_ = std::exchange(next_, {});
   asking_ = std::make_shared<bool>();
   patience_ = ports_.clock.after(kPatience, [this] { release(); });
-  bus::LaneId lane{custom_kinds().group, custom_kinds().resource, "", "", ""};
-  client_.call(events_after_request(lane, informer_.position()),
+  // Not the events after the informer's position: on a quiet lane that may have been compacted.
+  client_.call(request_for(wire::Verb::Heads, {&custom_kinds(), "", ""}),
                [this, asking = std::weak_ptr(asking_)](const Result<Answer>& answer) {
                  if (asking.expired()) return;
-                 Status read = answer ? status_of(answer->outcome()) : Status(answer.error());
-                 // If the position is too old, the informer is about to list.
-                 if (!read && read.error().code != Code::kExpired) return release();
-                 head_ = read ? Revision(answer->outcome().head()) : informer_.position().next();
+                 if (!answer || !status_of(answer->outcome())) return release();
+                 head_ = Revision(answer->outcome().head());
                  if (informer_.synced() && informer_.position() >= *head_) release();
                });
 }

@@ -144,6 +144,35 @@ TEST_F(CustomObjects, AFollowerCatchesUpWithWhatItHasLost) {
   EXPECT_EQ(known, true);
 }
 
+TEST_F(CustomObjects, ACompactionDelaysNeitherAFollowerNorANamespace) {
+  define();
+  ASSERT_TRUE(w_.api.create("namespaces", "", R"({"metadata": {"name": "shop"}})"));
+  w_.map("later");
+  Revision horizon(w_.revision());
+  w_.api.store().state().compact_to(horizon);
+  w_.run(seconds(5));
+  ASSERT_EQ(w_.api.store().state().committed().compacted(), horizon);
+  ASSERT_LT(follower_.informer().position(), horizon);
+  bool current = false;
+  follower_.catch_up([&] { current = true; });
+  ASSERT_TRUE(w_.api.remove("namespaces", "", "shop"));
+  w_.run(seconds(1));
+  EXPECT_TRUE(current);
+  EXPECT_FALSE(w_.there("namespaces", "", "shop"));
+}
+
+TEST_F(CustomObjects, TheListsOfHundredsOfKindsAreNotRefused) {
+  constexpr int kKinds = 500;
+  define();
+  int listed = 0;
+  for (int i = 0; i < kKinds; ++i) {
+    client_.list_all(*key("").kind, "", "", "",
+                     [&](const Result<kit::Page>& page) { listed += page.ok(); });
+  }
+  w_.run(seconds(5));
+  EXPECT_EQ(listed, kKinds);
+}
+
 TEST_F(CustomObjects, OwnAndAreOwned) {
   define();
   w_.map("top");

@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 
+#include "bus/kit/requests.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/error_codes.h"
@@ -234,6 +235,11 @@ Status FakeStore::dispatch(const Context& context, const wire::OperationT& op,
   if (!ports_.kinds.by_resource(op.group, op.resource))
     return Error(Code::kNotFound, "no such resource: " + op.resource);
   switch (op.verb) {
+    case wire::Verb::Heads: {
+      wire::RequestT latest =
+          events_after_request({op.group, op.resource, op.namespace_, op.name, ""}, revision());
+      return events_after(*latest.operations.front(), out);
+    }
     case wire::Verb::Get:
       return get(op, out);
     case wire::Verb::List:

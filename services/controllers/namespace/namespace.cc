@@ -41,13 +41,14 @@ std::vector<kit::Informer*> with(std::vector<kit::Informer*> all, kit::Informer*
   return all;
 }
 
-bool shows_nothing(const Result<kit::Answer>& answer) {
+// Returns whether the lists are empty, and no lane has changed after `known`.
+bool shows_nothing(const Result<kit::Answer>& answer, Revision known) {
   if (!answer) return false;
   const auto* outcomes = answer->reply().outcomes();
-  return std::all_of(outcomes->begin(), outcomes->end(), [](const wire::Outcome* o) {
+  return std::all_of(outcomes->begin(), outcomes->end(), [&](const wire::Outcome* o) {
     // A kind may have gone, and during an upgrade the store may not know one yet.
     if (Status read = kit::status_of(*o); !read) return read.error().code == Code::kNotFound;
-    return Elements(o->items()).empty() && Elements(o->events()).empty();
+    return Elements(o->items()).empty() && Revision(o->head()) <= known;
   });
 }
 
@@ -189,8 +190,7 @@ void Namespaces::confirm_empty(const Object& object) {
   // The first request asks for kinds that this process doesn't know yet.
   Revision known = informers_.kinds().informer().position();
   std::vector<wire::RequestT> requests;
-  requests.push_back(kit::events_after_request(
-      {custom_kinds().group, custom_kinds().resource, "", "", ""}, known));
+  requests.push_back(kit::request_for(wire::Verb::Heads, {&custom_kinds(), "", ""}));
   size_t lists = 0;
   for (const kit::Informer* informer : all_kinds()) {
     if (lists++ % kMaxLists == 0) requests.emplace_back();
@@ -205,11 +205,13 @@ void Namespaces::confirm_empty(const Object& object) {
   auto tally = std::make_shared<Tally>(Tally{requests.size()});
   for (wire::RequestT& request : requests) {
     request.min_revision = object.revision().value();
-    client_.call(std::move(request), [this, name, uid, tally, alive = std::weak_ptr<bool>(alive_)](
-                                         const Result<kit::Answer>& answer) {
-      tally->empty = tally->empty && shows_nothing(answer);
-      if (--tally->left == 0 && !alive.expired()) on_confirmed(name, uid, tally->empty);
-    });
+    client_.call(std::move(request),
+                 [this, name, uid, known, tally,
+                  alive = std::weak_ptr<bool>(alive_)](const Result<kit::Answer>& answer) {
+                   tally->empty = tally->empty && shows_nothing(answer, known);
+                   if (--tally->left == 0 && !alive.expired())
+                     on_confirmed(name, uid, tally->empty);
+                 });
   }
 }
 
