@@ -62,6 +62,15 @@ void check_typed_fields(const KindInfo& builtin, const json::object& object, Fie
   }
 }
 
+// Without a webhook, a conversion only drops the fields that the other version lacks.
+Result<Buffer> encode_pruned(const Scope& s, const KindInfo& storage, const json::value& object) {
+  auto schema = s.env.definitions->schema_of(s, storage);
+  if (!schema) return schema.error();
+  json::value pruned(object, s.memory);
+  if (Status st = (*schema)->prune(pruned, nullptr); !st) return st.error();
+  return codec::from_value(storage, pruned, nullptr);
+}
+
 bool can_convert(const Scope& s) {
   return s.caller.actor == "gateway" && !text_of(s.op.api_version()).empty();
 }
@@ -288,6 +297,8 @@ Result<Payload> in_request_version(const Scope& s, const Stored& stored) {
 
 Result<Buffer> encode_draft(const Scope& s, const Draft& draft) {
   const KindInfo& kind = stored_as(s, draft);
+  if (kind.custom && kind.version != draft.kind->version && custom_write(s, *draft.kind) != nullptr)
+    return encode_pruned(s, kind, draft.now);
   if (!kind.custom || kind.stored || custom_write(s, kind) == nullptr || !can_convert(s))
     return codec::from_value(kind, draft.now, nullptr);
   const KindInfo& storage = s.env.ports.kinds.storage_version(kind);

@@ -111,6 +111,18 @@ TEST_F(CustomObjects, AreWrittenInTheVersionOfTheRequestAndStoredInOne) {
   EXPECT_EQ(w.call(r).code(), Code::kNotFound);
 }
 
+TEST_F(CustomObjects, LoseTheFieldsThatTheStoredVersionLacks) {
+  ASSERT_TRUE(w.widget("a"));
+  std::string fields = "/spec/versions/1/schema/openAPIV3Schema/properties/spec/properties";
+  ASSERT_TRUE(w.redefine(fields + "/onlyInV2", R"({"type":"integer"})"));
+  wire::RequestT r = w.about(Verb::Patch, "a", R"({"spec":{"size":2,"onlyInV2":1}})");
+  r.operations[0]->api_version = "example.com/v2";
+  Got changed = w.call(r);
+  ASSERT_TRUE(changed) << changed.message();
+  EXPECT_EQ(changed.at("spec.size"), 2);
+  EXPECT_FALSE(changed.at("spec").as_object().contains("onlyInV2"));
+}
+
 TEST_F(CustomObjects, FollowAChangedSchemaWithoutBlockingOtherChanges) {
   ASSERT_TRUE(w.widget("a", R"({"size":9})"));
   std::string fields = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties";
