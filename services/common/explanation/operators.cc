@@ -134,6 +134,23 @@ bool is_likelier(Reader& reader, const diagnosis::Finding& finding, const Change
          reader.diagnose(change.object, false, Revision(own->revision), own->time_ns);
 }
 
+// Returns the later change that has set all fields of `cause` back.
+std::optional<Change> reversal_of(Reader& reader, const Change& cause) {
+  for (Change& later : changes_of(reader, cause.object)) {
+    if (later.revision <= cause.revision || cause.fields.empty()) break;
+    auto same = [&](const inquiry::FieldChange& field) {
+      return std::ranges::find(later.fields, field.path, &inquiry::FieldChange::path);
+    };
+    if (same(cause.fields.front()) == later.fields.end()) continue;
+    bool back = std::ranges::all_of(cause.fields, [&](const inquiry::FieldChange& field) {
+      return same(field) != later.fields.end() && field.before != field.after &&
+             same(field)->after == field.before;
+    });
+    return back ? std::optional(std::move(later)) : std::nullopt;
+  }
+  return std::nullopt;
+}
+
 Repair repair_of(const Change& cause) {
   Repair out;
   out.undo = cause.type == Change::Type::kCreated ? Repair::Undo::kNoHelp : Repair::Undo::kHeals;
@@ -229,6 +246,13 @@ void blame_custom_owner(Reader& reader, Explanation* out, Repair* repair) {
     *repair = repair_of(*out->cause);
     repair->by_hand = fmt::format("change {}, which owns {}", name_in(*owner, out->subject.ns),
                                   name_in(write.object, out->subject.ns));
+    out->reversal = reversal_of(reader, *out->cause);
+    if (!out->reversal) continue;
+    repair->by_hand = write.object.kind->builtin_resource() == "pods"
+                          ? fmt::format("if the operator doesn't replace the Pod: kubus delete {}",
+                                        name_in(write.object, ""))
+                          : fmt::format("the operator has yet to change {} back",
+                                        name_in(write.object, out->subject.ns));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/diagnosis/diagnose.h"
 #include "services/common/explanation/cause.h"
 #include "services/common/explanation/changes.h"
 #include "services/common/undo/undo.h"
@@ -232,7 +233,8 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
   WayBack& way = out->way_back;
   way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
   if (out->reversal && problem != nullptr) {
-    way.advice = after_reversal(reader, *problem, repair, *out);
+    if (!diagnosis::is_custom(*out->cause->object.kind))
+      way.advice = after_reversal(reader, *problem, repair, *out);
     return;
   }
   if (!out->cause || repair.undo == Repair::Undo::kNoHelp || !reader.options().way_back) return;
