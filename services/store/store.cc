@@ -263,6 +263,8 @@ boost::json::object Store::statistics() const {
     const auto* known = ports_.kinds.by_number(kind);
     if (known != nullptr) kinds[known->qualified_resource()] = duration_text(time);
   }
+  for (const auto& [name, time] : options_.state.keep_custom_kinds)
+    kinds[name] = duration_text(time) + (ports_.kinds.by_user_word(name) ? "" : " (no such kind)");
   out["values_kept"] = std::move(kinds);
   out["troubled_webhooks"] = executor_->webhook_calls().troubled();
   out["braked"] = as_json(executor_->brake().reports(ports_.clock.now()));

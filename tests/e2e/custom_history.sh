@@ -26,7 +26,7 @@ subscription() {
 
 port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
 python3 "$(dirname "$0")/http_sink.py" "$port" "$work/taken" &
-kubus up --no-node --api-port 0 --bus-port 0 --stream-events --allow-subscription-addresses 127.0.0.1/32 >/dev/null
+kubus up --no-node --api-port 0 --bus-port 0 --stream-events --allow-subscription-addresses 127.0.0.1/32 --keep-kind gadgets.example.com=1s >/dev/null
 entry certificate-authority-data "$KUBUS_STATE/kubeconfig" | base64 -d >"$work/ca"
 kubus user create shipper --may 'stream:*' --out "$work/shipper.json" >/dev/null 2>&1
 kubus user create ann --role edit -n default --kubeconfig "$work/ann" >/dev/null
@@ -86,6 +86,14 @@ api '/history/v1/graph?kind=wd&namespace=default&name=c' >"$work/graph"
 equal "a:input absent:input c:workload" python3 -c \
   'import json, sys; print(*sorted(b["name"] + ":" + b["role"] for b in json.load(open(sys.argv[1]))["boxes"]))' "$work/graph"
 
+say "why knows that the change behind an operator's write has been reverted"
+kubus patch widget c -p '{"spec": {"size": 3}}' >/dev/null
+echo "{apiVersion: example.com/v1, kind: Widget, metadata: {name: made, ownerReferences: [{apiVersion: example.com/v1, kind: Widget, name: c,
+  uid: $(kubus get widget c -o 'jsonpath={.metadata.uid}'), controller: true}]}}" | kubus create -f - >/dev/null
+kubus patch widget made --subresource status -p '{"status": {"conditions": [{"type": "Ready", "status": "False"}]}}' >/dev/null
+kubus undo widget/c --yes >/dev/null
+eventually 20 "the operator has yet to change" kubus why widget/made
+
 say "An undo leaves controlled custom objects to their operator"
 # part OWNER: creates the widget "part".
 part() {
@@ -94,7 +102,7 @@ part() {
 }
 part c
 kubus delete widget c >/dev/null
-eventually_gone 20 kubus get widget part
+for name in made part; do eventually_gone 20 kubus get widget $name; done
 kubus undo widget/c --yes >/dev/null
 equal $'widget.example.com/a\nwidget.example.com/c' kubus get widgets -o name
 part c
@@ -122,3 +130,11 @@ refuse "not found" kubus get widget part
 equal 1 ann get widget a -o 'jsonpath={.spec.size}'
 ann patch widget a -p '{"spec": {"size": 7}}' >/dev/null
 eventually 30 '"size":7' cat "$work/taken"
+
+say "--keep-kind applies to a kind that is defined later"
+expect "gadgets.example.com 1s (no such kind)" kubus status
+{ definition "$(version v1 true color)" && echo --- && widget g 'size: 1'; } | sed 's/widget/gadget/g; s/Widget/Gadget/g; s/wd/gd/' | kubus apply -f - >/dev/null
+created=$(kubus get gadget/g -o 'jsonpath={.metadata.resourceVersion}')
+kubus delete gadget/g >/dev/null
+pruned() { ! kubus get gadget/g --at "$created" 2>&1; }
+eventually 30 "they are kept for 1s" pruned

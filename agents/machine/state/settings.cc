@@ -23,7 +23,7 @@ std::string alternatives(const std::vector<std::string>& words) {
 Status add_time_of_kind(const std::string& text, json::object* to) {
   auto kept = archive::parse_kind_kept(text, schema::builtin_registry());
   if (!kept) return kept.error();
-  (*to)[kept->kind->qualified_resource()] = duration_text(kept->time);
+  (*to)[kept->name] = duration_text(kept->time);
   return {};
 }
 

@@ -13,8 +13,9 @@ namespace kubus::archive {
 using std::chrono::nanoseconds;
 
 struct KindKept {
-  const schema::KindInfo* kind = nullptr;
+  const schema::KindInfo* kind = nullptr;  // null: a custom kind that may be defined later
   nanoseconds time{};
+  std::string name;  // "leases.coordination.k8s.io"
 };
 // Parses text such as "leases.coordination.k8s.io=1h". kBadRequest names the problem.
 Result<KindKept> parse_kind_kept(std::string_view text, const schema::Registry& kinds);

@@ -143,7 +143,8 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   for (const std::string& text : given.list("keep-kind")) {
     auto kept = archive::parse_kind_kept(text, schema::builtin_registry());
     if (!kept) return Error(kept.error().code, "--keep-kind " + kept.error().message);
-    state.keep_kinds[kept->kind->number] = kept->time;
+    (kept->kind != nullptr ? state.keep_kinds[kept->kind->number]
+                           : state.keep_custom_kinds[kept->name]) = kept->time;
   }
   return out;
 }

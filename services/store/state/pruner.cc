@@ -2,6 +2,7 @@
 #include "schemas/lib/base/duration.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace kubus::store {
 namespace {
@@ -26,7 +27,17 @@ Error value_pruned(const StateContext& context, const schema::KindInfo& kind, Re
                                    std::to_string(pruned_to(context, kind.number)) + " on");
 }
 
-uint16_t Pruner::due() const {
+void Pruner::add_custom_kinds() {
+  const schema::Registry& kinds = context_.ports.kinds;
+  if (std::exchange(kind_changes_, kinds.changes()) == kinds.changes()) return;
+  for (const auto& [name, time] : context_.options.keep_custom_kinds) {
+    if (const auto* kind = kinds.by_user_word(name))
+      context_.options.keep_kinds[kind->number] = time;
+  }
+}
+
+uint16_t Pruner::due() {
+  if (!context_.options.keep_custom_kinds.empty()) add_custom_kinds();
   if (compactor_.is_deferred() && !compactor_.is_pressing()) return 0;
   bus::Instant now = context_.ports.clock.now();
   uint16_t due = 0;
@@ -38,7 +49,7 @@ uint16_t Pruner::due() const {
   return due;
 }
 
-void Pruner::plan(ApplyJob* job) const {
+void Pruner::plan(ApplyJob* job) {
   const StateOptions& options = context_.options;
   uint64_t applied = context_.tables.applied().revision;
   bool busy = context_.jumps.count(applied, job->applied.revision) >= options.apply_changes / 4;

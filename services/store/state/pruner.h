@@ -20,15 +20,18 @@ class Pruner {
       : context_(context), compactor_(compactor) {}
 
   // The number of the kind whose turn it is; 0: none.
-  uint16_t due() const;
+  uint16_t due();
   // Plans the job's step; `job.applied` must be set.
-  void plan(ApplyJob* job) const;
+  void plan(ApplyJob* job);
   void on_done(const PruningStep& step);
 
  private:
+  void add_custom_kinds();
+
   StateContext& context_;
   const Compactor& compactor_;
   std::map<uint16_t, bus::Instant> next_at_;  // by kind
+  uint64_t kind_changes_ = UINT64_MAX;        // of the registry, at the last add_custom_kinds()
 };
 
 }  // namespace kubus::store

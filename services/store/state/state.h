@@ -49,6 +49,8 @@ struct StateOptions {
   // By a kind's number: past values older than that are pruned, earlier than the rest of the
   // history.
   std::map<uint16_t, bus::Duration> keep_kinds;
+  // The same by a custom kind's name. It is added to `keep_kinds` when the kind is defined.
+  std::map<std::string, bus::Duration> keep_custom_kinds;
   bus::Duration remember_requests = std::chrono::minutes(10);
   size_t remember_requests_max = 200'000;
   // Reads the encryption keys of confidential bodies, at the start and for re-encryption. Not set:

@@ -138,6 +138,7 @@ Status read_kinds(std::string_view value, ClusterSpec* out) {
     std::string_view one = value.substr(0, value.find(','));
     auto kept = archive::parse_kind_kept(one, schema::builtin_registry());
     if (!kept) return kept.error();
+    if (kept->kind == nullptr) return Error(Code::kBadRequest, "keep-kind takes built-in kinds");
     out->keep_kinds[kept->kind->number] = kept->time;
     value.remove_prefix(std::min(one.size() + 1, value.size()));
   }
