@@ -185,7 +185,7 @@ void immutable(const TypeInfo& type, const json::object& before, const json::obj
     if (f.immutable) {
       const json::value& now = a == nullptr ? kNull : *a;
       if ((b == nullptr ? kNull : *b) != now)
-        errors->invalid(here.str(), now, "this field cannot be changed");
+        errors->invalid(here.str(), now, "field is immutable");
       continue;
     }
     const json::object* bo = b == nullptr ? nullptr : b->if_object();

@@ -32,9 +32,10 @@ class ConfigMap final : public KindBehaviour {
     if (bytes > kMaxConfigMapBytes) errors->too_long("", kMaxConfigMapBytes);
     if (before == nullptr || !flag_in(*before, "immutable")) return;
     if (!flag_in(object, "immutable"))
-      errors->forbidden("immutable", "cannot be changed once it is true");
+      errors->forbidden("immutable", "field is immutable once it is true");
     for (const char* key : {"data", "binaryData"}) {
-      if (!same(*before, object, key)) errors->forbidden(key, "the object is immutable");
+      if (!same(*before, object, key))
+        errors->forbidden(key, "field is immutable when `immutable` is set");
     }
   }
 

@@ -53,9 +53,9 @@ class CSIDriver final : public KindBehaviour {
     const json::object& old = object_in(*before, "spec");
     // Clients expect the first path in this spelling.
     if (!same(old, spec.value(), "attachRequired"))
-      spec.invalid("attachedRequired", "this field cannot be changed");
+      spec.invalid("attachedRequired", "field is immutable");
     if (!same(old, spec.value(), "volumeLifecycleModes"))
-      spec.invalid("volumeLifecycleModes", "this field cannot be changed");
+      spec.invalid("volumeLifecycleModes", "field is immutable");
   }
 
   void warn(const json::object* before, const json::object& object,
@@ -131,7 +131,7 @@ class CSIStorageCapacity final : public KindBehaviour {
     if (capacity && capacity->sign() < 0) c.invalid("capacity", "must be at least 0");
     if (before == nullptr) return;
     for (const char* key : {"nodeTopology", "storageClassName"}) {
-      if (!same(*before, object, key)) c.invalid(key, "this field cannot be changed");
+      if (!same(*before, object, key)) c.invalid(key, "field is immutable");
     }
   }
 

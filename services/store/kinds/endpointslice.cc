@@ -27,7 +27,7 @@ class EndpointSlice final : public KindBehaviour {
                 FieldErrors* errors) const override {
     std::string_view type = text_in(object, "addressType");
     if (before != nullptr && text_in(*before, "addressType") != type) {
-      errors->invalid("addressType", json::value(type), "cannot be changed");
+      errors->invalid("addressType", json::value(type), "field is immutable");
     }
     check_ports(array_in(object, "ports"), errors);
     const json::array& endpoints = array_in(object, "endpoints");

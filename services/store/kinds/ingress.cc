@@ -166,7 +166,7 @@ class IngressClass final : public KindBehaviour {
     }
     if (spec.has("parameters")) check_class_parameters(spec.at("parameters"));
     if (before != nullptr && !same(object_in(*before, "spec"), spec.value(), "controller"))
-      spec.invalid("controller", "this field cannot be changed");
+      spec.invalid("controller", "field is immutable");
   }
 
  private:

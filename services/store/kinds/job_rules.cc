@@ -218,7 +218,7 @@ void check_job_change(const json::object& before, const Checked& spec) {
   const json::object& old = object_in(before, "spec");
   for (const char* key : {"selector", "completionMode", "podFailurePolicy", "backoffLimitPerIndex",
                           "managedBy", "successPolicy"}) {
-    if (!same(old, spec.value(), key)) spec.invalid(key, "this field cannot be changed");
+    if (!same(old, spec.value(), key)) spec.invalid(key, "field is immutable");
   }
   bool scaled = spec.text("completionMode") == "Indexed" &&
                 spec.number("completions") == spec.number("parallelism");
@@ -230,7 +230,7 @@ void check_job_change(const json::object& before, const Checked& spec) {
   const json::object& was = object_in(old, "template");
   if ((is_idle(before) ? with_free_fields(was, tmpl) : was) != tmpl) {
     spec.invalid("template",
-                 "cannot be changed, except for scheduling and resources while the Job is "
+                 "field is immutable, except for scheduling and resources while the Job is "
                  "suspended");
   }
 }

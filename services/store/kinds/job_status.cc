@@ -130,7 +130,7 @@ void check_progress(const json::object& before, const json::object& after, const
   }
   auto moved = [&](const char* key) { return has(old, key) && !same(old, status.value(), key); };
   if (status.has("completionTime") && moved("completionTime"))
-    status.invalid("completionTime", "this field cannot be changed");
+    status.invalid("completionTime", "field is immutable");
   bool resumed = is_true(before, "Suspended") && !is_true(after, "Suspended");
   if (moved("startTime") && !resumed && !flag_in(spec, "suspend"))
     status.invalid("startTime", "can only be changed when the Job is suspended or resumed");

@@ -49,9 +49,9 @@ void check_volume_kept(const json::object& before, const json::object& after, Fi
   if (!same_volume_source(before, source))
     errors->forbidden("spec.persistentvolumesource", "the source cannot be changed");
   if (!same(before, after, "volumeMode"))
-    errors->invalid("volumeMode", json::value(text_in(after, "volumeMode")), "cannot be changed");
+    errors->invalid("volumeMode", json::value(text_in(after, "volumeMode")), "field is immutable");
   if (has(before, "nodeAffinity") && !same(before, after, "nodeAffinity"))
-    errors->invalid("nodeAffinity", object_in(after, "nodeAffinity"), "cannot be changed");
+    errors->invalid("nodeAffinity", object_in(after, "nodeAffinity"), "field is immutable");
   if (has(before, "volumeAttributesClassName") && !has(after, "volumeAttributesClassName"))
     errors->forbidden("spec.volumeAttributesClassName", "cannot be removed");
 }

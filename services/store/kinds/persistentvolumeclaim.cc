@@ -93,7 +93,7 @@ void check_old_class_kept(const json::object& before, const json::object& after,
   bool moved = !has(is, kOldClassAnnotation) && class_of(before) == class_of(after);
   if (moved || same(was, is, kOldClassAnnotation)) return;
   errors->invalid(joined("metadata.annotations", kOldClassAnnotation),
-                  json::value(text_in(is, kOldClassAnnotation)), "cannot be changed");
+                  json::value(text_in(is, kOldClassAnnotation)), "field is immutable");
 }
 
 void check_claim_changes(const json::object& before, const json::object& after,
@@ -102,12 +102,12 @@ void check_claim_changes(const json::object& before, const json::object& after,
   json::object allowed = object_in(before, "spec");
   complete_data_sources(allowed);
   if (!same(allowed, now, "volumeMode"))
-    errors->invalid("volumeMode", json::value(text_in(now, "volumeMode")), "cannot be changed");
+    errors->invalid("volumeMode", json::value(text_in(now, "volumeMode")), "field is immutable");
   accept_changes(before, after, allowed);
   if (allowed != now) {
     errors->forbidden("spec",
-                      "only the requested storage and volumeAttributesClassName can be changed, "
-                      "once the claim is bound");
+                      "spec is immutable, except for the requested storage and "
+                      "volumeAttributesClassName of a bound claim");
   }
   std::optional<Quantity> size = storage_in(object_in(now, "resources"), "requests");
   std::optional<Quantity> capacity = storage_in(object_in(before, "status"), "capacity");

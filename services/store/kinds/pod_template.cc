@@ -92,7 +92,7 @@ void check_selector_kept(const json::object& before, const json::object& after,
   if (same(object_in(before, "spec"), spec, "selector")) return;
   const json::value* selector = find(spec, "selector");
   errors->invalid("spec.selector", selector == nullptr ? json::value() : *selector,
-                  "this field cannot be changed");
+                  "field is immutable");
 }
 
 }  // namespace kubus::store::kinds

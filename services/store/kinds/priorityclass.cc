@@ -65,10 +65,10 @@ class PriorityClass final : public KindBehaviour {
                 FieldErrors* errors) const override {
     if (before != nullptr) {
       if (number_in(*before, "value") != number_in(object, "value"))
-        errors->forbidden("value", "this field cannot be changed");
+        errors->forbidden("value", "field is immutable");
       if (!same(*before, object, "preemptionPolicy"))
         errors->invalid("preemptionPolicy", json::value(text_in(object, "preemptionPolicy")),
-                        "this field cannot be changed");
+                        "field is immutable");
       return;
     }
     std::string_view name = text_in(object_in(object, "metadata"), "name");

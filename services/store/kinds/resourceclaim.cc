@@ -105,7 +105,7 @@ void check_device_claim(const Checked& devices) {
 
 void check_spec_kept(const json::object& before, const json::object& after, FieldErrors* errors) {
   if (!same(before, after, "spec"))
-    errors->invalid("spec", object_in(after, "spec"), "this field cannot be changed");
+    errors->invalid("spec", object_in(after, "spec"), "field is immutable");
 }
 
 class ResourceClaim final : public KindBehaviour {

@@ -124,7 +124,7 @@ class ResourceQuota final : public KindBehaviour {
     check_scopes(spec);
     check_scope_selector(spec);
     if (before != nullptr && scopes_of(*before) != scopes_of(object))
-      spec.invalid("scopes", "this field cannot be changed");
+      spec.invalid("scopes", "field is immutable");
   }
   // Checked above.
   bool reports(const json::object*, const Cause& cause) const override {

@@ -96,7 +96,7 @@ class ResourceSlice final : public KindBehaviour {
 
  private:
   static void check_slice_kept(const json::object& before, const Checked& spec) {
-    constexpr std::string_view kFixed = "this field cannot be changed";
+    constexpr std::string_view kFixed = "field is immutable";
     for (const char* key : {"driver", "nodeName"}) {
       if (!same(before, spec.value(), key)) spec.invalid(key, kFixed);
     }

@@ -104,11 +104,12 @@ class Secret final : public KindBehaviour {
   static void check_changes(const json::object& before, const json::object& after,
                             FieldErrors* errors) {
     if (!same(before, after, "type"))
-      errors->invalid("type", *after.if_contains("type"), "this field cannot be changed");
+      errors->invalid("type", *after.if_contains("type"), "field is immutable");
     if (!flag_in(before, "immutable")) return;
     if (!flag_in(after, "immutable"))
-      errors->forbidden("immutable", "cannot be changed once it is true");
-    if (!same(before, after, "data")) errors->forbidden("data", "the object is immutable");
+      errors->forbidden("immutable", "field is immutable once it is true");
+    if (!same(before, after, "data"))
+      errors->forbidden("data", "field is immutable when `immutable` is set");
   }
 };
 

@@ -204,8 +204,7 @@ void check_addresses_kept(const json::object& before, const json::object& after,
     bool first = !old.empty() && (now.empty() || now[0] != old[0]);
     bool second = old.size() > 1 && now.size() > 1 && now[1] != old[1];
     if (first || second)
-      errors->invalid(indexed(joined("spec", key), first ? 0 : 1), now,
-                      "this field cannot be changed");
+      errors->invalid(indexed(joined("spec", key), first ? 0 : 1), now, "may not change once set");
   };
   if (!was.headless || !is.headless) check("clusterIPs");
   if (!was.headless && !is.headless) check("ipFamilies");
@@ -217,11 +216,11 @@ void check_changes(const json::object& before, const json::object& after, FieldE
   if (balanced && !same(before, after, "loadBalancerClass")) {
     const json::value* now = find(after, "loadBalancerClass");
     errors->invalid("spec.loadBalancerClass", now == nullptr ? json::value() : *now,
-                    "this field cannot be changed");
+                    "may not change once set");
   }
   if (needs_health_port(before) && needs_health_port(after) &&
       !same(before, after, "healthCheckNodePort")) {
-    errors->forbidden("spec.healthCheckNodePort", "this field cannot be changed");
+    errors->forbidden("spec.healthCheckNodePort", "field is immutable");
   }
 }
 

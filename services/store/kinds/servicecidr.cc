@@ -35,7 +35,7 @@ class ServiceCIDR final : public KindBehaviour {
   // A second family can be added; nothing else changes.
   static bool check_kept(const json::array& before, const Checked& spec) {
     const json::array& after = array_in(spec.value(), "cidrs");
-    constexpr std::string_view kFixed = "this field cannot be changed";
+    constexpr std::string_view kFixed = "field is immutable";
     if (after.size() != before.size() && (before.size() != 1 || after.size() != 2)) {
       spec.invalid("cidrs", kFixed);
       return false;
@@ -61,7 +61,7 @@ class IPAddress final : public KindBehaviour {
     if (!parent.text("group").empty()) parent.match("group", validation::check_dns1123_subdomain);
     for (const char* key : {"resource", "name", "namespace"}) parent.match(key, check_path_part);
     if (before != nullptr && !same(object_in(*before, "spec"), spec.value(), "parentRef"))
-      spec.invalid("parentRef", "this field cannot be changed");
+      spec.invalid("parentRef", "field is immutable");
   }
 };
 

@@ -195,9 +195,10 @@ class StatefulSet final : public KindBehaviour {
     bool kept = std::all_of(kFixedFields.begin(), kFixedFields.end(),
                             [&](const char* key) { return same(before, spec.value(), key); });
     if (!kept || !claims_only_grow(before, spec.value())) {
-      spec.forbidden("",
-                     "selector, volumeClaimTemplates, serviceName and podManagementPolicy cannot "
-                     "be changed, except for larger sizes of claims");
+      spec.forbidden(
+          "",
+          "updates to statefulset spec are forbidden for selector, serviceName, "
+          "podManagementPolicy and volumeClaimTemplates, except for larger sizes of claims");
     }
   }
 };

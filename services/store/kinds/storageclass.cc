@@ -83,8 +83,7 @@ class VolumeAttributesClass final : public KindBehaviour {
     check_parameters(c);
     if (object_in(object, "parameters").empty()) c.required("parameters");
     for (const char* key : {"driverName", "parameters"}) {
-      if (before != nullptr && !same(*before, object, key))
-        c.forbidden(key, "this field cannot be changed");
+      if (before != nullptr && !same(*before, object, key)) c.forbidden(key, "field is immutable");
     }
   }
 };

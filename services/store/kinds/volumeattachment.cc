@@ -40,7 +40,7 @@ class VolumeAttachment final : public KindBehaviour {
     check_attached_volume(spec.at("source"));
     spec.match("nodeName", validation::check_dns1123_subdomain);
     if (before != nullptr && !same(*before, object, "spec"))
-      errors->invalid("spec", spec.value(), "this field cannot be changed");
+      errors->invalid("spec", spec.value(), "field is immutable");
   }
 
   void validate_status(const json::object&, const json::object& after,
