@@ -1,5 +1,7 @@
 // The operations of the API on each kind: discovery, create, get, list, watch, patch, replace,
 // status, delete and delete of a collection.
+#include <fmt/format.h>
+
 #include <boost/json/serialize.hpp>
 #include <fstream>
 #include <map>
@@ -316,10 +318,46 @@ TEST_P(ApiOperations, ReadAndWriteTheScale) {
   EXPECT_EQ(w.call("GET", path(0)).body.at("spec").at("replicas"), 5);
 }
 
+TEST_P(ApiOperations, ApplyTheScaleAsTheOwnerOfItsReplicas) {
+  if (resource(plural() + "/scale").empty()) return;
+  create_all();
+  auto apply = [&](std::string_view query, std::string_view spec) {
+    return w.call(
+        "PATCH", fmt::format("{}/scale?fieldManager={}", path(0), query),
+        fmt::format(R"({{"apiVersion":"autoscaling/v1","kind":"Scale","spec":{}}})", spec),
+        "application/apply-patch+yaml");
+  };
+  auto applied = apply("a&force=true", R"({"replicas":6})");
+  ASSERT_EQ(applied.status, 200) << applied.body;
+  EXPECT_EQ(applied.body.at("kind"), "Scale");
+  EXPECT_EQ(apply("b", R"({"replicas":7})").status, 409);
+  EXPECT_EQ(apply("b", "{}").status, 200);
+  EXPECT_EQ(apply("a", R"({"replicas":-1})").status, 422);
+  EXPECT_EQ(apply("a", R"({"replica":1})").body.at("message"),
+            "failed to create typed patch object: .spec.replica: field not declared in schema");
+  EXPECT_EQ(w.call("GET", path(0)).body.at("spec").at("replicas"), 6);
+}
+
 INSTANTIATE_TEST_SUITE_P(Kinds, ApiOperations, ::testing::ValuesIn(kinds()),
                          [](const auto& info) { return name_of(info.param); });
 
-// Every kind of Kubernetes' API that is served is in the table.
+TEST(Creates, OnlyADryRunAcceptsAResourceVersion) {
+  World w;
+  const char* body = R"({"metadata":{"name":"a","resourceVersion":"7"}})";
+  EXPECT_EQ(w.call("POST", "/api/v1" NAMESPACED "configmaps?dryRun=All", body).status, 201);
+  EXPECT_EQ(w.call("POST", "/api/v1" NAMESPACED "configmaps", body).status, 500);
+}
+
+// Flux and other tools recognize these words, and then create the object again.
+TEST(Updates, AFieldThatCannotChangeIsCalledImmutable) {
+  World w;
+  std::string secrets = "/api/v1" NAMESPACED "secrets";
+  ASSERT_EQ(w.call("POST", secrets, R"({"metadata":{"name":"a"}})").status, 201);
+  auto changed = w.call("PATCH", secrets + "/a", R"({"type":"b"})", "application/merge-patch+json");
+  EXPECT_TRUE(changed.body.at("message").as_string().ends_with("field is immutable"))
+      << changed.body;
+}
+
 TEST(Readiness, FollowsTheStore) {
   World w;
   auto status = [&] {

@@ -59,7 +59,7 @@ Result<json::value> merge_applied(const Scope& s, const json::value& live,
   return patch::apply(typed ? *typed : *s.kind, live, applied, who, s.op.force(), &draft->managers);
 }
 
-// Reports an unknown field of metadata as a custom kind's schema reports its own.
+// Reports an unknown field as a custom kind's schema reports its own.
 Error undeclared_field(const codec::Problem& unknown) {
   std::string_view path = unknown.message;
   path.remove_prefix(path.find('"') + 1);
@@ -89,6 +89,36 @@ Status apply_new(Scope& s, const json::value& applied, const patch::Manager& who
   return create_object(s, &draft);
 }
 
+// Applies the replicas of a Scale to its object, where they have their owners.
+Status apply_scale(Scope& s, const json::value& given,
+                   const std::vector<codec::Problem>& problems) {
+  auto body = body_kind(*s.kind, s.subresource);
+  if (!body) return body.error();
+  std::vector<codec::Problem> unknown;
+  auto scale = canonical(s, **body, given, &unknown);
+  if (!scale) return scale.error();
+  if (!unknown.empty()) return undeclared_field(unknown[0]);
+  if (Status st = judge(s, problems); !st) return st;
+  Draft draft(s.memory);
+  if (Status st = load(s, &draft); !st) return st;
+  if (Status st = check_preconditions(s, *s.kind, s.name, draft.before, &*scale); !st) return st;
+  json::value replicas(json::object_kind, s.memory);
+  if (kinds::has(object_in(given, "spec"), "replicas")) {
+    if (Status st = kinds::set_scale(*s.kind, scale->get_object(), replicas.get_object()); !st)
+      return st;
+  }
+  if (auto managers = patch::managers_of(draft.old)) draft.managers = *std::move(managers);
+  patch::Manager who = writer_of(s, *s.kind);
+  auto merged = merge_applied(s, draft.old, replicas, who, &draft);
+  if (!merged) return merged.error();
+  auto now = kinds::scale_of(*s.kind, merged->get_object());
+  if (!now) return now.error();
+  draft.now = json::value(*std::move(now), s.memory);
+  draft.owned = true;
+  draft.manager = who.name;
+  return change_object(s, &draft);
+}
+
 }  // namespace
 
 Status run_apply(Scope& s) {
@@ -100,8 +130,7 @@ Status run_apply(Scope& s) {
   if (json::object* all = given->if_object(); all != nullptr && all->contains("metadata"))
     drop_nulls(all->at("metadata"));
   if (Status st = check_applied(s, *given); !st) return st;
-  if (s.subresource == "scale")
-    return Error(Code::kMethodNotAllowed, "scale can be updated or patched, not applied");
+  if (s.subresource == "scale") return apply_scale(s, *given, problems);
   std::vector<codec::Problem> unknown;
   if (Status st = s.custom ? s.custom->prepare_applied(*given, &unknown) : Status(); !st) return st;
   auto applied = canonical(s, *s.kind, *given, &unknown);
@@ -117,8 +146,7 @@ Status run_apply(Scope& s) {
   if (Status st = judge(s, problems); !st) return st;
   // A field that doesn't exist can't be owned, so this is rejected at any validation level, with
   // the code that clients know.
-  if (!unknown.empty())
-    return Error(Code::kInternal, "failed to create typed patch object: " + unknown[0].message);
+  if (!unknown.empty()) return undeclared_field(unknown[0]);
   patch::Manager who = writer_of(s, *s.kind);
   who.apply = true;
   // The applied object keeps its empty structs, because they are owned, too.

@@ -311,6 +311,8 @@ static Status heed_subscriptions(const Scope& s, Draft* draft) {
 
 Status create_object(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
+  // As in Kubernetes, only a create that stores its object refuses a resourceVersion.
+  if (s.dry_run) make_object(draft->now.get_object(), "metadata").erase("resourceVersion");
   if (Status st = mutate_object(s, draft); !st) return st;
   Stage stage(s, kind, draft->ns, "");
   size_t claims = s.env.allocator.savepoint();
