@@ -45,22 +45,22 @@ def exceed_limit(api: Api, kind: str, stop: threading.Event) -> None:
             raise Broken(f"the {kind} didn't exceed the cost limit: {text[:500]!r}")
 
 
-def longest_create_ms(api: Api, seconds: int, kind: str | None) -> float:
-    """Creates ConfigMaps one after another, while other clients write costly objects of the kind."""
+def create_times_ms(api: Api, seconds: int, kind: str | None) -> list[float]:
+    """Creates ConfigMaps one after another, while other clients write costly objects of the kind. Returns their times, sorted."""
     stop = threading.Event()
-    longest = 0.0
+    times = []
     with concurrent.futures.ThreadPoolExecutor(COSTLY_WRITERS) as pool:
         writers = [pool.submit(exceed_limit, api, kind, stop) for _ in range(COSTLY_WRITERS)] if kind else []
         try:
             end = time.monotonic() + seconds
             while (began := time.monotonic()) < end:
                 api.must("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"generateName": "m-"}})
-                longest = max(longest, time.monotonic() - began)
+                times.append(round((time.monotonic() - began) * 1000, 1))
         finally:
             stop.set()
     for writer in writers:
         writer.result()
-    return round(longest * 1000, 1)
+    return sorted(times)
 
 
 def measure(bench: ModuleType, directory: str, small: bool, out: dict[str, float]) -> None:
@@ -71,6 +71,8 @@ def measure(bench: ModuleType, directory: str, small: bool, out: dict[str, float
         define(api, "Policed", [])
         add_policy(api, "policeds", pairs("object.spec"))
         for name, kind in (("alone", None), ("definition", "Ruled"), ("policy", "Policed")):
-            out[f"rules.longest_create_ms.{name}"] = longest_create_ms(api, 1 if small else 5, kind)
+            times = create_times_ms(api, 1 if small else 5, kind)
+            out[f"rules.create_ms.{name}.p99"] = times[len(times) * 99 // 100]
+            out[f"rules.create_ms.{name}.max"] = times[-1]
     finally:
         cluster.down()
