@@ -14,6 +14,7 @@
 #include "services/store/errors/errors.h"
 #include "services/store/executor/emit.h"
 #include "services/store/executor/phases.h"
+#include "services/store/executor/review_chain.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/values.h"
 
@@ -137,8 +138,15 @@ Status select_reviewed_page(Scope& s, PageLimits limits, ListPage* page) {
   auto reviewed = [&](const Stored& stored) {
     return s.admission->reviews()->reviewed_revision(std::string(stored.object(*s.kind).name()));
   };
+  // Rules can leave out names.
+  auto needs_review = [&](const Stored& stored) {
+    Object object = stored.object(*s.kind);
+    Target target{*s.kind, s.ns, "", "DELETE", object.name()};
+    return phase_matches(s, Phase::kMutate, target) || phase_matches(s, Phase::kValidate, target);
+  };
   auto is_current = [&](const Stored& stored) {
-    return stored.revision > s.admission->start() || reviewed(stored) == stored.revision;
+    return stored.revision > s.admission->start() || reviewed(stored) == stored.revision ||
+           !needs_review(stored);
   };
   std::vector<Stored>& items = page->items;
   auto first =
@@ -151,7 +159,8 @@ Status select_reviewed_page(Scope& s, PageLimits limits, ListPage* page) {
     *page = {};
     if (Status st = select_page(s, limits, page); !st) return st;
   }
-  items.erase(items.begin(), items.begin() + added);
+  end = items.begin() + added;
+  items.erase(std::remove_if(items.begin(), end, needs_review), end);
   return {};
 }
 

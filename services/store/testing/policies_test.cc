@@ -158,6 +158,19 @@ TEST_F(Policies, AskTheAuthorizerInTheTurnAndOnWorkers) {
   EXPECT_TRUE(create());
 }
 
+TEST_F(Policies, TheDeletionOfACollectionIncludesExcludedNames) {
+  for (const char* name : {"a", "b", "c", "d"})
+    add("configmaps", fmt::format(R"({{"metadata":{{"name":"{}"}}}})", name), "default");
+  add(kValidating, R"x({"metadata":{"name":"p"},"spec":{"matchConstraints":{
+      "resourceRules":[{"apiGroups":[""],"apiVersions":["v1"],"resources":["configmaps"],"operations":["*"]}],
+      "excludeResourceRules":[{"apiGroups":[""],"apiVersions":["v1"],"resources":["configmaps"],
+                               "operations":["*"],"resourceNames":["a","c"]}]},
+      "validations":[{"expression":"lists.range(20000).all(i, i >= 0)"}]}})x");
+  add("validatingadmissionpolicybindings", binding("p", kDeny));
+  ASSERT_TRUE(w.call(w.request(wire::Verb::DeleteCollection, "configmaps", "default", "")));
+  EXPECT_TRUE(w.list("configmaps", "default").items.empty());
+}
+
 TEST_F(Policies, CostlyExpressionsGetTheirResult) {
   validate(
       rule("lists.range(request.name == 'huge' ? 2000000 : 20000).all(i, i >= 0) && request.name "
