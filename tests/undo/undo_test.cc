@@ -17,6 +17,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/undo/exports.h"
 #include "services/common/undo/revert.h"
+#include "services/common/undo/step.h"
 #include "services/store/testing/users_of_api.h"
 
 namespace kubus::inquiry {
@@ -628,6 +629,22 @@ TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {
   EXPECT_EQ(reapply(edited), "");
   EXPECT_EQ(reapply(exported), "");
   EXPECT_EQ(value("a"), "1");
+}
+
+TEST(CustomObjects, AnAdoptedOneDoesNotReturnWithItsOwner) {
+  schema::KindInfo custom;
+  custom.number = schema::kFirstCustomNumber;
+  auto with_other_writer_of = [](std::string_view part) {
+    return json::parse(fmt::format(
+        R"({{"metadata":{{"ownerReferences":[{{"uid":"u","controller":true}}],"managedFields":[
+        {{"manager":"operator","operation":"Update","apiVersion":"a.test/v1","fieldsType":"FieldsV1",
+          "fieldsV1":{{"f:metadata":{{"f:ownerReferences":{{}}}},"f:spec":{{"f:a":{{}}}}}}}},
+        {{"manager":"other","operation":"Update","apiVersion":"a.test/v1","fieldsType":"FieldsV1",
+          "fieldsV1":{{"f:{}":{{"f:b":{{}}}}}}}}]}}}})",
+        part));
+  };
+  EXPECT_TRUE(returns_with_owner(custom, with_other_writer_of("status")));
+  EXPECT_FALSE(returns_with_owner(custom, with_other_writer_of("spec")));
 }
 
 }  // namespace

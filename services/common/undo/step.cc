@@ -130,6 +130,17 @@ std::string lost_with(const schema::KindInfo& kind, const json::value& object) {
   return "";
 }
 
+// Whether somebody has written the spec who didn't set the owners: operators also adopt objects
+// that people create.
+bool has_other_author(const json::value& object) {
+  return std::ranges::any_of(managers_in(object), [](const patch::Manager& manager) {
+    const auto& fields = manager.fields.set().steps;
+    auto meta = fields.find("f:metadata");
+    return manager.subresource.empty() && fields.contains("f:spec") &&
+           (meta == fields.end() || !meta->second.steps.contains("f:ownerReferences"));
+  });
+}
+
 UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
   const schema::KindInfo& kind = *t.key.kind;
   step.body = recreated(t.before, kind);
@@ -349,7 +360,8 @@ bool has_finished(const schema::KindInfo& kind, const json::value& object) {
 }
 
 bool returns_with_owner(const schema::KindInfo& kind, const json::value& object) {
-  if (kind.number >= schema::kFirstCustomNumber) return has_controller(object);
+  if (kind.number >= schema::kFirstCustomNumber)
+    return has_controller(object) && !has_other_author(object);
   for (const char* resource :
        {"pods", "replicasets", "jobs", "controllerrevisions", "endpointslices", "resourceclaims"}) {
     if (kind.builtin_resource() == resource) return has_controller(object);
