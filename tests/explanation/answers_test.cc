@@ -644,6 +644,17 @@ TEST_F(Why, FindsWhoDeletedAMissingSecret) {
   expect_cause(gone, broke, Certainty::kRecorded);
 }
 
+TEST_F(Why, DoesNotBlameAWorkloadForItsCsiDriver) {
+  set_container("carl", "command", json::array{"sleep"});
+  block_new_pod("new", "ContainerCreating",
+                R"(volume "v": the CSI driver disks.io: it isn't registered on this node)");
+  wait(20);
+  Explanation answer = why();
+  EXPECT_FALSE(answer.cause) << text_;
+  EXPECT_EQ(answer.certainty, Certainty::kUnknown);
+  EXPECT_THAT(text_, HasSubstr("check that the CSI driver's Pods run"));
+}
+
 TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
   run_pod("old");
   uint64_t broke = change("carl", "nodes", "n1", R"({"metadata":{"labels":{"disk":null}}})");

@@ -65,6 +65,9 @@ class Investigation {
     });
     if (!suspects_.empty()) {
       blame_first_suspect();
+    } else if (mentions(problem_.finding.message, "the CSI driver")) {
+      out_.certainty = Certainty::kUnknown;
+      note("Changes of the driver's own workloads weren't checked.");
     } else if (!blame_old_deletion() && !blame_creation()) {
       blame_nobody();
     }

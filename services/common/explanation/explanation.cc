@@ -137,6 +137,8 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
   Object subject = reader.get(finding.subject);
   Case problem{finding, subject ? diagnosis::workload_of(view, subject) : subject,
                aspect_of(finding.reason), finding.message};
+  if (problem.aspect == kSetup && mentions(finding.message, "the CSI driver"))
+    problem.aspect = kStorage;
   out->message = finding.message;
   out->output = output_of(reader, finding);
   for (const std::string& line : out->output) problem.clues.append("\n").append(line);

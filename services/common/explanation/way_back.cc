@@ -46,6 +46,8 @@ std::string advice_for(const Case& problem) {
   if (finding.missing)
     return fmt::format("create {}, or name one that exists",
                        name_in(*finding.missing, finding.subject.ns));
+  if (mentions(finding.message, "the CSI driver"))
+    return "check that the CSI driver's Pods run, and read their logs";
   switch (finding.reason) {
     case Reason::kOutOfMemory:
       return "raise the container's memory limit";
@@ -64,6 +66,8 @@ std::string advice_for(const Case& problem) {
     case Reason::kNodeFull:
       return "free some on its machine, or add a node";
     case Reason::kDeletionStuck:
+      if (finding.pod && !mentions(finding.message, "finalizer"))
+        return "ask an administrator to check the Pod's node";
       return "finish what the deletion waits for, or remove the finalizer";
     case Reason::kCertificateExpiring:
     case Reason::kCertificateExpired:
