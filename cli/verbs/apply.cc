@@ -34,6 +34,9 @@ Status run(const Invocation& call) {
     ++failed;
     std::fflush(stdout);
     std::fprintf(stderr, "%s: %s\n", m.source.c_str(), outcome.error().message.c_str());
+    const auto& causes = outcome.error().causes;
+    if (!causes.empty() && causes[0].reason == "FieldManagerConflict")
+      std::fputs("  to take over these fields, add --force-conflicts\n", stderr);
   }
   if (failed == 0) return {};
   return Error(Code::kInvalid, std::to_string(failed) + " of " + std::to_string(manifests->size()) +

@@ -11,6 +11,7 @@ expect "configmap/a created" kubus apply -f - < <(config a 1)
 expect "configmap/a unchanged" kubus apply -f - < <(config a 1)
 first=$(kubus get cm/a -o json | sed -n 's/.*"resourceVersion": "\([0-9]*\)".*/\1/p')
 expect "configmap/a configured" kubus apply -f - < <(config a 2)
+refuse "add --force-conflicts" kubus apply --field-manager other -f - < <(config a 3)
 expect '"1" → "2"' kubus history cm/a
 expect 'value: "1"' kubus get cm/a -o yaml --at "$first"
 expect 'value: "2"' kubus get cm/a -o yaml
