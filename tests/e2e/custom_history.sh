@@ -125,7 +125,7 @@ refuse "" grep -E 'red|horse' "$work/masked"
 expect "spec.size" kubus history widget/a --file "$work/all.kubus"
 
 say "An undo brings the definition back with its objects"
-kubus undo crd/widgets.example.com --yes >/dev/null
+expect "without its status" kubus undo crd/widgets.example.com --yes
 refuse "not found" kubus get widget part
 equal 1 ann get widget a -o 'jsonpath={.spec.size}'
 ann patch widget a -p '{"spec": {"size": 7}}' >/dev/null

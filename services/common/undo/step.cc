@@ -160,6 +160,14 @@ UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
     if (kind.builtin_resource() == "services" &&
         text_in(member(&t.before, "spec"), "type") == "LoadBalancer")
       step.note = "its external address may change";
+    const json::value* status = member(&t.before, "status");
+    if (kind.number < schema::kFirstCustomNumber || status == nullptr) return step;
+    // Without that subresource, the status is a field like the others.
+    if (kind.has_status) {
+      step.note = "without its status, which its operator must write again";
+    } else {
+      step.body.as_object()["status"] = *status;
+    }
     return step;
   }
   if (comes_with_namespace(t.key)) return after_namespace(std::move(step), t.now);
