@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# A control plane of release 310903b on three machines, with a node, is upgraded machine by machine while its containers serve requests and a user
+# writes. Then its export and its backup are opened.
+# usage: KUBUS_BIN=… released_members.sh DIR     where tests/released/build has built that release
+old=$(realpath "${1:?"usage: $0 DIR"}")/build
+here=$(cd "$(dirname "$0")" && pwd)
+source "$here/../lib.sh"
+source "$here/lab.sh"
+source "$here/plane.sh"
+lamps='{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: lamps.example.com}, spec: {group: example.com,
+  scope: Cluster, names: {kind: Lamp, plural: lamps}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}'
+# objects [OPTION…]: what the release has stored, as the programs of machine a show it.
+objects() { on a kubus get configmaps,deployments,replicasets,services,pods -o json "$@" | jq -S '.items[] | del(.metadata.managedFields)'; }
+
+make_plane
+for host in a b c n; do bin=$old/bin install_on $host; done
+start_plane
+on a kubus image import "$old/images/web.tar" >/dev/null
+on a kubus apply -f "$old/../compose/examples/shop.yaml" >/dev/null
+on a kubus rollout status deployment/shop --timeout 120 >/dev/null
+eventually 30 hello on user curl -sS -m 2 http://10.77.0.4:30080/
+eventually 30 10.244. cat "$work/n/proxy/rules.nft" # the new proxy starts from this copy
+before=$(web_servers a b c n)
+expect 3 wc -l <<<"$before"
+objects >"$work/objects"
+equal 3 grep -c '"podIP"' "$work/objects"
+on a kubus backup "$work/backup.kubus" >/dev/null
+on a kubus export "$work/export.kubus" >/dev/null
+on a kubus replay --file "$work/export.kubus" -A --speed max >"$work/replayed"
+expect deployments.apps/default/shop cat "$work/replayed"
+
+step "the upgrade"
+install_on a
+start_load user http://10.77.0.4:30080/
+start_writes
+on a kubus upgrade
+stop_writes
+stop_load
+expect ", 0 failed" echo "$verdict"
+diff <(echo "$before") <(web_servers a b c n)
+check_writes b
+expect created on b kubus apply -f - <<<"$lamps"
+eventually 10 created on c kubus apply -f - <<<'{apiVersion: example.com/v1, kind: Lamp, metadata: {name: desk}}'
+
+step "the export"
+diff "$work/objects" <(objects --file "$work/export.kubus")
+on a kubus replay --file "$work/export.kubus" -A --speed max | diff "$work/replayed" -
+
+step "the backup"
+for host in a b c n; do on $host kubus down --force >/dev/null; done
+revision=$(on a kubus restore "$work/backup.kubus" --replace | grep -oP 'up to revision \K\d+')
+on a kubus up >/dev/null
+diff "$work/objects" <(objects --at "$revision")
+on a kubus down --force >/dev/null
+step "ok"
