@@ -15,6 +15,8 @@ namespace {
 using controllers::nodelifecycle::is_unreachable;
 
 constexpr std::chrono::nanoseconds kRecoveredAfter = std::chrono::minutes(1);
+// Until the next test of the probes has shown a new firewall, late heartbeats look like a failure.
+constexpr std::chrono::nanoseconds kFirewallUnnoticed = std::chrono::seconds(5);
 
 struct PodEndpoint {
   std::string pod, uid, node;
@@ -61,7 +63,11 @@ void ServiceRules::check_node(const Object& node, const Object& before) {
   std::string name(node.name());
   if (is_unreachable(node)) {
     story_.count("machine out of service");
-    if (!machines_[name].has_failed) story_.wrong("Services", name + " works, but is unreachable");
+    auto firewall = firewall_since_ns_.find(name);
+    bool excused = firewall != firewall_since_ns_.end() &&
+                   cluster_.world.now_ns() - firewall->second < kFirewallUnnoticed.count();
+    if (!machines_[name].has_failed && !excused)
+      story_.wrong("Services", name + " works, but is unreachable");
     return;
   }
   if (!within_) return;
@@ -91,6 +97,8 @@ void ServiceRules::look() {
   for (const auto& machine : cluster_.machines()) {
     MachineState& state = machines_[machine->name];
     if (state.works != machine->works()) state = {machine->works(), true, cluster_.world.now_ns()};
+    if (machine->probe_filters > 0)
+      firewall_since_ns_.emplace(machine->name, cluster_.world.now_ns());
     if (state.works && cluster_.world.now_ns() - state.since_ns > kRecoveredAfter.count())
       state.has_failed = false;
   }

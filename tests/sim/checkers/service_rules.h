@@ -38,6 +38,7 @@ class ServiceRules {
   Story& story_;
   std::optional<bus::Duration> within_;
   std::map<std::string, MachineState, std::less<>> machines_;
+  std::map<std::string, int64_t> firewall_since_ns_;            // by machine, of its first one
   std::map<std::string, int64_t, std::less<>> ready_since_ns_;  // of Pods that are, by uid
   std::set<std::string, std::less<>> interrupted_;  // uids of Pods that stopped being so
 };
