@@ -53,6 +53,7 @@ find_package(spdlog REQUIRED)
 find_package(GTest REQUIRED)
 include(GoogleTest)
 find_package(PkgConfig REQUIRED)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_program(KUBUS_FLATC flatc REQUIRED)
 pkg_check_modules(YAML_CPP REQUIRED IMPORTED_TARGET yaml-cpp)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
@@ -83,6 +84,19 @@ endif()
 add_library(kubus_libraft STATIC IMPORTED GLOBAL)
 set_target_properties(kubus_libraft PROPERTIES
   IMPORTED_LOCATION ${KUBUS_LIBRAFT_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${KUBUS_LIBRAFT_INCLUDE_DIR})
+
+# find_grpc(MODULE): the target kubus_<MODULE> for a pkg-config module of gRPC. pkg_check_modules() takes half a minute for each: it
+# runs pkg-config a dozen times, also for static linking, and each run expands all paths through Abseil's libraries.
+function(find_grpc MODULE)
+  if(NOT KUBUS_LIBRARIES_OF_${MODULE})
+    execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --libs ${MODULE} OUTPUT_VARIABLE libraries COMMAND_ERROR_IS_FATAL ANY)
+    separate_arguments(libraries UNIX_COMMAND "${libraries}")
+    list(REMOVE_DUPLICATES libraries)
+    set(KUBUS_LIBRARIES_OF_${MODULE} ${libraries} CACHE INTERNAL "")
+  endif()
+  add_library(kubus_${MODULE} INTERFACE)
+  target_link_libraries(kubus_${MODULE} INTERFACE ${KUBUS_LIBRARIES_OF_${MODULE}})
+endfunction()
 
 # For programs that spend a tenth of their time and more on taking memory and giving it back. Sanitizers have an
 # allocator of their own.

@@ -1,5 +1,5 @@
 find_package(Protobuf REQUIRED)
-pkg_check_modules(GRPCPP REQUIRED IMPORTED_TARGET grpc++)
+find_grpc(grpc++)
 find_program(KUBUS_GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(etcd_out ${CMAKE_CURRENT_BINARY_DIR}/etcd.pb.cc ${CMAKE_CURRENT_BINARY_DIR}/etcd.grpc.pb.cc)
 add_custom_command(OUTPUT ${etcd_out}
@@ -10,7 +10,7 @@ add_custom_command(OUTPUT ${etcd_out}
 add_executable(etcd-load etcd_load.cc ${etcd_out})
 target_include_directories(etcd-load SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_include_directories(etcd-load PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(etcd-load PRIVATE PkgConfig::GRPCPP protobuf::libprotobuf)
+target_link_libraries(etcd-load PRIVATE kubus_grpc++ protobuf::libprotobuf)
 
 add_executable(store-load store_load.cc)
 target_link_libraries(store-load PRIVATE kubus_bus_host kubus_bus_kit kubus_codec)

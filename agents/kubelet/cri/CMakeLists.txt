@@ -1,7 +1,7 @@
 # The protocols of runtimes and plugins, generated: protobuf's and gRPC's own plug-ins, warnings of their output off.
 find_package(Protobuf REQUIRED)
 find_program(KUBUS_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
-pkg_check_modules(GRPCPP_UNSECURE REQUIRED IMPORTED_TARGET grpc++_unsecure)
+find_grpc(grpc++_unsecure)
 set(out ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${out})
 foreach(proto cri csi device_plugin plugin_registration)
@@ -15,7 +15,7 @@ endforeach()
 add_library(kubus_cri_proto STATIC ${generated})
 target_include_directories(kubus_cri_proto SYSTEM PUBLIC ${out})
 target_compile_options(kubus_cri_proto PRIVATE -w)
-target_link_libraries(kubus_cri_proto PUBLIC PkgConfig::GRPCPP_UNSECURE protobuf::libprotobuf-lite)
+target_link_libraries(kubus_cri_proto PUBLIC kubus_grpc++_unsecure protobuf::libprotobuf-lite)
 
 component(cri
   SRCS calls.cc convert.cc cri_runtime.cc csi_plugins.cc device_plugins.cc health.cc stop_signal.cc streaming.cc unified.cc
