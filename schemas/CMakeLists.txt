@@ -3,7 +3,7 @@ flatbuffer_schema(machines FILES bus/machines.fbs)
 flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.
 file(GLOB api RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */v*/*.fbs)
-flatbuffer_schema(api FILES ${api})
+flatbuffer_schema(api READ_ONLY FILES ${api})
 flatbuffer_reflection(FILES ${api} bus/reports.fbs)
 # The attributes declare no type, but the headers of the others include their header. Writing it only if it differs avoids
 # rebuilding everything after each configuration.

@@ -1,28 +1,40 @@
-# flatbuffer_schema(NAME FILES a.fbs … [OBJECT_API])
+# flatbuffer_schema(NAME FILES a.fbs … [OBJECT_API | READ_ONLY])
 # Generates <build>/gen/schemas/<path>_generated.h for every file (paths relative to schemas/) and the target
 # kubus_schema_<NAME>, which others depend on. OBJECT_API adds the costly object API: for small schemas only.
+# The bodies of the costly functions are compiled once (outline_generated.py), or not at all for schemas that are READ_ONLY in C++.
 function(flatbuffer_schema NAME)
-  cmake_parse_arguments(S "OBJECT_API" "" "FILES" ${ARGN})
+  cmake_parse_arguments(S "OBJECT_API;READ_ONLY" "" "FILES" ${ARGN})
   set(flags --cpp --cpp-std c++17 --scoped-enums --keep-prefix -I ${CMAKE_SOURCE_DIR}/schemas)
   if(S_OBJECT_API)
     list(APPEND flags --gen-object-api)
   endif()
   file(GLOB_RECURSE all_fbs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/schemas/*.fbs)
+  set(outline ${CMAKE_SOURCE_DIR}/compose/cmake/outline_generated.py)
   foreach(file ${S_FILES})
     get_filename_component(dir ${file} DIRECTORY)
     get_filename_component(stem ${file} NAME_WE)
-    set(out ${CMAKE_BINARY_DIR}/gen/schemas/${dir}/${stem}_generated.h)
-    add_custom_command(OUTPUT ${out}
-      COMMAND ${KUBUS_FLATC} ${flags} -o ${CMAKE_BINARY_DIR}/gen/schemas/${dir}
-              ${CMAKE_SOURCE_DIR}/schemas/${file}
-      DEPENDS ${all_fbs} VERBATIM)
-    list(APPEND outs ${out})
+    set(inline ${CMAKE_BINARY_DIR}/gen/flatc/${dir})
+    set(out ${CMAKE_BINARY_DIR}/gen/schemas/${dir}/${stem}_generated)
+    add_custom_command(OUTPUT ${out}.h ${out}.cc
+      COMMAND ${KUBUS_FLATC} ${flags} -o ${inline} ${CMAKE_SOURCE_DIR}/schemas/${file}
+      COMMAND Python3::Interpreter ${outline} ${inline}/${stem}_generated.h ${out}.h ${out}.cc
+      DEPENDS ${all_fbs} ${outline} VERBATIM)
+    list(APPEND headers ${out}.h)
+    list(APPEND sources ${out}.cc)
   endforeach()
-  add_custom_target(kubus_schema_${NAME}_gen DEPENDS ${outs})
-  add_library(kubus_schema_${NAME} INTERFACE)
-  add_dependencies(kubus_schema_${NAME} kubus_schema_${NAME}_gen)
-  target_include_directories(kubus_schema_${NAME} SYSTEM INTERFACE ${CMAKE_BINARY_DIR}/gen ${CMAKE_BINARY_DIR}/gen/schemas)
-  target_link_libraries(kubus_schema_${NAME} INTERFACE ${KUBUS_FLATBUFFERS_LIBRARY})
+  set(lib kubus_schema_${NAME})
+  add_custom_target(${lib}_gen DEPENDS ${headers})
+  if(S_READ_ONLY)
+    set(scope INTERFACE)
+    add_library(${lib} INTERFACE)
+  else()
+    set(scope PUBLIC)
+    add_library(${lib} STATIC ${sources})
+    target_precompile_headers(${lib} REUSE_FROM kubus_headers)
+  endif()
+  add_dependencies(${lib} ${lib}_gen)
+  target_include_directories(${lib} SYSTEM ${scope} ${CMAKE_BINARY_DIR}/gen ${CMAKE_BINARY_DIR}/gen/schemas)
+  target_link_libraries(${lib} ${scope} ${KUBUS_FLATBUFFERS_LIBRARY})
 endfunction()
 
 # flatbuffer_reflection(FILES a.fbs …): the library kubus_reflection with the reflection data (.bfbs) of the files and all that
