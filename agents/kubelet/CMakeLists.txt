@@ -1,3 +1,4 @@
+optimize_less()
 add_subdirectory(cri)
 component(kubelet_fake SRCS fake/fake_network.cc fake/fake_runtime.cc DEPS kubus_bus kubus_bytestream)
 component(kubelet EXCEPT fake

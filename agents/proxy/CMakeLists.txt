@@ -1,3 +1,4 @@
+optimize_less()
 find_library(KUBUS_NFTABLES_LIBRARY nftables REQUIRED)
 component(proxy_rules SRCS rules.cc ranges.cc proxy.cc rule_writer.cc conntrack/stale.cc nft/elements.cc nft/table.cc
   iptables/chains.cc iptables/frame.cc ipvs/servers.cc TESTS iptables/chains_test.cc proxy_test.cc

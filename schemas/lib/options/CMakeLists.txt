@@ -1,2 +1,3 @@
+optimize_less()
 component(options DEPS kubus_base Boost::program_options)
 target_compile_definitions(kubus_options PRIVATE "KUBUS_VERSION=\"${PROJECT_VERSION}\"")

@@ -1,3 +1,4 @@
+optimize_less()
 # The page is bundled, compressed and included by the assembler. It takes memory only once it is served.
 set(sources ${CMAKE_SOURCE_DIR}/services/gateway/ui)
 set(out ${CMAKE_BINARY_DIR}/gen/dashboard)

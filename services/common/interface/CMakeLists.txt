@@ -1,2 +1,3 @@
+optimize_less()
 pkg_check_modules(NETLINK REQUIRED IMPORTED_TARGET libnl-3.0)
 component(interface DEPS kubus_base PkgConfig::NETLINK)

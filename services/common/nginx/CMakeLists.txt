@@ -1,1 +1,2 @@
+optimize_less()
 component(nginx DEPS kubus_base kubus_validation)

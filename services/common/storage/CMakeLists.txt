@@ -1,2 +1,3 @@
+optimize_less()
 component(storage
   DEPS kubus_codec kubus_object kubus_quantity kubus_secrets kubus_selectors kubus_schema_api Boost::json)
