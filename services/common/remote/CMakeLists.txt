@@ -1,3 +1,2 @@
-optimize_less()
 component(remote
   DEPS kubus_bus_kit kubus_bytestream kubus_codec kubus_http kubus_os kubus_pki Boost::json fmt::fmt)

@@ -1,3 +1,2 @@
-optimize_less()
 component(storage
   DEPS kubus_codec kubus_object kubus_quantity kubus_secrets kubus_selectors kubus_schema_api Boost::json)
