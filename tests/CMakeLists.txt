@@ -27,15 +27,21 @@ add_subdirectory(policy)
 add_subdirectory(sim)
 add_subdirectory(undo)
 
-# e2e_test(NAME SCRIPT [SKIP] [LABEL label]): a flow on real parts. It runs alone unless a lane below lists it. SKIP: it may find
-# that it cannot run here (exit code 77). Programs that it runs must be part of the target e2e-programs.
+# e2e_test(NAME SCRIPT [SKIP] [DOWNLOADS] [LABEL label]): a flow on real parts. Programs that it runs must be part of the target
+# e2e-programs. Tests run side by side, each in a network of its own. SKIP: it may find that it cannot run here (exit code 77).
+# DOWNLOADS: it installs packages, so it takes turns with others of its kind in this machine's network.
 function(e2e_test NAME SCRIPT)
-  cmake_parse_arguments(E "SKIP" "LABEL" "" ${ARGN})
+  cmake_parse_arguments(E "SKIP;DOWNLOADS" "LABEL" "" ${ARGN})
   if(NOT E_LABEL)
     set(E_LABEL e2e)
   endif()
-  add_test(NAME ${NAME} COMMAND ${SCRIPT})
-  set_tests_properties(${NAME} PROPERTIES LABELS ${E_LABEL} RUN_SERIAL TRUE TIMEOUT 300
+  if(E_DOWNLOADS)
+    add_test(NAME ${NAME} COMMAND ${SCRIPT})
+    set_tests_properties(${NAME} PROPERTIES RESOURCE_LOCK machine_network)
+  else()
+    add_test(NAME ${NAME} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/isolated ${SCRIPT})
+  endif()
+  set_tests_properties(${NAME} PROPERTIES LABELS ${E_LABEL} TIMEOUT 300
     ENVIRONMENT "KUBUS_BIN=${CMAKE_BINARY_DIR}/bin;ACCESS_PROBE=$<TARGET_FILE:access-probe>")
   if(E_SKIP)
     set_tests_properties(${NAME} PROPERTIES SKIP_RETURN_CODE 77)
@@ -87,19 +93,19 @@ e2e_test(e2e_deployment ${CMAKE_CURRENT_SOURCE_DIR}/e2e/deployment.sh SKIP)
 e2e_test(e2e_gateway ${CMAKE_CURRENT_SOURCE_DIR}/e2e/gateway.sh SKIP)
 e2e_test(e2e_ingress ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ingress.sh SKIP)
 e2e_test(e2e_services ${CMAKE_CURRENT_SOURCE_DIR}/e2e/services.sh SKIP)
-e2e_test(e2e_subscriber ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscriber.sh SKIP)
-e2e_test(e2e_provider ${CMAKE_CURRENT_SOURCE_DIR}/e2e/provider.sh SKIP)
-e2e_test(e2e_vote ${CMAKE_CURRENT_SOURCE_DIR}/e2e/vote.sh SKIP)
+e2e_test(e2e_subscriber ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscriber.sh SKIP DOWNLOADS)
+e2e_test(e2e_provider ${CMAKE_CURRENT_SOURCE_DIR}/e2e/provider.sh SKIP DOWNLOADS)
+e2e_test(e2e_vote ${CMAKE_CURRENT_SOURCE_DIR}/e2e/vote.sh SKIP DOWNLOADS)
 e2e_test(e2e_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose.sh SKIP)
 e2e_test(e2e_remote ${CMAKE_CURRENT_SOURCE_DIR}/e2e/remote.sh SKIP)
-e2e_test(e2e_queues ${CMAKE_CURRENT_SOURCE_DIR}/e2e/queues.sh SKIP)
+e2e_test(e2e_queues ${CMAKE_CURRENT_SOURCE_DIR}/e2e/queues.sh SKIP DOWNLOADS)
 e2e_test(e2e_nfs ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nfs.sh SKIP)
 e2e_test(e2e_windows ${CMAKE_CURRENT_SOURCE_DIR}/e2e/windows.sh)
 e2e_test(e2e_bridge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/bridge.sh)
-e2e_test(e2e_examples ${CMAKE_CURRENT_SOURCE_DIR}/e2e/examples.sh SKIP)
-e2e_test(e2e_client_faults ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_faults.sh SKIP)
+e2e_test(e2e_examples ${CMAKE_CURRENT_SOURCE_DIR}/e2e/examples.sh SKIP DOWNLOADS)
+e2e_test(e2e_client_faults ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_faults.sh SKIP DOWNLOADS)
 set_tests_properties(e2e_client_faults PROPERTIES TIMEOUT 600) # it installs and compiles three libraries
-e2e_test(e2e_operator ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operator.sh SKIP)
+e2e_test(e2e_operator ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operator.sh SKIP DOWNLOADS)
 set_tests_properties(e2e_operator PROPERTIES TIMEOUT 900) # it compiles Kubernetes' client
 e2e_test(e2e_secrets_at_rest ${CMAKE_CURRENT_SOURCE_DIR}/e2e/secrets_at_rest.sh)
 e2e_test(e2e_audit_and_purge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_and_purge.sh)
@@ -120,16 +126,7 @@ endforeach()
 e2e_test(e2e_helm ${CMAKE_CURRENT_SOURCE_DIR}/e2e/helm.sh)
 e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/golden/run)
 
-# Two lanes run at the same time, each one test at a time. They share no ports, address ranges or mounts: the first has control planes
-# without a node on this machine's network, the second has network namespaces of its own. Tests that measure time belong in neither.
-set_tests_properties(
-  e2e_audit_and_purge e2e_backup e2e_bridge e2e_cluster_controllers e2e_control_plane e2e_durable e2e_event_stream e2e_events e2e_for_people
-  e2e_custom_history e2e_examples e2e_helm e2e_history_api e2e_kubectl e2e_manifests e2e_operations e2e_operator e2e_problems e2e_released_client e2e_released_data e2e_replay e2e_replay_killed e2e_scheduling e2e_webhooks
-  e2e_secrets_at_rest e2e_subscriber e2e_subscriptions e2e_ui_file e2e_ui_guards e2e_undo e2e_user_roles e2e_users e2e_windows golden
-  PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK control_plane_lane)
-set_tests_properties(
-  e2e_client_faults e2e_collectors e2e_compose e2e_csi e2e_dashboard e2e_nfs e2e_queues e2e_remote e2e_targets machines_access machines_certificates machines_dead_machine machines_dual_stack machines_event_stream machines_extensions machines_firewall machines_images machines_join machines_laptop machines_late_address machines_monitoring
-  machines_network machines_plugin machines_upgrade
-  PROPERTIES RUN_SERIAL FALSE RESOURCE_LOCK namespace_lane)
+# These measure time, or load the whole machine.
+set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
 check_every_test_is_built()

@@ -94,13 +94,7 @@ start_node() {
   kubus up --api-port 0 --bus-port 0 "$@" >/dev/null
   eventually 20 Ready kubus get nodes
 }
-# make_own_network: gives a new network namespace the address 192.0.2.10, and a default route where nothing answers.
-make_own_network() {
-  ip link set lo up
-  ip link add outside up type bridge
-  ip address add 192.0.2.10/24 dev outside
-  ip route add default dev outside
-}
+source "$(dirname "${BASH_SOURCE[0]}")/own_network.sh"
 # flip FILE OFFSET: alters that byte, whatever its value is.
 flip() {
   python3 - "$1" "$2" <<'PY'
