@@ -20,16 +20,17 @@ endif()
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
 
 # Most of a file's compile time is its headers, so several files of a target are compiled as one. Batches are small enough
-# for a changed file to be linked within seconds. In such a batch gcc takes every file for a header that exports names of
+# for a changed file to be linked within half a minute. In such a batch gcc takes every file for a header that exports names of
 # an anonymous namespace.
 option(KUBUS_UNITY "compile several files of a target as one" ON)
 set(CMAKE_UNITY_BUILD ${KUBUS_UNITY})
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 if(KUBUS_UNITY)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
 endif()
-# Tests are large files that run for a moment: each is compiled by itself, without optimization.
+# Tests are large files that run for a moment, so they are compiled without optimization.
 set(KUBUS_TEST_OPTIONS -O0)
+set(KUBUS_TEST_BATCH_SIZE 8)
 
 find_program(KUBUS_CCACHE ccache)
 if(KUBUS_CCACHE)

@@ -15,7 +15,7 @@ component(store_testing
 component(store_subscriptions TESTS testing/subscriptions_test.cc DEPS kubus_store_testing)
 component(store_webhooks TESTS testing/webhooks_test.cc DEPS kubus_store_testing)
 component(store_policies TESTS testing/policies_test.cc DEPS kubus_store_testing)
-set_source_files_properties(testing/reviews_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/oracle/data")
+target_compile_definitions(kubus_store_testing_test PRIVATE KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/oracle/data")
 add_subdirectory(replication)
 add_subdirectory(member)
 add_subdirectory(restore)

@@ -1,4 +1,4 @@
 component(oracle
   TESTS oracle_test.cc
   TEST_DEPS kubus_store_kinds kubus_versions)
-set_source_files_properties(oracle_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_ORACLE="${CMAKE_CURRENT_SOURCE_DIR}")
+target_compile_definitions(kubus_oracle_test PRIVATE KUBUS_ORACLE="${CMAKE_CURRENT_SOURCE_DIR}")

@@ -1,4 +1,4 @@
 component(undo_store
   TESTS undo_test.cc
   TEST_DEPS kubus_undo kubus_store_testing)
-set_source_files_properties(undo_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_TESTS="${CMAKE_SOURCE_DIR}/tests")
+target_compile_definitions(kubus_undo_store_test PRIVATE KUBUS_TESTS="${CMAKE_SOURCE_DIR}/tests")

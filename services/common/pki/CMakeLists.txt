@@ -1,3 +1,3 @@
 optimize_less()
 component(pki DEPS kubus_base OpenSSL::Crypto)
-set_source_files_properties(pki_test.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_REQUEST="${CMAKE_SOURCE_DIR}/tests/oracle/data/request.pem")
+target_compile_definitions(kubus_pki_test PRIVATE KUBUS_REQUEST="${CMAKE_SOURCE_DIR}/tests/oracle/data/request.pem")
