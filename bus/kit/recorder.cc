@@ -19,8 +19,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t kMaxOccurrences = 4096;
-constexpr size_t kMaxBatch = 64;      // Events per request
-constexpr size_t kMaxWaiting = 1024;  // Events; while the store is busy, more are dropped
+constexpr size_t kMaxBatch = 64;            // Events per request
+constexpr size_t kMaxWaitingEvents = 1024;  // while the store is busy, more are dropped
 // How long the first Event of a request waits for others; and longer, until this time after the
 // previous request, unless enough for a full one are waiting.
 constexpr bus::Duration kGather = std::chrono::milliseconds(100);
@@ -109,7 +109,7 @@ struct Recorder::Impl {
       return again(known->second, cause);
     }
     if (known != by_key.end()) drop(known->second);
-    if (waiting.size() >= kMaxWaiting) {
+    if (waiting.size() >= kMaxWaitingEvents) {
       ++stats.held_back;
       return;
     }
@@ -261,7 +261,7 @@ struct Recorder::Impl {
     auto at = by_key.find(sent.key);
     if (at == by_key.end() || at->second->event.name != sent.name) return;
     at->second->busy = false;
-    waiting.size() < kMaxWaiting ? send_later(*at->second) : drop(at->second);
+    waiting.size() < kMaxWaitingEvents ? send_later(*at->second) : drop(at->second);
   }
 
   void on_written(const Sent& sent, const Status& status) {

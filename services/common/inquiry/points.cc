@@ -13,8 +13,6 @@
 namespace kubus::inquiry {
 namespace {
 
-constexpr int64_t kNanosPerMicro = 1'000;
-
 // Every reader may ask about this lane: it has only the events that they may watch.
 bus::LaneId readable_lane() {
   return {"", "", "*", "", ""};
@@ -78,7 +76,7 @@ Result<Point> parse_point(const std::string& option, const std::string& text, in
   if (auto length = parse_duration(age)) {
     out.time_ns = now_ns - length->count();
   } else if (auto time = codec::parse_micro_time(text)) {
-    out.time_ns = *time * kNanosPerMicro;
+    out.time_ns = std::chrono::nanoseconds(std::chrono::microseconds(*time)).count();
   } else if (auto local = parse_local_time(text, now_ns)) {
     out.time_ns = *local;
   } else {

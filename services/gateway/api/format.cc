@@ -12,7 +12,7 @@ namespace {
 
 namespace json = boost::json;
 
-std::vector<std::string_view> split(std::string_view text, char by) {
+std::vector<std::string_view> split_views(std::string_view text, char by) {
   std::vector<std::string_view> out;
   while (!text.empty()) {
     std::string_view part = text.substr(0, text.find(by));
@@ -32,7 +32,7 @@ bool is_json(std::string_view type) {
 
 // Reads one media range of an Accept header; nullopt if it is not supported.
 std::optional<Shape> shape_of(std::string_view range) {
-  std::vector<std::string_view> parts = split(range, ';');
+  std::vector<std::string_view> parts = split_views(range, ';');
   if (parts.empty()) return std::nullopt;
   if (!is_json(parts[0]) && parts[0] != kYaml) return std::nullopt;
   std::string_view as, group, version;
@@ -100,7 +100,7 @@ Result<Format> negotiate(const HttpRequest& request, const schema::KindInfo* kin
   if (include == "Object") format.include = Include::kObject;
   std::string accept = request.header("accept");
   if (accept.empty()) return format;
-  for (std::string_view range : split(accept, ',')) {
+  for (std::string_view range : split_views(accept, ',')) {
     auto shape = shape_of(range);
     if (!shape || (*shape == Shape::kTable && !has_table)) continue;
     format.shape = *shape;
@@ -118,7 +118,7 @@ std::string list_kind_of(const schema::KindInfo& kind) {
 
 bool prefers_yaml(const HttpRequest& request) {
   std::string accept = request.header("accept");
-  for (std::string_view range : split(accept, ',')) {
+  for (std::string_view range : split_views(accept, ',')) {
     std::string_view type = range.substr(0, range.find(';'));
     if (type == kYaml || is_json(type)) return type == kYaml;
   }
