@@ -13,7 +13,7 @@ namespace {
 constexpr bus::Duration kInterval = std::chrono::seconds(10);
 constexpr int kMaxShare = 20;  // measures during a twentieth of the time at most
 
-std::string label(const Usage& usage, const char* name) {
+std::string usage_label(const Usage& usage, const char* name) {
   auto found = usage.labels.find(name);
   return found == usage.labels.end() ? "" : found->second;
 }
@@ -51,8 +51,8 @@ void DiskWatch::measure(const std::vector<Usage>& containers) {
   for (const Object& pod : pods_()) {
     Measured one{pod, {}};
     for (const Usage& u : containers) {
-      if (label(u, kPodUid) == pod.uid())
-        one.use.containers[label(u, kContainerName)] += static_cast<int64_t>(u.disk_bytes);
+      if (usage_label(u, kPodUid) == pod.uid())
+        one.use.containers[usage_label(u, kContainerName)] += static_cast<int64_t>(u.disk_bytes);
     }
     all->push_back(std::move(one));
   }

@@ -10,7 +10,7 @@
 namespace kubus::proxy {
 namespace {
 
-constexpr size_t kMaxErrorBytes = 600;
+constexpr size_t kMaxRefusalBytes = 600;
 
 }  // namespace
 
@@ -26,7 +26,7 @@ struct Nftables::Context {
     if (nft_run_cmd_from_buffer(nft, commands.c_str()) == 0) return {};
     const char* text = nft_ctx_get_error_buffer(nft);
     return Error(Code::kInvalid,
-                 "nftables: " + std::string(text ? text : "refused").substr(0, kMaxErrorBytes));
+                 "nftables: " + std::string(text ? text : "refused").substr(0, kMaxRefusalBytes));
   }
 
   std::string list(const std::string& commands) {

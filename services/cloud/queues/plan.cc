@@ -19,7 +19,7 @@ namespace json = boost::json;
 constexpr int64_t kNanosecondsPerSecond = 1'000'000'000;
 constexpr const char* kPassword = "NATS_PASSWORD";
 
-json::object part_of(const Object& object, const char* part) {
+json::object section_of(const Object& object, const char* part) {
   json::value v = codec::part_to_value(object.kind(), object.bytes(), part);
   return v.is_object() ? std::move(v.get_object()) : json::object();
 }
@@ -104,14 +104,14 @@ std::string repair_of(const Object& secret, const json::object& wanted) {
 }
 
 bool belongs_to(const Object& secret, const Object& queue) {
-  json::object metadata = part_of(secret, "metadata");
+  json::object metadata = section_of(secret, "metadata");
   return std::ranges::any_of(array_in(metadata, "ownerReferences"), [&](const json::value& owner) {
     return owner.at("uid") == json::value(queue.uid());
   });
 }
 
 std::string status_patch(const Object& queue, const Readiness& readiness, int64_t now) {
-  json::object status = part_of(queue, "status");
+  json::object status = section_of(queue, "status");
   const json::value* list = status.if_contains("conditions");
   json::object before;
   if (list && list->is_array() && !list->get_array().empty())
