@@ -11,6 +11,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/core/v1/event_generated.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kit {
@@ -31,13 +32,6 @@ constexpr int64_t kNanoseconds = 1'000'000'000;
 
 std::string time_text(int64_t wall_ns) {
   return codec::format_time(wall_ns / kNanoseconds);
-}
-
-// Cuts at the start of a character.
-std::string cut(std::string_view text, size_t bytes) {
-  if (text.size() <= bytes) return std::string(text);
-  while (bytes > 0 && (static_cast<unsigned char>(text[bytes]) & 0xC0) == 0x80) --bytes;
-  return std::string(text.substr(0, bytes));
 }
 
 }  // namespace
@@ -101,7 +95,7 @@ struct Recorder::Impl {
       ++stats.held_back;
       return;
     }
-    std::string text = cut(message, kMessageBytes);
+    std::string text(utf8_prefix(message, kMessageBytes));
     std::string key =
         fmt::format("{}\n{}\n{}\n{}\n{}", uid, static_cast<int>(type), reason, field_path, text);
     auto known = by_key.find(key);

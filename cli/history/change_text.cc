@@ -9,6 +9,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "services/common/inquiry/events.h"
 #include "services/common/inquiry/people.h"
 
@@ -43,8 +44,7 @@ std::string value_or_none(const std::optional<boost::json::value>& value) {
 void drop_shared_start(std::string* a, std::string* b) {
   auto shared = static_cast<size_t>(std::ranges::mismatch(*a, *b).in1 - a->begin());
   if (shared <= 2 * kSharedContext) return;
-  size_t end = shared - kSharedContext;
-  while (((*a)[end] & 0xC0) == 0x80) --end;
+  size_t end = utf8_prefix(*a, shared - kSharedContext).size();
   a->replace(0, end, "…");
   b->replace(0, end, "…");
 }

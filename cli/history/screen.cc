@@ -7,6 +7,7 @@
 
 #include "cli/objects/printer.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/table/table.h"
 
 namespace kubus::cli {
@@ -50,13 +51,7 @@ bool is_unhealthy(const std::vector<std::string>& head, const std::vector<std::s
 }
 
 std::string cut(const std::string& text, size_t width) {
-  if (width == 0) return text;
-  size_t columns = 0, i = 0;
-  for (; i < text.size(); ++i) {
-    bool begins = (text[i] & 0xC0) != 0x80;
-    if (begins && columns++ == width) break;
-  }
-  return text.substr(0, i);
+  return width == 0 ? text : text.substr(0, offset_of_code_point(text, width));
 }
 
 // Divides the rows among the tables: small tables are complete, larger ones share the rest.

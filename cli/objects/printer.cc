@@ -13,6 +13,7 @@
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/schema/custom_info.h"
@@ -60,23 +61,19 @@ std::string heading(std::string name) {
   return name;
 }
 
-size_t width_of(const std::string& text) {
-  return static_cast<size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
 // Widens `widths` as needed.
 std::string aligned(std::vector<std::vector<std::string>> rows, std::vector<size_t>* widths) {
   for (auto& row : rows) {
     for (std::string& cell : row) cell = printable(cell);
     widths->resize(std::max(widths->size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) (*widths)[i] = std::max((*widths)[i], width_of(row[i]));
+    for (size_t i = 0; i < row.size(); ++i)
+      (*widths)[i] = std::max((*widths)[i], count_code_points(row[i]));
   }
   std::string out;
   for (const auto& row : rows) {
     for (size_t i = 0; i < row.size(); ++i) {
       out += row[i];
-      if (i + 1 < row.size()) out.append((*widths)[i] - width_of(row[i]) + 3, ' ');
+      if (i + 1 < row.size()) out.append((*widths)[i] - count_code_points(row[i]) + 3, ' ');
     }
     out += '\n';
   }

@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "schemas/lib/base/utf8.h"
 #include "services/common/os/environment.h"
 
 namespace kubus::cli {
@@ -13,7 +14,7 @@ namespace {
 // Asian scripts and emoji; if it isn't, a line ends a little early.
 size_t columns_at(char byte) {
   constexpr unsigned char kFirstWide = 0xE3;
-  if ((byte & 0xC0) == 0x80) return 0;
+  if (is_continuation(byte)) return 0;
   return static_cast<unsigned char>(byte) >= kFirstWide ? 2 : 1;
 }
 

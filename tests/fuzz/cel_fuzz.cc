@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   cel::Environment environment{.variables = {{"self", cel::simple_type(cel::Kind::kDyn)}},
                                .mutation = true};
   cel::Compiled compiled = cel::compile(in.line(), environment);
-  KUBUS_CHECK(cel::is_utf8(compiled.error) &&
+  KUBUS_CHECK(kubus::valid_utf8(compiled.error) &&
               compiled.error.empty() == (compiled.program != nullptr));
   if (!compiled.program) return 0;
   boost::system::error_code ignored;
@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return compiled.program->evaluate({{"self", cel::Value::of_json(self)}}, budget);
   };
   cel::Value full = run(1'000'000), limited = run(size);
-  if (full.is_error() || full.is(cel::Kind::kString)) KUBUS_CHECK(cel::is_utf8(full.text()));
+  if (full.is_error() || full.is(cel::Kind::kString)) KUBUS_CHECK(kubus::valid_utf8(full.text()));
   if (limited.is_error() && limited.failure() == cel::Failure::kInterrupted) return 0;
   KUBUS_CHECK(full.kind() == limited.kind() && full.to_json() == limited.to_json());
   return 0;

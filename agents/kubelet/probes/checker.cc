@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -58,7 +60,7 @@ bool follow(std::string_view location, HttpGet* next) {
 }
 
 std::string shortened(const std::string& text) {
-  return text.size() <= kMaxOutput ? text : text.substr(0, kMaxOutput);
+  return std::string(utf8_prefix(text, kMaxOutput));
 }
 
 Verdict verdict_of(const Result<ExecResult>& r) {

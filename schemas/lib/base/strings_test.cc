@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus {
 namespace {
 
@@ -71,6 +73,22 @@ TEST(Printable, AStreamCanBeCutAnywhere) {
     std::string first = lines.add(text.substr(0, cut));
     EXPECT_EQ(first + lines.add(text.substr(cut)), "日本\t\\u009b\\u001b\\r\n") << cut;
   }
+}
+
+TEST(Utf8Text, IsCutBetweenCharacters) {
+  const std::string text = "aé€😀";
+  const size_t kept[] = {0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 10};
+  for (size_t max = 0; max < std::size(kept); ++max)
+    EXPECT_EQ(utf8_prefix(text, max), text.substr(0, kept[max])) << max;
+  EXPECT_EQ(clipped_to_bytes(text, 5), "aé…");
+  EXPECT_EQ(clipped_to_bytes(text, 10), text);
+  EXPECT_EQ(utf8_prefix("a" + std::string(20, '\x80'), 10).size(), 10u);
+}
+
+TEST(Utf8Text, RepairKeepsTheSizeAndAllCharacters) {
+  EXPECT_EQ(repaired_utf8("aé€😀"), "aé€😀");
+  EXPECT_EQ(repaired_utf8("caf\xe9/é"), "caf?/é");
+  EXPECT_EQ(repaired_utf8("\xed\xa0\x80 \xc0\xaf 12345678\xe2\x82"), "??? ?? 12345678??");
 }
 
 }  // namespace

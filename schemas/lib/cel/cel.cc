@@ -64,7 +64,7 @@ Value Program::evaluate(std::span<const Binding> bindings, Budget& budget) const
 }
 
 Compiled compile(std::string_view expression, const Environment& environment) {
-  if (!is_utf8(expression))
+  if (!valid_utf8(expression))
     return {nullptr, "ERROR: <input>:-1:0: the expression is not valid UTF-8"};
   if (size_t size = count_code_points(expression); size > kMaxCodePoints) {
     return {nullptr,

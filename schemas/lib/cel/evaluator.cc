@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cmath>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/cel/compare.h"
 #include "schemas/lib/cel/functions.h"
 #include "schemas/lib/cel/tree.h"
@@ -40,8 +41,8 @@ Value error_or_no_overload(const Value& value) {
 
 Value no_such_key(const Value& key) {
   Value text = text_of(key);
-  return Value::error(fmt::format("no such key: {}",
-                                  text.is_error() ? key.type_name() : text.text().substr(0, 1024)));
+  return Value::error(fmt::format(
+      "no such key: {}", text.is_error() ? key.type_name() : utf8_prefix(text.text(), 1024)));
 }
 
 // Returns nothing if the index is out of bounds.

@@ -15,37 +15,6 @@ constexpr std::string_view kBase64Digits =
 
 }  // namespace
 
-bool is_utf8(std::string_view text) {
-  constexpr char32_t kSmallest[] = {0, 0x80, 0x800, 0x10000};
-  for (size_t i = 0; i < text.size();) {
-    auto first = static_cast<unsigned char>(text[i++]);
-    if (first < 0x80) continue;
-    size_t more = first >= 0xF0 ? 3 : first >= 0xE0 ? 2 : 1;
-    if (first < 0xC0 || first > 0xF4 || text.size() - i < more) return false;
-    char32_t code = first & (0x3F >> more);
-    for (size_t n = 0; n < more; ++n, ++i) {
-      if (!is_continuation(text[i])) return false;
-      code = code << 6 | (text[i] & 0x3F);
-    }
-    if (code < kSmallest[more] || code > 0x10FFFF || (code >= 0xD800 && code < 0xE000))
-      return false;
-  }
-  return true;
-}
-
-size_t count_code_points(std::string_view text) {
-  size_t count = 0;
-  for (char c : text) count += !is_continuation(c);
-  return count;
-}
-
-size_t offset_of_code_point(std::string_view text, size_t index) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (!is_continuation(text[i]) && index-- == 0) return i;
-  }
-  return text.size();
-}
-
 void append_code_point(char32_t code, std::string* out) {
   constexpr unsigned kMarks[] = {0, 0xC0, 0xE0, 0xF0};
   int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;

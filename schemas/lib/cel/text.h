@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus::cel {
 
 inline bool is_digit(char c) {
@@ -18,14 +20,7 @@ inline bool is_letter(char c) {
 inline bool is_word_character(char c) {
   return is_letter(c) || is_digit(c) || c == '_';
 }
-inline bool is_continuation(char c) {
-  return (c & 0xC0) == 0x80;
-}
 
-bool is_utf8(std::string_view text);
-size_t count_code_points(std::string_view text);
-// Returns the offset of the code point with that index; the text's size if there are fewer.
-size_t offset_of_code_point(std::string_view text, size_t index);
 void append_code_point(char32_t code, std::string* out);
 
 // Splits at each separator, into up to `max_parts` parts.

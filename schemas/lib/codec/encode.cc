@@ -10,6 +10,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/limits.h"
@@ -483,11 +484,7 @@ class Encoder {
     if (v.is_object()) return "an object";
     if (v.is_array()) return "a list";
     constexpr size_t kMaxShown = 64;
-    std::string text = json::serialize(v);
-    if (text.size() <= kMaxShown) return text;
-    size_t end = kMaxShown;
-    while ((text[end] & 0xC0) == 0x80) --end;  // not within a character
-    return text.substr(0, end) + "…";
+    return clipped_to_bytes(json::serialize(v), kMaxShown);
   }
 
   std::string path() const {

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus::codec {
 
 constexpr size_t kMaxNesting = 200;
@@ -18,9 +20,7 @@ inline std::string too_deep() {
 
 // Returns up to kMaxProblemPath bytes of a path, in entire characters.
 inline std::string_view start_of(std::string_view path) {
-  size_t end = kMaxProblemPath;
-  while (end < path.size() && (path[end] & 0xC0) == 0x80) --end;
-  return path.substr(0, end);
+  return utf8_prefix(path, kMaxProblemPath);
 }
 
 }  // namespace kubus::codec

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "schemas/lib/base/bytes.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::codec {
 
@@ -21,7 +22,6 @@ std::optional<Buffer> from_base64(std::string_view text);
 // The alphabet for URLs, without padding.
 std::string base64url(ByteView bytes);
 std::optional<Buffer> from_base64url(std::string_view text);
-// As JSON text may hold it: no overlong forms, no surrogates.
-bool valid_utf8(std::string_view text);
+using kubus::valid_utf8;
 
 }  // namespace kubus::codec

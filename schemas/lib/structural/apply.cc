@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/patch/schemaless.h"
 #include "schemas/lib/structural/checks.h"
@@ -106,7 +107,7 @@ Status check_applied_keys(const Node& node, const json::array& items, const Path
               i));
     }
     if (!seen.insert(identity).second)
-      return unfit(path, fmt::format("duplicate entries for key [{}]", clipped(identity, 512)));
+      return unfit(path, fmt::format("duplicate entries for key [{}]", utf8_prefix(identity, 512)));
   }
   return {};
 }

@@ -4,6 +4,8 @@
 
 #include <boost/json/serializer.hpp>
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus::structural {
 namespace {
 
@@ -15,16 +17,11 @@ constexpr size_t kMaxDetailBytes = 6 * 1024;
 
 }  // namespace
 
-std::string_view clipped(std::string_view text, size_t max_bytes) {
-  while (max_bytes > 0 && max_bytes < text.size() && (text[max_bytes] & 0xC0) == 0x80) --max_bytes;
-  return text.substr(0, max_bytes);
-}
-
 std::string Path::text() const {
   if (parent_ == nullptr) return "";
   std::string out = parent_->text();
   if (out.size() >= kMaxPathBytes) return out;
-  std::string_view name = clipped(name_, kMaxPathBytes);
+  std::string_view name = utf8_prefix(name_, kMaxPathBytes);
   if (index_ == kChild) return out.append(out.empty() ? "" : ".").append(name);
   return out.append(index_ == kKey ? fmt::format("[{}]", name) : fmt::format("[{}]", index_));
 }
@@ -44,7 +41,7 @@ std::string shown(const json::value& value) {
   serializer.reset(&value);
   std::string_view text = serializer.read(buffer, sizeof buffer);
   if (serializer.done()) return std::string(text);
-  return fmt::format("{}…", clipped(text, kMaxValueBytes));
+  return fmt::format("{}…", utf8_prefix(text, kMaxValueBytes));
 }
 
 std::string_view trimmed(std::string_view text) {
@@ -60,7 +57,7 @@ bool Report::admit() {
 
 void Report::add(const Path& path, const char* reason, std::string message,
                  std::string_view detail) {
-  if (!detail.empty()) message.append(": ").append(clipped(detail, kMaxDetailBytes));
+  if (!detail.empty()) message.append(": ").append(utf8_prefix(detail, kMaxDetailBytes));
   causes_.push_back({reason, std::move(message), path.field()});
 }
 

@@ -36,8 +36,6 @@ class Path {
   size_t index_ = kChild;
 };
 
-// Returns up to `max_bytes` of the text, in entire characters.
-std::string_view clipped(std::string_view text, size_t max_bytes);
 // Returns the start of a value's JSON.
 std::string shown(const json::value& value);
 std::string number_text(double number);

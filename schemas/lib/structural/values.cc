@@ -6,6 +6,7 @@
 #include <cfloat>
 #include <cmath>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/structural/checks.h"
 
 namespace kubus::structural {
@@ -101,7 +102,7 @@ class ValueCheck {
 
   void mistyped(const Path& at, std::string_view wanted, std::string_view has) {
     fail(at, [&](const Path& path, const std::string& name) {
-      json::value value(clipped(has, 1024));
+      json::value value(utf8_prefix(has, 1024));
       report_->wrong_type(
           path, value,
           fmt::format("{} in body must be of type {}: {}", name, wanted, shown(value)));
@@ -156,14 +157,14 @@ class ValueCheck {
     const Bounds& b = node.bounds();
     int64_t length = 0;
     if ((b.max_length || b.min_length) && run_.spend(text.size() / 32))
-      length = std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; });
+      length = static_cast<int64_t>(count_code_points(text));
     const Pattern* pattern = node.extras().pattern.get();
     if (b.max_length && length > *b.max_length) {
       fail(at, [&](const Path& path, const auto&) { report_->too_long(path, *b.max_length); });
     } else if (b.min_length && length < *b.min_length) {
       invalid(at, value, fmt::format("should be at least {} chars long", *b.min_length));
     } else if (pattern != nullptr && !matches(*pattern, text)) {
-      invalid(at, value, fmt::format("should match '{}'", clipped(pattern->text, 4096)));
+      invalid(at, value, fmt::format("should match '{}'", utf8_prefix(pattern->text, 4096)));
     }
     if (node.format && node.format->accepts && run_.spend(text.size()) &&
         !node.format->accepts(text))

@@ -1,5 +1,6 @@
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/validation/validation.h"
 
 namespace kubus::validation {
@@ -8,9 +9,7 @@ namespace {
 // Truncates long values.
 std::string shown(const json::value& value) {
   constexpr size_t kMaxShown = 200;
-  std::string text = json::serialize(value);
-  if (text.size() > kMaxShown) text.replace(kMaxShown, text.npos, "…");
-  return text;
+  return clipped_to_bytes(json::serialize(value), kMaxShown);
 }
 
 std::string with(std::string text, std::string_view detail) {

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "schemas/lib/base/utf8.h"
 #include "services/common/os/files.h"
 
 namespace kubus::bridge {
@@ -42,7 +43,7 @@ Result<HttpAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duratio
         Code::kTimeout,
         "no answer within " + std::to_string(timeout / std::chrono::milliseconds(1)) + " ms");
   if (!got) return got.error();
-  HttpAnswer answer{got->status, std::nullopt, got->body.substr(0, kShownBytes)};
+  HttpAnswer answer{got->status, std::nullopt, std::string(utf8_prefix(got->body, kShownBytes))};
   std::string after = got->header("retry-after");
   int seconds = 0;
   auto parsed = std::from_chars(after.data(), after.data() + after.size(), seconds);

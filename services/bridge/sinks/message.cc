@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/base/words.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -21,7 +22,6 @@ namespace kubus::bridge {
 namespace {
 
 namespace json = boost::json;
-using inquiry::clipped_to_bytes;
 using inquiry::FieldChange;
 
 constexpr size_t kMaxChanges = 100, kMaxChangeBytes = 2048;

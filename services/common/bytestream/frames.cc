@@ -1,5 +1,7 @@
 #include "services/common/bytestream/frames.h"
 
+#include "schemas/lib/base/utf8.h"
+
 namespace kubus::stream {
 namespace {
 
@@ -77,7 +79,7 @@ std::string end_frame(const End& end) {
   std::string out = start(FrameType::kEnd);
   out += end.status ? '\0' : static_cast<char>(static_cast<uint8_t>(end.status.error().code) + 1);
   append_number(static_cast<uint32_t>(end.exit_code), &out);
-  if (!end.status) out += end.status.error().message.substr(0, kMaxMessage);
+  if (!end.status) out += utf8_prefix(end.status.error().message, kMaxMessage);
   return out;
 }
 

@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/explanation/cause.h"
@@ -22,15 +23,11 @@ constexpr size_t kMaxLines = 8, kMaxColumns = 100, kLabelColumns = 16, kMaxValue
 constexpr size_t kMaxMessageLines = 50;
 constexpr int kUnabridged = -1;  // the rank of a row whose further lines don't count for kMaxLines
 
-bool continues_character(char c) {
-  return (static_cast<unsigned char>(c) & 0xC0) == 0x80;
-}
-
 // Returns how many bytes fit. Characters from U+3000 on count as wide, which most of them are.
 size_t bytes_within(std::string_view text, size_t columns) {
   size_t used = 0;
   for (size_t i = 0; i < text.size(); ++i) {
-    if (continues_character(text[i])) continue;
+    if (is_continuation(text[i])) continue;
     used += static_cast<unsigned char>(text[i]) >= 0xE3 ? 2 : 1;
     if (used > columns) return i;
   }
@@ -109,7 +106,7 @@ std::string value_text(const json::value& value, const std::optional<json::value
   constexpr size_t kContext = 16;
   auto from = static_cast<size_t>(std::ranges::mismatch(text, theirs).in1 - text.begin());
   if (from <= kContext) return clipped(text, kMaxValueColumns);
-  for (from -= kContext; from > 0 && continues_character(text[from]);) --from;
+  for (from -= kContext; from > 0 && is_continuation(text[from]);) --from;
   return clipped(fmt::format("…{}", text.substr(from)), kMaxValueColumns);
 }
 

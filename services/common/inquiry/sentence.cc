@@ -4,6 +4,7 @@
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/base/words.h"
 
 namespace kubus::inquiry {
@@ -33,12 +34,6 @@ std::string code_span(std::string_view text) {
 }
 
 }  // namespace
-
-std::string clipped_to_bytes(std::string_view text, size_t max_bytes) {
-  if (text.size() <= max_bytes) return std::string(text);
-  while (max_bytes > 0 && (static_cast<uint8_t>(text[max_bytes]) & 0xC0) == 0x80) --max_bytes;
-  return fmt::format("{}…", text.substr(0, max_bytes));
-}
 
 Sentence& Sentence::words(std::string_view text) {
   spans_.push_back({std::string(text), false});

@@ -7,9 +7,6 @@
 
 namespace kubus::inquiry {
 
-// Cuts between characters, and appends "…" if it cut.
-std::string clipped_to_bytes(std::string_view text, size_t max_bytes);
-
 // One printable line. It keeps users' text apart, so that a format can mark it as not its syntax.
 class Sentence {
  public:

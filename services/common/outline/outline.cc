@@ -6,6 +6,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
@@ -34,7 +35,7 @@ bool may_be_part(const schema::KindInfo& kind) {
 // Users can write Problems too, with texts of any length.
 std::string short_text(std::string_view text) {
   constexpr size_t kMaxBytes = 253;
-  return printable(text.substr(0, kMaxBytes));
+  return printable(utf8_prefix(text, kMaxBytes));
 }
 
 template <class Problem>

@@ -6,6 +6,7 @@
 
 #include "bus/kit/reports.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::replay {
@@ -32,7 +33,7 @@ Error not_understood(std::string_view text) {
   return Error(Code::kBadRequest,
                "the commands are state, pause, resume, step [N], seek REVISION or TIME, and speed "
                "N, max or step; not \"" +
-                   std::string(text.substr(0, kMaxBytes)) + "\"");
+                   std::string(utf8_prefix(text, kMaxBytes)) + "\"");
 }
 
 boost::json::object report_of(const Result<PlayState>& state) {

@@ -8,6 +8,7 @@
 
 #include "bus/kit/request_group.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/gateway/api/body.h"
@@ -32,7 +33,7 @@ std::string field_manager(const HttpRequest& request) {
   if (!manager.empty()) return manager;
   std::string agent = request.header("user-agent");
   agent = agent.substr(0, agent.find('/'));
-  return agent.empty() ? "unknown" : agent.substr(0, 128);
+  return agent.empty() ? "unknown" : std::string(utf8_prefix(agent, 128));
 }
 
 Status set_validation(const HttpRequest& request, wire::OperationT* op) {

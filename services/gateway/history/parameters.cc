@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/selectors/selectors.h"
 
@@ -32,7 +33,7 @@ Error unknown_parameter(const std::string& name, const std::vector<Parameter>& d
   std::string known;
   for (const Parameter& p : declared)
     known += fmt::format("{}{}", known.empty() ? "" : ", ", p.name);
-  return bad_parameter(printable(name.substr(0, kMaxNamespaceBytes)),
+  return bad_parameter(printable(utf8_prefix(name, kMaxNamespaceBytes)),
                        fmt::format("unknown; this route has {}", known.empty() ? "none" : known));
 }
 

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/patch/patch.h"
@@ -20,13 +21,6 @@ namespace json = boost::json;
 
 // Clients limit the headers of an HTTP response, and the bus limits its messages.
 constexpr size_t kMaxWebhookWarnings = 32, kMaxWarningBytes = 1024, kMaxDenialBytes = 64 << 10;
-
-// Cuts between characters.
-std::string at_most(std::string_view text, size_t bytes) {
-  if (text.size() <= bytes) return std::string(text);
-  while (bytes > 0 && (static_cast<uint8_t>(text[bytes]) & 0xc0) == 0x80) --bytes;
-  return std::string(text.substr(0, bytes)) + "…";
-}
 
 Error malformed_answer(std::string_view why) {
   return {Code::kInternal, fmt::format("received invalid webhook response: {}", why)};
@@ -47,12 +41,12 @@ Error denial_of(std::string_view webhook, const json::object& status) {
   if (code < 400 || code > 599) code = 400;
   std::string_view reason = text_in(status, "reason"), why = text_in(status, "message");
   if (why.empty()) why = reason;
-  Error out(
-      code_of_denial(code, reason),
-      fmt::format("admission webhook {} denied the request{}{}", in_quotes(webhook),
-                  why.empty() ? " without explanation" : ": ", at_most(why, kMaxDenialBytes)));
+  Error out(code_of_denial(code, reason),
+            fmt::format("admission webhook {} denied the request{}{}", in_quotes(webhook),
+                        why.empty() ? " without explanation" : ": ",
+                        clipped_to_bytes(why, kMaxDenialBytes)));
   json::object kept{{"code", code}};
-  if (!reason.empty()) kept["reason"] = at_most(reason, kMaxWarningBytes);
+  if (!reason.empty()) kept["reason"] = clipped_to_bytes(reason, kMaxWarningBytes);
   const json::object& details = object_in(status, "details");
   if (!details.empty() && json::serialize(details).size() <= kMaxDenialBytes)
     kept["details"] = details;
@@ -65,7 +59,7 @@ Status check_v1_answer(const AskedWebhook& asked, const json::value& review) {
   const json::object& response = object_in(review, "response");
   if (text_in(response, "uid") != asked.uid) {
     return malformed_answer(fmt::format("expected response.uid={}, got {}", in_quotes(asked.uid),
-                                        in_quotes(at_most(text_in(response, "uid"), 64))));
+                                        in_quotes(clipped_to_bytes(text_in(response, "uid"), 64))));
   }
   if (text_in(review, "apiVersion") != "admission.k8s.io/v1" ||
       text_in(review, "kind") != "AdmissionReview")
@@ -115,7 +109,7 @@ Result<Decision> read_webhook_answer(const AskedWebhook& asked, std::string_view
   Decision out;
   for (const json::value& warning : array_in(response, "warnings")) {
     if (warning.is_string() && out.warnings.size() < kMaxWebhookWarnings)
-      out.warnings.push_back(at_most(warning.get_string(), kMaxWarningBytes));
+      out.warnings.push_back(clipped_to_bytes(warning.get_string(), kMaxWarningBytes));
   }
   std::string_view patch = text_in(response, "patch");
   if (!flag_in(response, "allowed")) {

@@ -5,6 +5,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::store {
 namespace {
@@ -16,13 +17,6 @@ std::string sequence_key(uint64_t sequence) {
   for (int shift = 56; shift >= 0; shift -= 8)
     key.push_back(static_cast<char>(static_cast<uint8_t>(sequence >> shift)));
   return key;
-}
-
-// Cuts at the start of a character.
-void cut(std::string* text, size_t most) {
-  if (text->size() <= most) return;
-  while (most > 0 && (static_cast<uint8_t>((*text)[most]) & 0xc0) == 0x80) --most;
-  text->resize(most);
 }
 
 Buffer encode(const AuditEntry& e, uint64_t dropped) {
@@ -95,7 +89,7 @@ void AuditLog::load(ByteView value) {
 void AuditLog::note(AuditEntry e) {
   for (std::string* text : {&e.actor, &e.user, &e.source, &e.request_id, &e.group, &e.resource,
                             &e.ns, &e.name, &e.subresource, &e.reason, &e.message})
-    cut(text, limits_.text);
+    *text = repaired_utf8(utf8_prefix(*text, limits_.text));
   auto same = by_key_.find(key_of(e));
   if (same != by_key_.end()) {
     AuditEntry& known = entries_.at(same->second);

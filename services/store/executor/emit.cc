@@ -7,6 +7,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/admission/pass.h"
 #include "services/store/auth/escalation.h"
@@ -125,7 +126,7 @@ Status check_sizes(const Draft& draft, ByteView bytes, std::string_view node) {
     return {};
   validation::FieldErrors errors;
   errors.too_long(node.size() > kMaxName ? "spec.nodeName" : "metadata.name", kMaxName);
-  return errors.error(draft.kind->kind, draft.name.substr(0, kMaxName));
+  return errors.error(draft.kind->kind, utf8_prefix(draft.name, kMaxName));
 }
 
 // Users can't grant permissions that they don't hold. Components can.

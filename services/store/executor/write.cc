@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/patch/rollback.h"
 #include "services/store/admission/pass.h"
 #include "services/store/admission/reviews.h"
@@ -270,7 +271,7 @@ patch::Manager writer_of(const Scope& s, const schema::KindInfo& kind) {
   std::string_view name = text_of(s.op.field_manager());
   if (name.empty()) name = s.caller.actor;
   patch::Manager who;
-  who.name = name.substr(0, kMaxManager);
+  who.name = repaired_utf8(utf8_prefix(name, kMaxManager));
   who.api_version = kind.api_version();
   who.time = s.tx->time_ns() / kSecond;
   who.subresource = s.subresource;

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/values.h"
@@ -23,7 +24,7 @@ constexpr std::array<std::string_view, 3> kStandardFinalizers = {"kubernetes", "
 
 // Returns a name that is not in use, unless all attempts fail: then the executor rejects it.
 std::string generated_name(const Context& ctx, std::string_view prefix) {
-  prefix = prefix.substr(0, kMaxGeneratedName - kSuffixLength);
+  prefix = utf8_prefix(prefix, kMaxGeneratedName - kSuffixLength);
   std::string name;
   for (int i = 0; i < kNameAttempts; ++i) {
     name = std::string(prefix) + ctx.random.suffix(kSuffixLength);

@@ -1,6 +1,7 @@
 // The validations and audit annotations of a ValidatingAdmissionPolicy.
 #include <fmt/format.h>
 
+#include "schemas/lib/base/utf8.h"
 #include "services/store/policies/effects.h"
 
 namespace kubus::store::policies {
@@ -47,7 +48,7 @@ void validate(Session& session, const CompiledPolicy& policy, const json::value&
     std::string_view text =
         value && value->is(cel::Kind::kString) ? without_spaces(value->text()) : "";
     if (!text.empty())
-      effects->annotations.emplace_back(annotation.name, text.substr(0, kMaxComputedMessage));
+      effects->annotations.emplace_back(annotation.name, utf8_prefix(text, kMaxComputedMessage));
   }
 }
 

@@ -74,7 +74,7 @@ Value text_of(const Value& value) {
     case Kind::kTimestamp:
       return Value::of_string(timestamp_text(value));
     case Kind::kBytes:
-      if (!is_utf8(value.text()))
+      if (!valid_utf8(value.text()))
         return Value::error("invalid UTF-8 in bytes, cannot convert to string");
       [[fallthrough]];
     case Kind::kString:

@@ -63,7 +63,7 @@ const char* parse_authority(std::string_view text, Url* out) {
       }))
     return "invalid character in host name";
   auto host = percent_decoded(text);
-  if (!host || !is_utf8(*host)) return "invalid URL escape";
+  if (!host || !valid_utf8(*host)) return "invalid URL escape";
   out->host = std::move(*host);
   return nullptr;
 }
@@ -131,8 +131,8 @@ Value query_of(const Call& c) {
     auto parts = split_text(pair, '=', 2);
     auto key = percent_decoded(parts[0], true),
          value = percent_decoded(parts.size() > 1 ? parts[1] : "", true);
-    if (!pair.empty() && pair.find(';') == pair.npos && key && value && is_utf8(*key) &&
-        is_utf8(*value))
+    if (!pair.empty() && pair.find(';') == pair.npos && key && value && valid_utf8(*key) &&
+        valid_utf8(*value))
       values[*key].push_back(Value::of_string(std::move(*value)));
   }
   Value::Entries entries;
