@@ -7,6 +7,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::kit {
 namespace {
@@ -30,7 +31,8 @@ Result<Object> object_in(const schema::KindInfo& kind, const Answer& answer) {
   return object_of(kind, answer.payload(), *outcome.object());
 }
 
-Result<Page> page_in(const schema::KindInfo& kind, const Answer& answer) {
+// Leaves out malformed objects: one of them must not hide the others.
+Result<Page> page_in(const schema::KindInfo& kind, const Answer& answer, bus::Log& log) {
   const wire::Outcome& outcome = answer.outcome();
   if (auto ok = status_of(outcome); !ok) return ok.error();
   Page page;
@@ -40,8 +42,11 @@ Result<Page> page_in(const schema::KindInfo& kind, const Answer& answer) {
   for (const wire::Bytes* item : *outcome.items()) {
     if (!item->bytes()) return Error(Code::kInternal, "the reply contains an empty item");
     auto object = object_of(kind, answer.payload(), *item->bytes());
-    if (!object) return object.error();
-    page.items.push_back(*std::move(object));
+    if (object) {
+      page.items.push_back(*std::move(object));
+    } else {
+      log.warn(object.error().message + ", which is left out; `kubus doctor` names it");
+    }
   }
   return page;
 }
@@ -58,6 +63,7 @@ struct Client::Impl {
       : options(std::move(o)),
         subjects(options.cluster),
         kinds(ports.kinds),
+        log(ports.log),
         calls(ports, options, subjects) {}
 
   // Returns the written object: from the reply, or read again if the store only has the result.
@@ -102,10 +108,11 @@ struct Client::Impl {
     op.field_selector = l.fields;
     op.limit = limit;
     op.continue_token = token;
-    calls.call(std::move(request), [kind = l.kind, done = std::move(done)](Result<Answer> answer) {
-      if (!answer) return done(std::move(answer).error());
-      done(page_in(*kind, *answer));
-    });
+    calls.call(std::move(request),
+               [this, kind = l.kind, done = std::move(done)](Result<Answer> answer) {
+                 if (!answer) return done(std::move(answer).error());
+                 done(page_in(*kind, *answer, log));
+               });
   }
 
   void start_listings() {
@@ -141,6 +148,7 @@ struct Client::Impl {
   ClientOptions options;
   bus::Subjects subjects;
   const schema::Registry& kinds;
+  bus::Log& log;
   Calls calls;
   size_t listings = 0;  // under way
   std::deque<std::shared_ptr<Listing>> queued;
@@ -190,6 +198,7 @@ void Client::create(const schema::KindInfo& kind, std::string_view ns,
 
 void Client::merge_patch(const ObjectKey& key, std::string patch, WriteOptions options,
                          Done<Object> done) {
+  repair_utf8(patch);
   impl_->written(key, merge_patch_request(key, patch, options), options.return_object,
                  std::move(done));
 }

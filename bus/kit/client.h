@@ -110,7 +110,7 @@ class Client {
   // already and the object cannot be read any more.
   void create(const schema::KindInfo& kind, std::string_view ns, const boost::json::value& value,
               WriteOptions options, Done<Object> done);
-  // A JSON merge patch text.
+  // A JSON merge patch text. It gets repair_utf8(): a status can quote a program's output.
   void merge_patch(const ObjectKey& key, std::string patch, WriteOptions options,
                    Done<Object> done);
   // Foreground deletion etc. by the request form; this is Background with the kind's own grace

@@ -1,6 +1,7 @@
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::kit {
@@ -14,11 +15,34 @@ bool describes(const schema::KindInfo* kind, const wire::Event& e) {
          kind->namespaced != text_of(e.namespace_()).empty();
 }
 
+bool is_well_formed_event(const Payload& payload) {
+  flatbuffers::Verifier verifier(payload.data(), payload.size());
+  return !payload.empty() && verifier.VerifyBuffer<wire::Event>(nullptr);
+}
+
+// Earlier releases recorded these texts as the client sent them. Returns a repaired copy of the
+// event; nothing if all are UTF-8.
+Buffer repaired_event(ByteView bytes) {
+  const auto* e = flatbuffers::GetRoot<wire::Event>(bytes.data());
+  Buffer copy;
+  for (const auto* field : {e->name(), e->manager(), e->user(), e->request_id()}) {
+    if (valid_utf8(text_of(field))) continue;
+    if (copy.empty()) copy.assign(bytes.begin(), bytes.end());
+    repair_utf8(
+        {reinterpret_cast<char*>(copy.data()) + (field->Data() - bytes.data()), field->size()});
+  }
+  return copy;
+}
+
 }  // namespace
 
 std::optional<EventView> EventView::from(Payload payload, const schema::Registry& kinds) {
-  flatbuffers::Verifier verifier(payload.data(), payload.size());
-  if (payload.empty() || !verifier.VerifyBuffer<wire::Event>(nullptr)) return std::nullopt;
+  if (!is_well_formed_event(payload)) return std::nullopt;
+  if (Buffer copy = repaired_event(payload.view()); !copy.empty()) {
+    payload = Payload(std::move(copy));
+    // In a forged event a text can overlap offsets.
+    if (!is_well_formed_event(payload)) return std::nullopt;
+  }
   EventView view;
   view.event_ = flatbuffers::GetRoot<wire::Event>(payload.data());
   const wire::Event& e = *view.event_;

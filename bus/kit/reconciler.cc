@@ -6,6 +6,7 @@
 #include "bus/kit/requests.h"
 #include "bus/kit/work_queue.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::kit {
 namespace {
@@ -191,7 +192,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
     options.subresource = subresource;
     options.uid = uid;
     options.revision = revision;
-    send(merge_patch_request(key, patch, options));
+    send(merge_patch_request(key, repaired_utf8(patch), options));  // as in Client::merge_patch
   }
 
   void tell_status(const ObjectKey& key, std::string patch, bool urgent, std::string_view uid,

@@ -95,7 +95,7 @@ struct Recorder::Impl {
       ++stats.held_back;
       return;
     }
-    std::string text(utf8_prefix(message, kMessageBytes));
+    std::string text = repaired_utf8(utf8_prefix(message, kMessageBytes));
     std::string key =
         fmt::format("{}\n{}\n{}\n{}\n{}", uid, static_cast<int>(type), reason, field_path, text);
     auto known = by_key.find(key);

@@ -2,11 +2,17 @@
 
 #include <algorithm>
 
+#include "bus/kit/requests.h"
 #include "cli/doctor/checks.h"
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/core/v1/componentstatus_generated.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/repair.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/diagnosis/diagnose.h"
 #include "services/common/diagnosis/source_view.h"
@@ -80,6 +86,82 @@ Check check_subscriptions(const std::vector<Object>& subscriptions) {
   return out;
 }
 
+// The API's path of an object whose name can't be typed.
+std::string encoded_path(const Object& object) {
+  const schema::KindInfo& kind = object.kind();
+  std::string out = fmt::format("/{}/{}/", kind.group.empty() ? "api" : "apis", kind.api_version());
+  if (kind.namespaced) out += fmt::format("namespaces/{}/", printable(object.ns()));
+  out += kind.resource + "/";
+  for (uint8_t byte : as_bytes(object.name())) {
+    if (std::isalnum(byte) || byte == '-' || byte == '.') {
+      out += static_cast<char>(byte);
+    } else {
+      append_hex("%", byte, &out, HexCase::kUpper);
+    }
+  }
+  return out;
+}
+
+// `bytes`: an object that codec::verify() refuses.
+Finding finding_of_malformed(const schema::KindInfo& kind, ByteView bytes) {
+  Object object = Object::trusted(kind, Payload::copy_of(bytes));  // not read before the next check
+  // Every kind's table starts with its metadata.
+  if (!codec::verify_layout(kind, object.bytes()) || !object.as<core::v1::Node>()->metadata()) {
+    return {fmt::format("one of the {} is damaged", kind.qualified_resource()),
+            "`kubus store check` shows where"};
+  }
+  std::string name = fmt::format("{}/{}", kind.qualified_resource(), printable(object.name()));
+  if (kind.namespaced) name += fmt::format(" -n {}", printable(object.ns()));
+  if (!valid_utf8(object.name())) {
+    return {fmt::format("{} has a name that isn't UTF-8", name),
+            fmt::format("delete it: `kubectl delete --raw {}`", encoded_path(object))};
+  }
+  if (!codec::repaired(kind, object.bytes())) {
+    return {fmt::format("{} can't be read, so components ignore it", name),
+            fmt::format("delete it: `kubectl delete --raw {}`", encoded_path(object))};
+  }
+  return {fmt::format("{} has text that isn't UTF-8, which is shown as '?'", name),
+          fmt::format("any update repairs it: `kubectl annotate {} repaired=yes`", name)};
+}
+
+// Reads the stored bytes: the client's lists repair or leave out such objects.
+Check check_stored_objects(Session& session) {
+  constexpr size_t kMaxNamed = 20;
+  Check out{"objects"};
+  size_t read = 0, malformed = 0;
+  for (const schema::KindInfo* kind : session.kinds().kinds()) {
+    if (!kind->stored || std::ranges::count(kind->verbs, "watch") == 0) continue;
+    std::string token;
+    do {
+      wire::RequestT request = kit::request_for(wire::Verb::List, {kind, "", ""});
+      request.operations[0]->continue_token = token;
+      auto answer = session.call(std::move(request));
+      // The store of an earlier release doesn't have all kinds.
+      if (!answer && answer.error().code == Code::kNotFound) break;
+      if (!answer) {
+        out.problems.push_back({fmt::format("{} can't be listed: {}", kind->qualified_resource(),
+                                            answer.error().message),
+                                fmt::format("read {}/store.log", session.layout().logs())});
+        return out;
+      }
+      token = string_of(answer->outcome().continue_token());
+      const auto* items = answer->outcome().items();
+      for (flatbuffers::uoffset_t i = 0; items && i < items->size(); ++i, ++read) {
+        const auto* item = items->Get(i)->bytes();
+        ByteView bytes = item ? ByteView(item->data(), item->size()) : ByteView();
+        if (!codec::verify(*kind, bytes) && ++malformed <= kMaxNamed)
+          out.problems.push_back(finding_of_malformed(*kind, bytes));
+      }
+    } while (!token.empty());
+  }
+  if (malformed > kMaxNamed) {
+    out.problems.push_back({fmt::format("{} more objects are malformed", malformed - kMaxNamed),
+                            "repair the others, and run `kubus doctor` again"});
+  }
+  out.summary = fmt::format("all {} can be read", read);
+  return out;
+}
+
 }  // namespace
 
 std::vector<Object> other_working_nodes(Session& session, const ClusterConfig& config) {
@@ -125,7 +207,7 @@ std::vector<Check> check_objects(Session& session) {
     (problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications)
         .problems.push_back(finding_of(problem));
   std::vector<Check> out{check_components(components->items), nodes, applications,
-                         check_deletions(all->deletions)};
+                         check_deletions(all->deletions), check_stored_objects(session)};
   // The store of an earlier release doesn't have the kind.
   auto subscriptions =
       session.list_all(schema::builtin_kind("kubus.io", "subscriptions"), "", "", "");

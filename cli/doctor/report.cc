@@ -136,6 +136,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
     check_node();
     return out;
   }
+  (*session)->ask_for_kinds();  // custom objects are checked too
   if (is_replicated(layout)) add_to_report(check_members(**session), &out);
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/repair.h"
 #include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus {
@@ -71,7 +72,11 @@ std::strong_ordering operator<=>(const ObjectKey& a, const ObjectKey& b) {
 }
 
 std::optional<Object> Object::from(const schema::KindInfo& kind, Payload bytes) {
-  if (!codec::verify(kind, bytes.view())) return std::nullopt;
+  if (!codec::verify(kind, bytes.view())) {
+    std::optional<Buffer> copy = codec::repaired(kind, bytes.view());
+    if (!copy) return std::nullopt;
+    bytes = Payload(*std::move(copy));
+  }
   Object o = trusted(kind, std::move(bytes));
   const auto* root = static_cast<const flatbuffers::Table*>(o.root());
   if (!root->CheckField(kMetadata)) return std::nullopt;

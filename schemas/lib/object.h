@@ -37,7 +37,8 @@ struct ObjectKey {
 class Object {
  public:
   Object() = default;
-  // nullopt if `bytes` is no well-formed FlatBuffer of `kind` or has no metadata.
+  // nullopt if `bytes` is no well-formed FlatBuffer of `kind` or has no metadata. Text that isn't
+  // UTF-8 is repaired in a copy (codec/repair.h).
   static std::optional<Object> from(const schema::KindInfo& kind, Payload bytes);
   // For bytes that this process verified before (read back from its own store).
   static Object trusted(const schema::KindInfo& kind, Payload bytes);

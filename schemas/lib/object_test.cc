@@ -108,6 +108,17 @@ TEST(Object, SourceOfAnEventIsItsComponent) {
   EXPECT_EQ(o.field("involvedObject.name"), "web");
 }
 
+TEST(Object, RepairsTextInACopy) {
+  Object good = object("", "configmaps", R"({"metadata":{"name":"a","labels":{"k":"cafe"}}})");
+  std::string bytes(as_text(good.bytes()));
+  bytes.replace(bytes.find("cafe"), 4, "caf\xe9");
+  const std::string stored = bytes;
+  auto read = Object::from(good.kind(), Payload(as_bytes(bytes), nullptr));
+  ASSERT_TRUE(read);
+  EXPECT_EQ(read->label("k"), "caf?");
+  EXPECT_EQ(bytes, stored);
+}
+
 TEST(Object, RefusesWhatIsNoObject) {
   const schema::KindInfo& pods = kind("", "pods");
   EXPECT_FALSE(Object::from(pods, Payload()));

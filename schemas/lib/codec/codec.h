@@ -41,7 +41,8 @@ Result<json::value> parse_json(std::string_view text, std::vector<Problem>* prob
 
 // Value → FlatBuffer of `kind`. Unknown fields are dropped and added to `problems`. A value of the
 // wrong type, an unparsable time, quantity or base64 is kBadRequest naming the path. apiVersion and
-// kind, when present, must be the kind's own.
+// kind, when present, must be the kind's own. Without `problems` the value counts as the program's
+// own: its texts get repair_utf8(), except for keys and metadata.name.
 Result<Buffer> from_value(const schema::KindInfo& kind, const json::value& value,
                           std::vector<Problem>* problems);
 

@@ -253,15 +253,13 @@ class Encoder {
     switch (kind) {
       case ValueKind::kString:
         if (!v.is_string()) return wrong(v, "a string");
-        *out = builder_.CreateString(v.get_string().data(), v.get_string().size()).o;
+        *out = string(v.get_string());
         return true;
       case ValueKind::kQuantity:
         return quantity(v, out);
-      case ValueKind::kRawJson: {
-        std::string raw = json::serialize(v);
-        *out = builder_.CreateString(raw).o;
+      case ValueKind::kRawJson:
+        *out = string(json::serialize(v));
         return true;
-      }
       case ValueKind::kBytes:
         return bytes(v, out);
       case ValueKind::kFieldSet:
@@ -269,6 +267,15 @@ class Encoder {
       default:
         return wrong(v, "another type");
     }
+  }
+
+  // A user's text stays as it is, for verify() to refuse. So does the object's name, which must
+  // equal its key in the store.
+  uoffset_t string(std::string_view text) {
+    bool is_name = steps_.size() == 2 && steps_[0].name == "metadata" && steps_[1].name == "name";
+    if (problems_ || is_name || valid_utf8(text))
+      return builder_.CreateString(text.data(), text.size()).o;
+    return builder_.CreateString(repaired_utf8(text)).o;
   }
 
   bool quantity(const json::value& v, uoffset_t* out) {
@@ -325,7 +332,7 @@ class Encoder {
     uoffset_t text = 0;
     int64_t n = 0;
     if (v.is_string()) {
-      text = builder_.CreateString(v.get_string().data(), v.get_string().size()).o;
+      text = string(v.get_string());
     } else if (!v.is_number() || !integer(v, true, &n)) {
       return failed_ || !error_.message.empty() ? false : wrong(v, "an integer or a string");
     }

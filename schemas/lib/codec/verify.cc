@@ -2,10 +2,11 @@
 
 #include <cmath>
 
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
-#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/repair.h"
 
 namespace kubus::codec {
 namespace {
@@ -22,16 +23,24 @@ using schema::ValueKind;
 // again and again.
 class Checker {
  public:
-  explicit Checker(ByteView bytes)
+  // With `invalid_texts`, checks the layout only, and collects the texts that aren't UTF-8.
+  Checker(ByteView bytes, std::vector<std::string_view>* invalid_texts)
       : verifier_(bytes.data(), bytes.size(), kDepth, most_tables(bytes.size())),
-        left_(bytes.size() * kSharing) {}
+        left_(bytes.size() * kSharing),
+        invalid_texts_(invalid_texts) {}
 
   Verifier& base() { return verifier_; }
   bool text(const flatbuffers::String* s) {
-    return verifier_.VerifyString(s) && (!s || (spend(s->size()) && valid_utf8(text_of(s))));
+    if (!verifier_.VerifyString(s) || !spend(text_of(s).size())) return false;
+    if (valid_utf8(text_of(s))) return true;
+    if (invalid_texts_) invalid_texts_->push_back(text_of(s));
+    return invalid_texts_ != nullptr;
   }
   bool raw_json(const flatbuffers::String* s) {
-    return text(s) && (!s || parse_json(text_of(s), nullptr).ok());
+    return text(s) && (!s || invalid_texts_ || parse_json(text_of(s), nullptr).ok());
+  }
+  bool body(const flatbuffers::Vector<uint8_t>* v) {
+    return vector(v) && (!v || invalid_texts_ || verify_body({v->data(), v->size()}));
   }
   template <class T>
   bool vector(const flatbuffers::Vector<T>* v) {
@@ -53,6 +62,7 @@ class Checker {
 
   Verifier verifier_;
   size_t left_;
+  std::vector<std::string_view>* invalid_texts_;
 };
 
 // Table::VerifyTableStart and the field verifiers are protected: generated tables derive from
@@ -75,8 +85,7 @@ struct AnyTable : private Table {
         return false;
     }
     if (!VerifyOffset(c.base(), type.body)) return false;
-    const auto* body = GetPointer<const flatbuffers::Vector<uint8_t>*>(type.body);
-    return body == nullptr || (c.vector(body) && verify_body({body->data(), body->size()}));
+    return c.body(GetPointer<const flatbuffers::Vector<uint8_t>*>(type.body));
   }
 
   bool verify_field(Checker& c, const FieldInfo& f) const {
@@ -180,18 +189,38 @@ struct AnyTable : private Table {
   }
 };
 
-}  // namespace
-
-bool verify(const TypeInfo& type, ByteView bytes) {
+bool check_buffer(const TypeInfo& type, ByteView bytes,
+                  std::vector<std::string_view>* invalid_texts) {
   // A verifier of flatbuffers reads the root offset unchecked below this size.
   if (bytes.size() < sizeof(uoffset_t) + sizeof(flatbuffers::soffset_t)) return false;
-  Checker c(bytes);
+  Checker c(bytes, invalid_texts);
   if (c.base().VerifyOffset(size_t{0}) == 0) return false;
   return AnyTable::of(flatbuffers::GetRoot<Table>(bytes.data()))->verify(c, type);
 }
 
+}  // namespace
+
+bool verify(const TypeInfo& type, ByteView bytes) {
+  return check_buffer(type, bytes, nullptr);
+}
+
 bool verify(const schema::KindInfo& kind, ByteView bytes) {
   return verify(kind.layout(), bytes);
+}
+
+bool verify_layout(const schema::KindInfo& kind, ByteView bytes) {
+  std::vector<std::string_view> invalid_texts;
+  return check_buffer(kind.layout(), bytes, &invalid_texts);
+}
+
+std::optional<Buffer> repaired(const schema::KindInfo& kind, ByteView bytes) {
+  std::vector<std::string_view> invalid_texts;
+  if (!check_buffer(kind.layout(), bytes, &invalid_texts)) return std::nullopt;
+  Buffer copy(bytes.begin(), bytes.end());
+  for (std::string_view text : invalid_texts)
+    repair_utf8({reinterpret_cast<char*>(copy.data()) + (text.data() - as_text(bytes).data()),
+                 text.size()});
+  return verify(kind, copy) ? std::optional(std::move(copy)) : std::nullopt;
 }
 
 }  // namespace kubus::codec

@@ -69,9 +69,9 @@ Result<std::vector<Object>> read_objects(Source& source, const Selection& s,
     if (!answer) return answer.error();
     const auto* items = answer->outcome().items();
     for (size_t i = 0; items && i < items->size(); ++i) {
-      auto object = object_in(*answer, *s.kind, items->Get(i)->bytes());
-      if (!object) return object.error();
-      out.push_back(*std::move(object));
+      // A malformed object must not hide the others.
+      if (auto object = object_in(*answer, *s.kind, items->Get(i)->bytes()))
+        out.push_back(*std::move(object));
     }
     token = answer->outcome().continue_token() ? answer->outcome().continue_token()->str() : "";
   } while (!token.empty());

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/gateway/api/format.h"
@@ -73,6 +74,7 @@ void answer_error(Exchange& exchange, const Error& error, const ResourcePath& pa
 }
 
 void answer_json(Exchange& exchange, int status, std::string body, Headers headers) {
+  repair_utf8(body);  // errors quote the request
   if (prefers_yaml(exchange.request())) {
     // json::parse() throws for objects that are nested more deeply than 32 levels.
     if (auto value = codec::parse_json(body, nullptr)) {

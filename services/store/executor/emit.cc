@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
@@ -129,6 +130,24 @@ Status check_sizes(const Draft& draft, ByteView bytes, std::string_view node) {
   return errors.error(draft.kind->kind, utf8_prefix(draft.name, kMaxName));
 }
 
+// Refuses what readers would refuse. An object that an earlier release stored in that state can
+// still be changed, because its deletion may need updates.
+Status check_readable(const Draft& draft, ByteView bytes) {
+  const schema::KindInfo& kind = *draft.kind;
+  if (codec::verify(kind, bytes) ||
+      (draft.before && !codec::verify(kind, draft.before.bytes.view())))
+    return {};
+  std::string name = printable(draft.name);
+  if (valid_utf8(draft.name)) {
+    return Error(Code::kBadRequest,
+                 kind.kind + " \"" + name +
+                     "\" can't be stored: it is nested too deeply, or has a key that isn't UTF-8");
+  }
+  validation::FieldErrors errors;
+  errors.invalid("metadata.name", json::value(name), "must be valid UTF-8");
+  return errors.error(kind.kind, name);
+}
+
 // Users can't grant permissions that they don't hold. Components can.
 Status check_grants(const Scope& s, ChangeType type, const Draft& draft, ByteView bytes) {
   if (s.caller.identity == nullptr || type == ChangeType::kDeleted) return {};
@@ -186,6 +205,7 @@ Result<Revision> emit(Scope& s, ChangeType type, const Draft& draft, ByteView by
   const json::object& value = draft.now.get_object();
   std::string_view node = kinds::node_of(kind, draft.name, value);
   if (Status st = check_sizes(draft, bytes, node); !st) return st.error();
+  if (Status st = check_readable(draft, bytes); !st) return st.error();
   if (Status st = check_members_know(s, kind); !st) return st.error();
   if (Status st = check_grants(s, type, draft, bytes); !st) return st.error();
   if (Status st = check_node_restriction(s, draft); !st) return st.error();

@@ -3,6 +3,7 @@
 #include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::store {
 namespace {
@@ -42,6 +43,7 @@ bool PageText::add(const Stored& stored) {
   if (before > kShortText) text_.reserve(max_bytes_ + kShortText);
   if (before != 0) text_ += ',';
   writer_.write(stored.object(*kind_), &text_);
+  repair_utf8(std::span(text_).subspan(before));  // earlier releases stored any bytes
   if (text_.size() <= (before == 0 ? kMaxItemText : max_bytes_)) return true;
   text_.resize(before);
   if (before == 0) large_ = stored.bytes;

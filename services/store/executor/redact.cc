@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/repair.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/custom_kind.h"
 #include "services/store/kinds/values.h"
@@ -166,7 +167,7 @@ class PathRedactor final : public Redactor {
 
   bool collect(ByteView object, Values* values) const override {
     if (paths_.empty()) return true;
-    if (!codec::verify(kind_, object)) return false;
+    if (!is_readable(object)) return false;
     json::value v = codec::to_value(kind_, object);
     bool any = false;
     auto gather = [&](const FieldInfo& of, json::value& leaf) {
@@ -183,7 +184,7 @@ class PathRedactor final : public Redactor {
   }
 
   std::optional<Buffer> redact(ByteView object, const Values& values) const override {
-    if (!codec::verify(kind_, object)) return std::nullopt;
+    if (!is_readable(object)) return std::nullopt;
     json::value v = codec::to_value(kind_, object);
     json::value was = v;
     if (paths_.empty()) {
@@ -208,7 +209,7 @@ class PathRedactor final : public Redactor {
   }
 
   bool holds_copy(ByteView object, const Values& values) const override {
-    if (!codec::verify(kind_, object)) return false;
+    if (!is_readable(object)) return false;
     json::value v = codec::to_value(kind_, object);
     return scrub_object(*kind_.type, v.get_object(), values);
   }
@@ -225,6 +226,11 @@ class PathRedactor final : public Redactor {
   }
 
  private:
+  // A version with text that isn't UTF-8 must lose its values too.
+  bool is_readable(ByteView object) const {
+    return codec::verify(kind_, object) || codec::repaired(kind_, object);
+  }
+
   static bool holds_text(const FieldInfo& field) {
     return field.kind == ValueKind::kString && field.enums.empty() && field.format.empty();
   }

@@ -4,6 +4,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::store {
 namespace {
@@ -70,7 +71,8 @@ json::value request_options(const Scope& s, std::string_view operation) {
     add_delete_options(s.op, &out);
     return out;
   }
-  if (!text_of(s.op.field_manager()).empty()) out["fieldManager"] = text_of(s.op.field_manager());
+  if (!text_of(s.op.field_manager()).empty())
+    out["fieldManager"] = repaired_utf8(text_of(s.op.field_manager()));
   if (s.op.field_validation() != wire::FieldValidation::Warn)
     out["fieldValidation"] = wire::EnumNameFieldValidation(s.op.field_validation());
   return out;

@@ -4,6 +4,7 @@
 
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::store {
 namespace {
@@ -40,6 +41,20 @@ size_t scans_in(const wire::Request& request) {
     if (scans_history && (filtered || request.on_behalf_of() != nullptr)) ++scans;
   }
   return scans;
+}
+
+// These texts get into the history and into objects. Repairing them could turn one user into
+// another.
+bool is_utf8_identity(const wire::Identity* identity) {
+  if (identity == nullptr) return true;
+  auto valid = [](const flatbuffers::String* text) { return valid_utf8(text_of(text)); };
+  auto all = [](const auto* list, auto holds) {
+    return list == nullptr || std::all_of(list->begin(), list->end(), holds);
+  };
+  return valid(identity->user()) && valid(identity->uid()) && all(identity->groups(), valid) &&
+         all(identity->extra(), [&](const wire::Extra* extra) {
+           return valid(extra->key()) && all(extra->values(), valid);
+         });
 }
 
 }  // namespace
@@ -131,6 +146,10 @@ Status Intake::check(const wire::Request& request, const bus::ApiSubject& subjec
                  "requests must have version 1, not " + std::to_string(request.version()));
   }
   if (text_of(request.id()).empty()) return Error(Code::kBadRequest, "the request has no id");
+  if (!valid_utf8(text_of(request.id())))
+    return Error(Code::kBadRequest, "the request's id is not valid UTF-8");
+  if (!is_utf8_identity(request.on_behalf_of()) || !is_utf8_identity(request.impersonate()))
+    return Error(Code::kBadRequest, "the user's name, groups, uid and extras must be valid UTF-8");
   const auto* operations = request.operations();
   if (operations == nullptr || operations->size() == 0)
     return Error(Code::kBadRequest, "the request has no operations");

@@ -29,6 +29,46 @@ TEST(Create, FillsInTheServersFields) {
   EXPECT_EQ(json::serialize(fields.at(0).at("fieldsV1")), R"({"f:data":{".":{},"f:k":{}}})");
 }
 
+TEST(Create, StoresOnlyUtf8) {
+  StoreWorld w;
+  std::string long_text = "a";
+  while (long_text.size() < 200) long_text += "é";
+  auto manager_for = [&](const std::string& given) {
+    wire::RequestT r = w.request(wire::Verb::Create, "configmaps", "default", "");
+    r.operations[0]->object =
+        w.encode("configmaps", parse(R"({"metadata":{"generateName":"x"},"data":{"k":"v"}})"));
+    r.operations[0]->field_manager = given;
+    return std::string(
+        w.call(std::move(r)).at("metadata.managedFields").at(0).at("manager").as_string());
+  };
+  EXPECT_EQ(manager_for("caf\xe9"), "caf?");
+  EXPECT_EQ(manager_for(long_text), long_text.substr(0, 127));
+
+  Got role = w.create("clusterroles", "", R"({"metadata":{"generateName":")" + long_text + "\"}}");
+  ASSERT_TRUE(role) << role.message();
+  EXPECT_EQ(role.text("metadata.name").size(), 62u);
+}
+
+TEST(Create, RefusesANameOrUserThatIsNoUtf8) {
+  StoreWorld w;
+  auto apply = [&](const char* name) {
+    wire::RequestT r = w.request(wire::Verb::Apply, "clusterroles", "", name);
+    std::string_view text = R"({"apiVersion":"rbac.authorization.k8s.io/v1","kind":"ClusterRole"})";
+    r.operations[0]->patch.assign(text.begin(), text.end());
+    r.operations[0]->field_manager = "test";
+    return r;
+  };
+  EXPECT_TRUE(w.call(apply("café")));
+  Got named = w.call(apply("caf\xe9"));
+  EXPECT_EQ(named.code(), Code::kInvalid) << named.message();
+
+  wire::RequestT r = apply("a");
+  r.on_behalf_of = std::make_unique<wire::IdentityT>();
+  r.on_behalf_of->user = "caf\xe9";
+  r.on_behalf_of->groups = {"system:masters"};
+  EXPECT_EQ(w.call(std::move(r), "gateway").code(), Code::kBadRequest);
+}
+
 TEST(Create, GeneratesNames) {
   StoreWorld w;
   Got a = w.create("configmaps", "default", R"({"metadata":{"generateName":"x-"}})");
