@@ -150,6 +150,7 @@ struct Client::Impl {
   const schema::Registry& kinds;
   bus::Log& log;
   Calls calls;
+  std::vector<std::weak_ptr<const std::string>> list_failures;
   size_t listings = 0;  // under way
   std::deque<std::shared_ptr<Listing>> queued;
 };
@@ -224,6 +225,18 @@ const schema::Registry& Client::kinds() const {
 }
 const ClientStats& Client::stats() const {
   return impl_->calls.stats();
+}
+
+std::string Client::list_failure() const {
+  for (const auto& failure : impl_->list_failures) {
+    if (auto error = failure.lock()) return *error;
+  }
+  return "";
+}
+
+void Client::add_list_failure(std::weak_ptr<const std::string> error) {
+  std::erase_if(impl_->list_failures, [](const auto& failure) { return failure.expired(); });
+  impl_->list_failures.push_back(std::move(error));
 }
 
 }  // namespace kubus::kit

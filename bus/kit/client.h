@@ -123,6 +123,11 @@ class Client {
   const schema::Registry& kinds() const;
   const ClientStats& stats() const;
 
+  // Returns the error of one of this client's informers that keeps failing to list; "": none does.
+  std::string list_failure() const;
+  // For informers. The failure counts until `error` expires.
+  void add_list_failure(std::weak_ptr<const std::string> error);
+
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;

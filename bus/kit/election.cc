@@ -6,9 +6,11 @@
 
 #include "bus/kit/feed.h"
 #include "bus/kit/work_queue.h"
+#include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
+#include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kit {
@@ -22,7 +24,7 @@ constexpr bus::Duration kFirstElectionBackoff = milliseconds(200);
 constexpr bus::Duration kMaxElectionBackoff = seconds(5);
 
 struct Seen {
-  std::string holder;
+  std::string holder, list_failure;
   uint64_t epoch = 0;
   bus::Duration ttl{};
   Revision revision;
@@ -31,6 +33,7 @@ struct Seen {
 Seen read_lease(const Object& object) {
   Seen seen;
   seen.revision = object.revision();
+  seen.list_failure = object.annotation(bus::kListFailureAnnotation).value_or("");
   const auto* spec = object.as<coordination::v1::Lease>()->spec();
   if (!spec) return seen;
   if (spec->holder_identity()) seen.holder = spec->holder_identity()->str();
@@ -170,6 +173,19 @@ struct Election::Impl {
             {"leaseTransitions", static_cast<int64_t>(transitions)}};
   }
 
+  // Returns the text of a patch of the Lease. A renewal alone only proves that the process lives.
+  std::string with_health(json::object patch) const {
+    constexpr size_t kMaxFailureBytes = 256;
+    std::string failure = repaired_utf8(clipped_to_bytes(client.list_failure(), kMaxFailureBytes));
+    if (failure != seen.list_failure) {
+      json::value& value = patch["metadata"]
+                               .emplace_object()["annotations"]
+                               .emplace_object()[bus::kListFailureAnnotation];
+      if (!failure.empty()) value = failure;
+    }
+    return json::serialize(patch);
+  }
+
   void create() {
     if (std::exchange(asking, true)) return;
     json::object lease{{"metadata", {{"name", key.name}, {"namespace", key.ns}}},
@@ -187,7 +203,7 @@ struct Election::Impl {
     write.revision = seen.revision;
     uint64_t next = seen.epoch + 1;
     std::weak_ptr<bool> weak = alive;
-    client.merge_patch(key, json::serialize(json::object{{"spec", spec(next)}}), write,
+    client.merge_patch(key, with_health({{"spec", spec(next)}}), write,
                        [this, weak, next, asked = ports.clock.now()](Result<Object> lease) {
                          if (!weak.expired()) on_taken(next, asked, lease);
                        });
@@ -202,7 +218,7 @@ struct Election::Impl {
     json::object patch{
         {"spec", {{"renewTime", codec::format_micro_time(ports.clock.wall_ns() / 1000)}}}};
     std::weak_ptr<bool> weak = alive;
-    client.merge_patch(key, json::serialize(patch), write,
+    client.merge_patch(key, with_health(std::move(patch)), write,
                        [this, weak, of = epoch, asked = ports.clock.now()](Result<Object> lease) {
                          if (!weak.expired()) on_renewed(of, asked, lease);
                        });

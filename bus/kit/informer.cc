@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "bus/list_failure.h"
 #include "bus/member_subjects.h"
+#include "bus/metrics/metrics.h"
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/selectors/selectors.h"
@@ -15,6 +17,8 @@ using std::chrono::seconds;
 
 constexpr bus::Duration kFirstListBackoff = milliseconds(200);
 constexpr bus::Duration kMaxListBackoff = seconds(30);
+// From this many on the component is unhealthy. Fewer are normal while a store starts.
+constexpr int kMaxFailedLists = 5;
 
 }  // namespace
 
@@ -37,6 +41,8 @@ struct Informer::Impl {
                       by_labels.error().message);
     }
   }
+
+  ~Impl() { clear_list_failure(); }
 
   // The narrowest lane with all selected objects.
   bus::LaneId lane() const {
@@ -63,9 +69,11 @@ struct Informer::Impl {
 
   void on_list(Result<Page> page) {
     if (!page) {
-      ports.log.warn("cannot list " + options.kind->resource + ": " + page.error().message);
+      std::string error = "cannot list " + options.kind->resource + ": " + page.error().message;
+      ports.log.warn(error);
       retry = ports.clock.after(backoff(), [this] { list(); });
-      if (page.error().code != Code::kNotFound) return;
+      if (page.error().code != Code::kNotFound) return note_list_failure(std::move(error));
+      clear_list_failure();
       // During an upgrade the store may not know the kind yet, and so has no such objects. The next
       // leader may know it.
       leaders = ports.bus.subscribe(bus::Pattern::given(bus::new_leader(client.subjects()).str()),
@@ -73,6 +81,7 @@ struct Informer::Impl {
       return mark_synced();
     }
     leaders.reset();
+    clear_list_failure();
     failures = 0;
     listed = page->revision;
     std::weak_ptr<bool> weak = alive;
@@ -116,6 +125,28 @@ struct Informer::Impl {
     else if (object->revision() > newest_of(key))
       set(detached(*object), nullptr);
     if (!weak.expired()) progressed();
+  }
+
+  // ---- health ----
+
+  metrics::Gauge& failing_lists() const {
+    return metrics::gauge(bus::kFailingListsMetric, "Informers whose lists keep failing.",
+                          {{"resource", options.kind->qualified_resource()}});
+  }
+
+  void note_list_failure(std::string error) {
+    if (++failed_lists < kMaxFailedLists) return;
+    if (!list_failure) {
+      list_failure = std::make_shared<std::string>();
+      client.add_list_failure(list_failure);
+      failing_lists().Increment();
+    }
+    *list_failure = std::move(error);
+  }
+
+  void clear_list_failure() {
+    failed_lists = 0;
+    if (std::exchange(list_failure, nullptr)) failing_lists().Decrement();
   }
 
   // ---- actions ----
@@ -276,7 +307,9 @@ struct Informer::Impl {
   std::map<Key, std::unique_ptr<bus::Timer>> rereads;
   Revision listed;
   bool synced = false;
-  int failures = 0;
+  int failures = 0;      // for the backoff
+  int failed_lists = 0;  // in a row
+  std::shared_ptr<std::string> list_failure;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
   std::unique_ptr<bus::Subscription> states, leaders;
 };
@@ -295,11 +328,17 @@ void Informer::on_progress(std::function<void()> handler) {
   impl_->progress_handlers.push_back(std::move(handler));
 }
 void Informer::start() {
+  // Shows the metric as 0. Custom kinds come and go, and a series stays until the process ends.
+  if (!impl_->options.kind->custom) impl_->failing_lists();
   impl_->states = impl_->ports.bus.watch_state([this](bus::BusState s) { impl_->on_state(s); });
   impl_->list();
 }
 bool Informer::synced() const {
   return impl_->synced;
+}
+
+std::string Informer::list_failure() const {
+  return impl_->list_failure ? *impl_->list_failure : "";
 }
 
 Object Informer::find(std::string_view ns, std::string_view name) const {

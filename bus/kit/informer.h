@@ -50,6 +50,8 @@ class Informer {
   void start();
 
   bool synced() const;
+  // The error, if several lists in a row have failed; else "".
+  std::string list_failure() const;
   Object find(std::string_view ns, std::string_view name) const;  // empty Object if absent
   const std::map<std::pair<std::string, std::string>, Object, std::less<>>& all() const;
   // Everything up to this revision of the lane is in the cache.

@@ -102,6 +102,20 @@ TEST_F(InformerTest, ListsSoonAfterALongOutage) {
   }
 }
 
+TEST_F(InformerTest, ReportsListsThatKeepFailing) {
+  c.store.refuse(true);
+  auto informer = make({.kind = &kind("configmaps")}), other = make({.kind = &kind("pods")});
+  c.world.run_for(seconds(15));
+  EXPECT_EQ(client.list_failure(), "") << "a store may take that long to start";
+  c.world.run_for(seconds(120));
+  EXPECT_TRUE(other->list_failure().starts_with("cannot list pods: "));
+  other.reset();
+  EXPECT_TRUE(client.list_failure().starts_with("cannot list configmaps: "));
+  c.store.refuse(false);
+  c.world.run_for(seconds(120));
+  EXPECT_EQ(client.list_failure(), "");
+}
+
 TEST_F(InformerTest, ListsAgainIfValuesWerePruned) {
   map("a");
   auto informer = make({.kind = &kind("configmaps")});

@@ -8,8 +8,11 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/join/https.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "bus/list_failure.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/probes.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/node/kubelet_address.h"
 
 namespace kubus::cli {
@@ -21,12 +24,25 @@ constexpr std::chrono::seconds kAnswerTimeout{6};
 struct Question {
   std::string component, node;  // `node`: "" for this machine
   std::future<ProbeResult> result;
-  uint16_t port = 0;  // not 0: only this port was tried
+  uint16_t port = 0;                          // not 0: only this port was tried
+  std::shared_ptr<std::string> metrics = {};  // the answer; complete once `result` is
 };
+
+// Returns the resources that a component keeps failing to list, separated by commas.
+std::string unlisted_resources(const std::string& metrics) {
+  std::string start = fmt::format("{}{{resource=\"", bus::kFailingListsMetric), out;
+  for (const std::string& line : split(metrics, '\n')) {
+    if (!line.starts_with(start) || line.ends_with(" 0")) continue;
+    if (!out.empty()) out += ", ";
+    out += printable(line.substr(start.size(), line.rfind('"') - start.size()));
+  }
+  return out;
+}
 
 // Components answer requests for their metrics on their main loop, over the bus.
 ProbeResult request_from_gateway(const Layout& layout, const ClusterConfig& config,
-                                 const std::string& target) {
+                                 const std::string& target,
+                                 const std::shared_ptr<std::string>& body) {
   std::string user = config.joined() ? "node" : "admin";
   // One that is just starting is refused at once.
   auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(2);
@@ -36,6 +52,7 @@ ProbeResult request_from_gateway(const Layout& layout, const ClusterConfig& conf
          kAnswerTimeout},
         config.joined() ? config.server : fmt::format("{}:{}", config.address, config.api_port),
         target);
+    if (answer && body) *body = std::move(answer->body);
     if (answer && answer->status < 500)
       return answer->status == 200 ? ProbeResult::kPassed : ProbeResult::kNotTried;
     if (std::chrono::steady_clock::now() > patience) return ProbeResult::kFailed;
@@ -74,9 +91,11 @@ class Questions {
             {component, node, std::async(std::launch::async, run_probe, *probe, kAnswerTimeout)});
       return;
     }
+    auto metrics = std::make_shared<std::string>();
     asked_.push_back(
         {component, node,
-         std::async(std::launch::async, request_from_gateway, layout_, config_, target)});
+         std::async(std::launch::async, request_from_gateway, layout_, config_, target, metrics), 0,
+         metrics});
   }
 
   // Requests go over the bus, but logs and commands need this port.
@@ -93,6 +112,11 @@ class Questions {
     for (Question& q : std::exchange(asked_, {})) {
       ProbeResult result = q.result.get();
       passed_ += result == ProbeResult::kPassed && q.port == 0 ? 1 : 0;
+      if (std::string kinds = q.metrics ? unlisted_resources(*q.metrics) : ""; !kinds.empty()) {
+        check->problems.push_back({fmt::format("{}{}{} can't list {}", q.component,
+                                               q.node.empty() ? "" : " on ", q.node, kinds),
+                                   fmt::format("read {}.log on its machine", q.component)});
+      }
       if (result != ProbeResult::kFailed) continue;
       if (q.port != 0) {
         check->problems.push_back(
@@ -144,7 +168,7 @@ Check check_answers(const Layout& layout, const ClusterConfig& config, Session* 
     out.store_is_silent = !out.problems.empty() && name != std::string_view("gateway");
   }
   if (config.joined() && has_path &&
-      request_from_gateway(layout, config, "/livez") == ProbeResult::kFailed) {
+      request_from_gateway(layout, config, "/livez", nullptr) == ProbeResult::kFailed) {
     has_path = false;
     out.problems.push_back(
         {fmt::format("the API at {} doesn't answer", config.server),

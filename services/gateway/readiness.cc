@@ -39,7 +39,11 @@ void Readiness::answer(std::shared_ptr<Exchange> exchange) {
   if (std::exchange(asking_, true)) return;
   client_.call(smallest_read(), [this](const Result<kit::Answer>& answer) {
     asking_ = false;
-    answer_waiting(problem_in(answer));
+    std::string problem = problem_in(answer);
+    // Anybody may ask, so the error stays in the log.
+    if (problem.empty() && !client_.list_failure().empty())
+      problem = "the gateway can't list objects";
+    answer_waiting(problem);
   });
 }
 

@@ -1,5 +1,5 @@
-// Answers /readyz: whether a store with a leader answers this gateway. Anybody may ask, so requests
-// share one question to the store.
+// Answers /readyz: whether a store with a leader answers this gateway, and its lists work. Anybody
+// may ask, so requests share one question to the store.
 #pragma once
 
 #include <memory>

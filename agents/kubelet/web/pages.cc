@@ -38,7 +38,10 @@ WebPages::~WebPages() = default;
 
 void WebPages::get(std::string_view method, std::string_view path, Done done) {
   if (method != "GET" && method != "HEAD") return done({405, "only GET is allowed\n"});
-  if (path == "/healthz") return done({200, "ok"});
+  if (path == "/healthz") {
+    std::string failure = edges_.pods.list_failure();
+    return done(failure.empty() ? WebPage{200, "ok"} : WebPage{500, failure + "\n"});
+  }
   if (path == "/metrics") return done({200, own_metrics(), kPrometheusType});
   if (path == "/pods") return done({200, pod_list(), kJsonType});
   auto* report = path == "/metrics/cadvisor"   ? cadvisor_metrics

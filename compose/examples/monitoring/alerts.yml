@@ -16,6 +16,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "nobody leads {{ $labels.name }}"}
+      - alert: KubusComponentCannotList
+        expr: kubus_failing_lists > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.component }} ({{ $labels.instance }}) can't list {{ $labels.resource }}"}
       - alert: KubusStoreRefusesWrites
         expr: kubus_store_writable == 0
         labels: {severity: critical}

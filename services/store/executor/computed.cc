@@ -1,7 +1,9 @@
 #include "services/store/executor/computed.h"
 
+#include <fmt/format.h>
 #include <boost/json/object.hpp>
 
+#include "bus/list_failure.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -23,7 +25,7 @@ constexpr Component kComponents[] = {{"scheduler", "kube-scheduler"},
                                      {"controller-manager", "kube-controller-manager"},
                                      {"etcd-0", ""}};
 
-// Returns why a component has no leader; "": it has one.
+// Returns why a component does no work; "": it works.
 std::string problem_of(const Scope& s, const Component& c) {
   constexpr int64_t kMicroseconds = 1'000'000;
   static const schema::KindInfo& kLeases = schema::builtin_kind("coordination.k8s.io", "leases");
@@ -33,6 +35,8 @@ std::string problem_of(const Scope& s, const Component& c) {
   Object lease = stored.object(kLeases);
   const auto* spec = lease.as<coordination::v1::Lease>()->spec();
   if (spec == nullptr || text_of(spec->holder_identity()).empty()) return "no process leads";
+  if (auto failure = lease.annotation(bus::kListFailureAnnotation))
+    return fmt::format("the leader {}", *failure);
   int64_t age = s.env.ports.clock.wall_seconds() - spec->renew_time().value_or(0) / kMicroseconds;
   if (age <= spec->lease_duration_seconds().value_or(0)) return "";
   return "the leader's last sign of life is " + std::to_string(age) + " seconds old";

@@ -1,4 +1,6 @@
 // Tests reads of kinds that are computed: ComponentStatuses, and the objects behind metrics.
+#include "bus/kit/election.h"
+#include "bus/kit/informer.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/testing/users_of_api.h"
 
@@ -33,6 +35,23 @@ TEST_F(Computed, ComponentsAreHealthyWhileTheirLeaderRenewsItsLease) {
   w.world.run_for(std::chrono::seconds(20));
   EXPECT_EQ(healthy("scheduler"), "False") << "silent for longer than its lease";
   EXPECT_EQ(w.get("componentstatuses", "", "dns").code(), Code::kNotFound);
+}
+
+TEST_F(Computed, ALeaderThatCannotListIsUnhealthy) {
+  bus::Ports ports = w.host("leader").ports();
+  kit::Client client(ports, w.client_options("scheduler"));
+  kit::Election election(
+      ports, client, {.lease = "kube-scheduler", .identity = "a"}, [](const kit::Fence&) {}, [] {});
+  // The scheduler may not read Secrets.
+  auto informer = std::make_unique<kit::Informer>(ports, client,
+                                                  kit::InformerOptions{.kind = &kind("secrets")});
+  informer->start();
+  w.world.run_for(std::chrono::seconds(20));
+  EXPECT_TRUE(election.leader());
+  EXPECT_EQ(healthy("scheduler"), "False");
+  informer.reset();
+  w.world.run_for(std::chrono::seconds(6));
+  EXPECT_EQ(healthy("scheduler"), "True");
 }
 
 TEST_F(Computed, ComponentsCanBeListedButNotWritten) {
