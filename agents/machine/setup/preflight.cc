@@ -14,6 +14,32 @@ namespace kubus::machine {
 namespace {
 
 constexpr uint64_t kMinFreeBytes = uint64_t{256} << 20;
+// An existing cluster only writes its settings again. Its store has to run to free any space.
+constexpr uint64_t kMinFreeBytesToRestart = uint64_t{1} << 20;
+
+std::string store_reserve(const Layout& layout) {
+  return layout.store() + "/tables/reserve";
+}
+
+bool has_free_bytes(const std::string& path, uint64_t bytes) {
+  struct statvfs disk {};
+  return ::statvfs(path.c_str(), &disk) != 0 || uint64_t{disk.f_bavail} * disk.f_frsize >= bytes;
+}
+
+void check_room(const Layout& layout, std::vector<Finding>* out) {
+  if (exists(layout.config())) {
+    if (!has_free_bytes(layout.dir, kMinFreeBytesToRestart) && !exists(store_reserve(layout)))
+      out->push_back({"less than 1 MiB is free in " + layout.dir, "free some space"});
+    return;
+  }
+  std::string parent = layout.dir;
+  while (!exists(parent) && parent.size() > 1)
+    parent = std::filesystem::path(parent).parent_path().string();
+  if (!has_free_bytes(parent, kMinFreeBytes)) {
+    out->push_back({"less than 256 MiB are free in " + parent,
+                    "free some space, or choose another directory with --state"});
+  }
+}
 
 void need_program(const char* name, const char* package, std::vector<Finding>* out) {
   if (!find_program(name).empty()) return;
@@ -74,6 +100,10 @@ void load_kernel_modules(const ClusterConfig& config) {
   if (config.proxy_mode == "ipvs" && !exists("/proc/net/ip_vs")) load("ip_vs");
 }
 
+void make_room_to_start(const Layout& layout) {
+  if (!has_free_bytes(layout.dir, kMinFreeBytesToRestart)) ::unlink(store_reserve(layout).c_str());
+}
+
 std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& layout) {
   std::vector<Finding> out;
   need_program("nats-server", "nats-server", &out);
@@ -90,15 +120,7 @@ std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& la
   }
   if (!config.node.empty() && is_dual_stack(config.pod_cidr)) check_dual_stack(config, &out);
   if (config.ingress) need_program("haproxy", "haproxy", &out);
-  struct statvfs disk {};
-  std::string parent = layout.dir;
-  while (!exists(parent) && parent.size() > 1)
-    parent = std::filesystem::path(parent).parent_path().string();
-  if (::statvfs(parent.c_str(), &disk) == 0 &&
-      uint64_t{disk.f_bavail} * disk.f_frsize < kMinFreeBytes) {
-    out.push_back({"less than 256 MiB are free in " + parent,
-                   "free some space, or choose another directory with --state"});
-  }
+  check_room(layout, &out);
   return out;
 }
 

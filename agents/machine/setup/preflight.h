@@ -17,6 +17,9 @@ struct Finding {
 // are left to check_machine() and the components, which report what is missing.
 void load_kernel_modules(const ClusterConfig& config);
 
+// Deletes the store's reserve if the disk is too full for a start.
+void make_room_to_start(const Layout& layout);
+
 // Returns everything that would keep this cluster from working.
 std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& layout);
 

@@ -10,6 +10,7 @@
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/founding.h"
+#include "agents/machine/setup/preflight.h"
 #include "agents/machine/setup/registries.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
@@ -53,6 +54,7 @@ int pod_mtu(const ClusterConfig& config) {
 }  // namespace
 
 Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  make_room_to_start(layout);
   if (Status s = make_layout(layout); !s) return s;
   if (!config.joined()) {
     if (Status s = prepare_member(config, layout, now); !s) return s;

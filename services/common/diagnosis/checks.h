@@ -31,6 +31,7 @@ void blame_claims(View& view, Finding* finding);
 Verdict check_service(View& view, const Object& service, bool consequences);
 Verdict check_ingress(View& view, const Object& ingress, bool consequences);
 Verdict check_node(View& view, const Object& node);
+Verdict check_store(const Object& ns);
 Verdict check_certificate(View& view, const Object& holder);
 Verdict check_custom(View& view, const Object& object);
 Verdict check_deletion(View& view, const Object& object);

@@ -21,6 +21,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (kind == "Ingress") return check_ingress(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
   if (kind == "Node") return check_node(view, subject);
+  if (kind == "Namespace") return check_store(subject);
   if (kind == "Secret" || kind == "ConfigMap" || kind == "NodeCredential")
     return check_certificate(view, subject);
   return {};
@@ -68,7 +69,7 @@ std::string_view name_of(Reason reason) {
       "ProbeFailing",  "PodFailed",    "DeletionStuck",       "QuotaExceeded",
       "PodsRefused",   "RolloutStuck", "JobFailed",           "NoBackends",
       "NodeNotReady",  "NodeFull",     "CertificateExpiring", "CertificateExpired",
-      "NotReady"};
+      "StoreFull",     "NotReady"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotReady) + 1);
   return kNames[static_cast<size_t>(reason)];
 }

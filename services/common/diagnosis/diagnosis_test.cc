@@ -255,6 +255,18 @@ TEST_F(Diagnosis, ReportsATargetPortThatNoPodHas) {
   EXPECT_EQ(of(service), "");
 }
 
+TEST_F(Diagnosis, ReportsTheDiskOfTheStore) {
+  auto ns = [&](const char* name, const char* disk) {
+    return of(put("namespaces", name, R"("spec":{})",
+                  fmt::format(R"("annotations":{{"kubus.io/store-disk":"{}"}},)", disk)));
+  };
+  EXPECT_EQ(ns("kube-system", "low"),
+            "StoreFull: The store's disk is nearly full, so the history is shortened");
+  EXPECT_EQ(ns("kube-system", "full"),
+            "StoreFull: The store's disk is nearly full, so it accepts only deletes");
+  EXPECT_EQ(ns("team", "full"), "");
+}
+
 TEST_F(Diagnosis, ReportsLostAndFullNodes) {
   auto node = [&](const char* type, const char* status) {
     return of(put("nodes", "n", fmt::format(R"("status":{{{}}})", condition(type, status))));

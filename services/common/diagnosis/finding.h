@@ -32,7 +32,8 @@ enum class Reason : uint8_t {
   kNodeFull,  // memory, disk or process IDs
   kCertificateExpiring,
   kCertificateExpired,
-  kNotReady,  // of a custom object
+  kStoreFull,  // of the namespace kube-system
+  kNotReady,   // of a custom object
 };
 
 // "OutOfMemory": the reason as Problems and JSON output name it.

@@ -1,7 +1,8 @@
-// The findings of nodes, claims and certificates, and of deletions that don't end.
+// The findings of nodes, the store, claims and certificates, and of deletions that don't end.
 #include <algorithm>
 
 #include "schemas/access/v1/access_generated.h"
+#include "schemas/bus/store_disk.h"
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/namespace_generated.h"
 #include "schemas/core/v1/node_generated.h"
@@ -158,6 +159,18 @@ Verdict check_node(View& view, const Object& node) {
       return found(Reason::kNodeFull, impact, c);
   }
   return {};
+}
+
+Verdict check_store(const Object& ns) {
+  auto disk = ns.annotation(wire::kStoreDiskAnnotation);
+  if (!disk || ns.name() != "kube-system") return {};
+  bool full = *disk == wire::kStoreDiskFull;
+  Finding out = finding_of(ns, Reason::kStoreFull,
+                           full ? "The store's disk is nearly full, so it accepts only deletes"
+                                : "The store's disk is nearly full, so the history is shortened",
+                           last_write_of(ns));
+  out.message = "a machine of the control plane is short of disk space";
+  return out;
 }
 
 Verdict check_certificate(View& view, const Object& holder) {

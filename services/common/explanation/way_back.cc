@@ -65,6 +65,8 @@ std::string advice_for(const Case& problem) {
           finding.subject.name);
     case Reason::kNodeFull:
       return "free some on its machine, or add a node";
+    case Reason::kStoreFull:
+      return "free disk space on the machines of the control plane, or delete large objects";
     case Reason::kDeletionStuck:
       if (finding.pod && !mentions(finding.message, "finalizer"))
         return "ask an administrator to check the Pod's node";

@@ -25,7 +25,7 @@ std::string_view words_of(diagnosis::Reason reason) {
       "Probe failing",  "Failed",        "Stuck terminating",   "Quota exceeded",
       "Pods refused",   "Rollout stuck", "Job failed",          "No backends",
       "Not ready",      "Full",          "Certificate expires", "Certificate expired",
-      "Not ready"};
+      "Store full",     "Not ready"};
   static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNotReady) + 1);
   return kWords[static_cast<size_t>(reason)];
 }

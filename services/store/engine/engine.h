@@ -67,6 +67,7 @@ struct EngineUsage {
   uint64_t size = 0;                          // bytes that there can be
   uint64_t disk_free = 0;                     // bytes left on its file system
   std::array<uint64_t, kKeyspaces> tables{};  // bytes in use, of each keyspace
+  uint64_t unused = 0;                        // bytes on the disk that hold nothing any more
 
   uint64_t percent() const { return size == 0 ? 0 : used * 100 / size; }
 };
@@ -82,6 +83,9 @@ class Engine {
   virtual Status write(std::span<const Put> puts) = 0;
   // What was erased or replaced until now leaves the files too, by the end of the next opening.
   virtual Status scrub() = 0;
+  // Returns unused space to the file system, as far as that and living snapshots permit. Blocks,
+  // and must not run beside write().
+  virtual void trim() = 0;
   virtual EngineUsage usage() const = 0;
 };
 

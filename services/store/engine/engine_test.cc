@@ -165,6 +165,28 @@ TEST(Lmdb, a_full_map_is_an_error_and_stays_readable) {
   EXPECT_TRUE(engine->write({{erased(Keyspace::kObjects, "a")}}).ok());
 }
 
+TEST(Lmdb, trimming_frees_the_disk_except_for_what_snapshots_read) {
+  TempDir dir;
+  auto engine = open_lmdb({dir.path(), 1 << 30, 16}).value();
+  const std::string first(4 << 20, '1'), second(4 << 20, '2');
+  ASSERT_TRUE(
+      engine->write({{set(Keyspace::kObjects, "a", first), set(Keyspace::kObjects, "b", second)}})
+          .ok());
+  auto before = engine->snapshot().value();
+  ASSERT_TRUE(engine->write({{erased(Keyspace::kObjects, "a")}}).ok());
+  engine->trim();
+  EXPECT_TRUE(text(*before, Keyspace::kObjects, "a") == first);
+  EXPECT_GE(engine->usage().unused, first.size());
+  before.reset();
+  engine->trim();
+  EXPECT_LT(engine->usage().unused, first.size() / 10);
+  ASSERT_TRUE(engine->write({{set(Keyspace::kObjects, "c", first)}}).ok());
+  engine.reset();
+  auto after = open_lmdb({dir.path(), 1 << 30, 16}).value()->snapshot().value();
+  EXPECT_TRUE(text(*after, Keyspace::kObjects, "b") == second);
+  EXPECT_TRUE(text(*after, Keyspace::kObjects, "c") == first);
+}
+
 TEST(Lmdb, reports_a_directory_that_cannot_be_created) {
   auto engine = open_lmdb({"/proc/nowhere/tables", 1 << 20, 16});
   ASSERT_FALSE(engine.ok());

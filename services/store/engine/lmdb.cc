@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -12,7 +13,9 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <numeric>
 #include <utility>
+#include <vector>
 
 #include "schemas/lib/base/check.h"
 #include "services/common/os/files.h"
@@ -27,6 +30,9 @@ constexpr std::array<const char*, kKeyspaces> kNames = {"meta",    "objects", "d
 
 // This file marks tables that are to be copied at the next opening.
 constexpr const char* kScrubMark = "/scrub";
+constexpr const char* kReserveFile = "/reserve";
+// The reserve is created once this much is free, so that it never causes a shortage.
+constexpr uint64_t kReserveBytes = 16 << 20, kRoomForReserve = 192 << 20;
 
 Error failure(const std::string& what, int rc) {
   return Error(Code::kUnavailable, what + ": " + mdb_strerror(rc));
@@ -197,10 +203,65 @@ class SpaceWriter {
   bool stale_ = true;  // last_ and the cursor must be read again
 };
 
+// Calls `each` for the pages that transactions up to `last` have freed.
+void for_free_pages(MDB_txn* txn, size_t last, const auto& each) {
+  MDB_cursor* cursor = nullptr;  // LMDB's table of them: transaction → count, page numbers
+  MDB_val k, v;
+  KUBUS_CHECK(mdb_cursor_open(txn, 0, &cursor) == 0);
+  auto number = [](const MDB_val& in, size_t index) {
+    size_t out = 0;
+    std::memcpy(&out, view(in).data() + index * sizeof out, sizeof out);
+    return out;
+  };
+  while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0 && number(k, 0) <= last) {
+    for (size_t i = 1; i < v.mv_size / sizeof(size_t) && i <= number(v, 0); ++i) each(number(v, i));
+  }
+  mdb_cursor_close(cursor);
+}
+
+// Returns the transaction of the oldest snapshot in any process. LMDB reports them only as text.
+size_t oldest_snapshot(MDB_env* env) {
+  size_t oldest = SIZE_MAX;
+  auto on_line = [](const char* line, void* out) {
+    size_t id = 0;
+    if (std::sscanf(line, "%*d %*x %zu", &id) == 1)
+      *static_cast<size_t*>(out) = std::min(*static_cast<size_t*>(out), id);
+    return 0;
+  };
+  return mdb_reader_list(env, on_line, &oldest) < 0 || oldest == SIZE_MAX ? 0 : oldest;
+}
+
+// The file of an open environment.
+struct DataFile {
+  explicit DataFile(MDB_env* env) {
+    MDB_stat tables;
+    KUBUS_CHECK(mdb_env_get_fd(env, &fd) == 0 && mdb_env_info(env, &info) == 0 &&
+                mdb_env_stat(env, &tables) == 0);
+    page_bytes = tables.ms_psize;
+    struct stat status {};
+    fstat(fd, &status);
+    pages = static_cast<size_t>(status.st_size) / page_bytes;
+    disk_bytes = static_cast<uint64_t>(status.st_blocks) * 512;
+  }
+  // Turns the pages from `first` to before `end` into a hole. Some file systems can't.
+  bool punch(size_t first, size_t end) const {
+    return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                     static_cast<off_t>(first * page_bytes),
+                     static_cast<off_t>((end - first) * page_bytes)) == 0;
+  }
+
+  mdb_filehandle_t fd = -1;
+  MDB_envinfo info{};
+  size_t page_bytes = 0, pages = 0;
+  uint64_t disk_bytes = 0;
+};
+
 class LmdbEngine : public Engine {
  public:
-  explicit LmdbEngine(std::shared_ptr<const Environment> environment)
-      : e_(std::move(environment)) {}
+  explicit LmdbEngine(std::shared_ptr<const Environment> environment, bool reserve = false)
+      : e_(std::move(environment)), reserve_(reserve ? e_->directory + kReserveFile : "") {
+    keep_reserve();
+  }
 
   Result<std::shared_ptr<const Snapshot>> snapshot() const override {
     MDB_txn* txn = nullptr;
@@ -211,15 +272,33 @@ class LmdbEngine : public Engine {
   }
 
   Status write(std::span<const Put> puts) override {
-    MDB_txn* txn = nullptr;
-    if (int rc = mdb_txn_begin(e_->env, nullptr, 0, &txn); rc != 0) return failed(rc);
-    if (int rc = write_all(txn, puts); rc != 0) {
-      mdb_txn_abort(txn);
-      return failed(rc);
-    }
-    if (int rc = mdb_txn_commit(txn); rc != 0) return failed(rc);
+    int rc = commit(puts);
+    // A short write on a full disk is reported as EIO.
+    if (rc != 0 && !reserve_.empty() && disk_free() < kReserveBytes &&
+        unlink(reserve_.c_str()) == 0)
+      rc = commit(puts);
+    if (rc != 0) return failed(rc);
     if (e_->bulk) begin_writeback();
+    keep_reserve();
     return {};
+  }
+
+  // A snapshot uses no page that its own transaction or an earlier one has freed. The one taken
+  // here is of the last transaction, which is durable, so recovery needs none of these pages.
+  void trim() override {
+    MDB_txn* txn = nullptr;
+    if (e_->bulk || mdb_txn_begin(e_->env, nullptr, MDB_RDONLY, &txn) != 0) return;
+    std::vector<size_t> pages;
+    for_free_pages(txn, oldest_snapshot(e_->env), [&](size_t page) { pages.push_back(page); });
+    mdb_txn_abort(txn);
+    std::ranges::sort(pages);
+    DataFile file(e_->env);
+    for (size_t first = 0, end = 0; first < pages.size(); first = end) {
+      while (end < pages.size() && pages[end] - pages[first] == end - first) ++end;
+      if (!file.punch(pages[first], pages[end - 1] + 1)) return;
+    }
+    // What a failed write has left.
+    if (file.pages > file.info.me_last_pgno + 1) file.punch(file.info.me_last_pgno + 1, file.pages);
   }
 
   Status scrub() override {
@@ -232,22 +311,42 @@ class LmdbEngine : public Engine {
 
   EngineUsage usage() const override {
     EngineUsage usage;
-    MDB_envinfo info;
-    MDB_stat stat;
-    if (mdb_env_info(e_->env, &info) != 0 || mdb_env_stat(e_->env, &stat) != 0) return usage;
-    usage.size = info.me_mapsize;
-    usage.used = (info.me_last_pgno + 1) * stat.ms_psize;
+    DataFile file(e_->env);
+    usage.size = file.info.me_mapsize;
+    usage.used = (file.info.me_last_pgno + 1) * file.page_bytes;
     // Freed pages count as used until the map is nearly full, because counting them walks LMDB's
     // list of free pages.
-    if (usage.used > usage.size / 4 * 3) usage.used -= free_pages() * stat.ms_psize;
-    struct statvfs fs;
-    if (statvfs(e_->directory.c_str(), &fs) == 0)
-      usage.disk_free = uint64_t{fs.f_bavail} * fs.f_frsize;
+    if (usage.used > usage.size / 4 * 3) usage.used -= free_pages() * file.page_bytes;
+    usage.disk_free = disk_free();
     measure_tables(&usage);
+    uint64_t live = std::accumulate(usage.tables.begin(), usage.tables.end(), uint64_t{0});
+    usage.unused = file.disk_bytes - std::min(file.disk_bytes, live);
     return usage;
   }
 
  private:
+  uint64_t disk_free() const {
+    struct statvfs fs;
+    return statvfs(e_->directory.c_str(), &fs) == 0 ? uint64_t{fs.f_bavail} * fs.f_frsize : 0;
+  }
+
+  void keep_reserve() const {
+    if (reserve_.empty() || exists(reserve_) || disk_free() < kRoomForReserve) return;
+    int fd = ::open(reserve_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) return;
+    if (posix_fallocate(fd, 0, kReserveBytes) != 0) unlink(reserve_.c_str());
+    close(fd);
+  }
+
+  int commit(std::span<const Put> puts) {
+    MDB_txn* txn = nullptr;
+    if (int rc = mdb_txn_begin(e_->env, nullptr, 0, &txn); rc != 0) return rc;
+    int rc = write_all(txn, puts);
+    if (rc == 0) return mdb_txn_commit(txn);
+    mdb_txn_abort(txn);
+    return rc;
+  }
+
   // Starts writing to disk early, which shortens the one sync at the end.
   void begin_writeback() const {
     mdb_filehandle_t fd;
@@ -286,20 +385,13 @@ class LmdbEngine : public Engine {
     MDB_txn* txn = nullptr;
     if (mdb_txn_begin(e_->env, nullptr, MDB_RDONLY, &txn) != 0) return 0;
     uint64_t pages = 0;
-    MDB_cursor* cursor = nullptr;  // LMDB's table of free pages: each value starts with a count
-    MDB_val k, v;
-    KUBUS_CHECK(mdb_cursor_open(txn, 0, &cursor) == 0);
-    while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0) {
-      size_t count = 0;
-      if (v.mv_size >= sizeof(count)) std::memcpy(&count, v.mv_data, sizeof(count));
-      pages += count;
-    }
-    mdb_cursor_close(cursor);
+    for_free_pages(txn, SIZE_MAX, [&](size_t) { ++pages; });
     mdb_txn_abort(txn);
     return pages;
   }
 
   std::shared_ptr<const Environment> e_;
+  std::string reserve_;  // its path; "": none is kept
 };
 
 int open_tables(Environment* e, bool read_only) {
@@ -479,7 +571,7 @@ Result<std::unique_ptr<Engine>> open_lmdb(const LmdbOptions& options) {
   if (rc == 0) rc = mdb_env_sync(e->env, 1);
   if (rc != 0) return failure("opening " + options.directory, rc);
   if (Status s = check_all(*e); !s.ok()) return s.error();
-  return std::unique_ptr<Engine>(std::make_unique<LmdbEngine>(std::move(e)));
+  return std::unique_ptr<Engine>(std::make_unique<LmdbEngine>(std::move(e), options.reserve));
 }
 
 }  // namespace kubus::store

@@ -17,6 +17,9 @@ struct LmdbOptions {
   bool bulk = false;
   // Read-only, while another process may have it open.
   bool read_only = false;
+  // Keeps a file `reserve` of 16 MiB while the disk has room, and deletes it when a write needs the
+  // space: erasing entries takes new pages too.
+  bool reserve = false;
 };
 
 // After a scrub() all entries are copied into a new file first, without anything that was erased or

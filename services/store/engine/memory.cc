@@ -210,11 +210,15 @@ class MemoryEngine : public Engine {
   }
 
   Status scrub() override { return {}; }
+  void trim() override {}
 
   EngineUsage usage() const override {
-    EngineUsage usage{0, uint64_t{1} << 40, uint64_t{1} << 40, {}};
+    EngineUsage usage{0, uint64_t{1} << 40, tables_->disk_bytes, {}};
     auto roots = tables_->roots();
-    for (size_t i = 0; i < kKeyspaces; ++i) usage.tables[i] = bytes_of(roots[i]);
+    for (size_t i = 0; i < kKeyspaces; ++i) {
+      usage.tables[i] = bytes_of(roots[i]);
+      usage.disk_free -= std::min(usage.disk_free, usage.tables[i]);
+    }
     return usage;
   }
 

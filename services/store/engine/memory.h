@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -23,6 +24,8 @@ class MemoryTables {
   // Writes fail with this message while it is set.
   void set_failure(std::string failure);
   std::string failure() const;
+  // The size of the disk, which holds nothing else. Only usage() depends on it.
+  std::atomic<uint64_t> disk_bytes = uint64_t{1} << 40;
   // Damages the byte at offset `at` of a value. Returns false if there is none.
   bool rot(Keyspace space, std::string_view key, size_t at);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
 
+#include "bus/actors.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/verbs.h"
@@ -111,6 +112,17 @@ Status take_room(bool writes, size_t* room, OutcomeData* out) {
   out->object = Payload();
   out->items.clear();
   return writes ? Status() : Status(reply_is_full());
+}
+
+// Whether a write is accepted while the store is nearly full. Without their Leases the controllers
+// would neither report that nor delete dependents, and nodes would count as lost.
+bool may_use_last_room(const Scope& s) {
+  if (s.op.verb() == wire::Verb::Delete || s.op.verb() == wire::Verb::DeleteCollection) return true;
+  std::string_view actor = s.caller.actor, resource = s.kind ? s.kind->builtin_resource() : "";
+  if (actor == "store") return true;
+  if (actor == "controllers" && resource == "clusterproblems") return true;
+  return resource == "leases" && s.caller.identity == nullptr && !bus::is_person(actor) &&
+         bus::find_actor(actor) != nullptr;
 }
 
 }  // namespace
@@ -556,8 +568,7 @@ Status Executor::run_operation(const Incoming& incoming, const wire::Operation& 
   if (Status st = check_form(s); !st) return st;
   if (Status st = authorize(s); !st) return st;
   if (changes_state(op, env_.ports.kinds) && env_.state.room() != Room::kOk) {
-    bool removes = op.verb() == wire::Verb::Delete || op.verb() == wire::Verb::DeleteCollection;
-    if (!removes || env_.state.room() == Room::kNone)
+    if (!may_use_last_room(s) || env_.state.room() == Room::kNone)
       return Error(Code::kUnavailable, env_.state.room_reason());
   }
   return run_verb(s);

@@ -1,5 +1,6 @@
 #include "services/store/maintenance/maintenance.h"
 
+#include "schemas/bus/store_disk.h"
 #include "services/store/maintenance/own_requests.h"
 
 namespace kubus::store {
@@ -29,7 +30,23 @@ void Maintenance::start() {
   timer_ = ports_.clock.after(kMaintenanceInterval, [this] { tick(); });
 }
 
+// The free space stays near the limit while the history gives way, so the report ends well above
+// it.
+void Maintenance::report_disk() {
+  constexpr uint64_t kReliefBytes = 64 << 20;
+  static const schema::KindInfo& kNamespaces = schema::builtin_kind("", "namespaces");
+  Stored stored = state_.latest().find(kNamespaces, "", "kube-system");
+  if (!stored || state_.room() == Room::kNone) return;
+  Object ns = stored.object(kNamespaces);
+  std::string_view reported = ns.annotation(wire::kStoreDiskAnnotation).value_or(""), now;
+  if (state_.is_short_of_disk(reported.empty() ? 0 : kReliefBytes))
+    now = state_.room() == Room::kOk ? wire::kStoreDiskLow : wire::kStoreDiskFull;
+  if (now != reported)
+    intake_.push_own(annotate_cluster(wire::kStoreDiskAnnotation, now, ports_.random.uuid()));
+}
+
 void Maintenance::tick() {
+  report_disk();
   static const schema::KindInfo& kEvents = schema::builtin_kind("", "events");
   int64_t now = ports_.clock.wall_ns(), before = now - options_.event_ttl.count();
   std::vector<View::Name> names =

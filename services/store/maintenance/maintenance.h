@@ -1,6 +1,6 @@
 // Deletes Kubernetes Events that are too old or too many, a range of the oldest in each request.
-// Each still gets a revision: a watch must be able to resume after any of them. (The state compacts
-// its history itself.) Loop thread only.
+// Each still gets a revision: a watch must be able to resume after any of them. Reports a disk that
+// is nearly full. (The state compacts its history itself.) Loop thread only.
 #pragma once
 
 #include <memory>
@@ -26,6 +26,7 @@ class Maintenance {
 
  private:
   void tick();
+  void report_disk();
 
   bus::Ports ports_;
   State& state_;

@@ -331,6 +331,15 @@ std::optional<Payload> remove_finalizer(const Object& object, std::string_view f
   return packed(request, id);
 }
 
+Payload annotate_cluster(const char* key, std::string_view value, const std::string& id) {
+  json::object annotations;
+  annotations[key] = value.empty() ? json::value() : json::value(value);
+  wire::RequestT request;
+  add_merge_patch(core("namespaces"), "", "kube-system",
+                  {{"metadata", {{"annotations", annotations}}}}, &request);
+  return packed(request, id);
+}
+
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id) {
   wire::RequestT request;
   for (const View::Name& name : names)

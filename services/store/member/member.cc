@@ -45,6 +45,7 @@ void Member::start() {
   store_->executor().set_members_behind([this] { return members_behind(); });
   store_->executor().set_members_outdated([this] { return members_outdated(); });
   store_->state().set_written_everywhere([this] { return written_everywhere(); });
+  store_->state().set_members_room([this] { return smallest_room(); });
   receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
                                                std::bind_front(&Member::end, this));
   passed_reads_ = std::make_unique<PassedReads>(ports_.store, subjects_, name_, *store_, statuses_);
@@ -108,6 +109,7 @@ void Member::on_committed(const Delivery& delivery) {
 
 void Member::confirm() {
   Progress progress = journal_->take_progress();
+  progress.history_room = store_->state().stats().history_room;
   progress.impaired = store_->state().is_impaired() || !ports_.store.bus.connected() ||
                       (ports_.api_is_down && ports_.api_is_down());
   ports_.to_replica([this, progress] { replica_->confirm(progress); });
@@ -172,6 +174,15 @@ uint64_t Member::written_everywhere() const {
   auto [own, listed] = listed_statuses();
   if (own == nullptr || listed.empty() || listed.size() < own->members.size()) return 0;
   return std::ranges::min(listed, {}, &MemberStatus::table_writes)->table_writes;
+}
+
+uint64_t Member::smallest_room() const {
+  uint64_t room = UINT64_MAX;
+  for (const MemberStatus* status : listed_statuses().second) {
+    // The history of a member that is being copied is on its disk twice.
+    if (status->history_room != 0 && !status->copying) room = std::min(room, status->history_room);
+  }
+  return room;
 }
 
 std::vector<std::string> Member::members_behind() const {

@@ -65,6 +65,7 @@ class Member {
   // Its own recent status, and those of the members that it lists; nullptr: none.
   std::pair<const MemberStatus*, std::vector<const MemberStatus*>> listed_statuses() const;
   uint64_t written_everywhere() const;
+  uint64_t smallest_room() const;
   std::vector<std::string> members_behind() const;
   std::vector<std::string> members_outdated() const;
 

@@ -49,8 +49,9 @@ int main(int argc, char** argv) {
   auto journal = store::open_segments({.directory = options->state_directory + "/journal"},
                                       host.ports().workers);
   if (!journal) return program.fail(journal.error());
-  auto engine = store::open_lmdb(
-      {.directory = options->state_directory + "/tables", .map_size = options->map_bytes});
+  auto engine = store::open_lmdb({.directory = options->state_directory + "/tables",
+                                  .map_size = options->map_bytes,
+                                  .reserve = true});
   if (!engine) return program.fail(engine.error());
   auto opened =
       store::Store::open(host.ports(), options->store, *std::move(engine), *std::move(journal));

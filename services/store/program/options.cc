@@ -140,6 +140,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   state.keep_revisions_max = number("keep-revisions-max");
   state.keep_time = std::chrono::hours(std::min(given.number("keep-hours"), kMaxHours));
   state.keep_bytes = std::min(number("keep-mib"), UINT64_MAX >> kMibBits) << kMibBits;
+  state.keep_least_bytes = std::min(state.keep_least_bytes, state.keep_bytes / 2);
   for (const std::string& text : given.list("keep-kind")) {
     auto kept = archive::parse_kind_kept(text, schema::builtin_registry());
     if (!kept) return Error(kept.error().code, "--keep-kind " + kept.error().message);

@@ -84,7 +84,7 @@ Result<std::optional<LogBase>> serve(bus::HostOptions host_options, const Progra
   std::string tables = options.state_directory + "/tables";
   if ((*log)->base().index > 0 && !fs::exists(tables + "/data.mdb"))
     return Error(Code::kInvalid, tables + " is missing; replace this member");
-  auto engine = open_lmdb({.directory = tables, .map_size = options.map_bytes});
+  auto engine = open_lmdb({.directory = tables, .map_size = options.map_bytes, .reserve = true});
   if (!engine) return engine.error();
   bool serves_metrics = std::exchange(host_options.serves_metrics, false);
   host_options.workers = kStoreWorkers;

@@ -70,7 +70,8 @@ flatbuffers::DetachedBuffer encode(const MemberStatus& s) {
     members.push_back(wire::CreateListedMemberDirect(b, m.id, m.name.c_str(), m.votes));
   b.Finish(wire::CreateMemberStatusDirect(b, s.name.c_str(), s.id, s.generation, s.role, s.term,
                                           s.leader.c_str(), &members, s.members_settled, s.revision,
-                                          s.copying, s.table_writes, s.impaired, s.format));
+                                          s.copying, s.table_writes, s.impaired, s.format,
+                                          s.history_room));
   return b.Release();
 }
 
@@ -90,7 +91,8 @@ std::optional<MemberStatus> decode_member_status(const Payload& payload) {
                    .copying = s->copying(),
                    .table_writes = s->table_writes(),
                    .impaired = s->impaired(),
-                   .format = s->format()};
+                   .format = s->format(),
+                   .history_room = s->history_room()};
   for (const wire::ListedMember* m : *s->members())
     out.members.push_back({m->id(), string_of(m->name()), m->votes()});
   return out;

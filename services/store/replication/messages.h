@@ -38,6 +38,7 @@ struct MemberStatus {
   uint64_t table_writes = 0;
   bool impaired = false;
   uint32_t format = kKindsFormat;
+  uint64_t history_room = 0;
 };
 
 flatbuffers::DetachedBuffer encode(const RaftMessage& message);

@@ -242,10 +242,10 @@ void Replica::publish_status() {
     role = MemberRole::Joining;
   if (consensus_.leads()) role = MemberRole::Leader;
   std::string leader = consensus_.leads() ? options_.name : knows_leader() ? leader_ : "";
-  flatbuffers::DetachedBuffer bytes =
-      encode(MemberStatus{options_.name, id_, own.generation, role, consensus_.term(), leader,
-                          consensus_.members(), consensus_.members_settled(), progress_.revision,
-                          now_ < copying_until_, progress_.table_writes, is_impaired()});
+  flatbuffers::DetachedBuffer bytes = encode(MemberStatus{
+      options_.name, id_, own.generation, role, consensus_.term(), leader, consensus_.members(),
+      consensus_.members_settled(), progress_.revision, now_ < copying_until_,
+      progress_.table_writes, is_impaired(), kKindsFormat, progress_.history_room});
   ports_.bus.publish(bus::member_status(subjects_, options_.name), {bytes.data(), bytes.size()});
   next_status_ = now_ + kStatusInterval;
 }

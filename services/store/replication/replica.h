@@ -46,7 +46,7 @@ struct Progress {
   size_t bytes = 0;       // confirmed with this call
   uint64_t released = 0;  // the tables have all records that begin up to this index
   uint64_t scrub = 0;     // entries up to this index must leave the disk
-  uint64_t revision = 0, table_writes = 0;
+  uint64_t revision = 0, table_writes = 0, history_room = 0;
   bool impaired = false;  // it couldn't serve as leader
 };
 

@@ -20,6 +20,15 @@ bool is_full(const EngineUsage& usage) {
   return usage.percent() >= kMapFull || usage.disk_free < kDiskFull;
 }
 
+// Free pages are otherwise kept: writing to a hole is slower.
+void trim_if_short(ApplyJob& job, Engine& engine) {
+  constexpr uint64_t kWorthwhileBytes = 4 << 20;
+  job.usage = engine.usage();
+  if (job.usage.disk_free >= Compactor::kFreeBytes || job.usage.unused < kWorthwhileBytes) return;
+  engine.trim();
+  job.usage = engine.usage();
+}
+
 }  // namespace
 
 Applier::Applier(StateContext& context, Compactor& compactor, Pruner& pruner, Purger& purger,
@@ -33,6 +42,7 @@ Applier::Applier(StateContext& context, Compactor& compactor, Pruner& pruner, Pu
 Applier::~Applier() {
   if (job_) job_->cancelled = true;
   if (proposed_) proposed_->cancelled = true;
+  if (trimming_) trimming_->cancelled = true;
 }
 
 void Applier::add(std::shared_ptr<Batch> batch) {
@@ -119,6 +129,7 @@ std::shared_ptr<ApplyJob> Applier::next_job() {
   } else {
     size_t bytes = 0;
     for (const auto& batch : waiting_) {
+      if (compacts_first_) break;
       if (!job->batches.empty() && bytes + batch->bytes > 2 * context_.options.apply_bytes) break;
       bytes += batch->bytes;
       job->batches.push_back(batch);
@@ -156,6 +167,7 @@ void Applier::on_done(ApplyJob& job) {
   bool idle = job.batches.empty() && job.re_encryption.at == job.re_encryption.after &&
               !job.purge.plan && job.pruning.at == job.pruning.after &&
               job.compacted.revision == compacted.revision;
+  if (job.compacted.revision == compacted.revision) compacts_first_ = false;
   ++context_.stats.applies;
   context_.stats.compacted += context_.jumps.count(compacted.revision, job.compacted.revision);
   context_.stats.applied_changes += context_.jumps.count(applied.revision, job.applied.revision);
@@ -181,6 +193,7 @@ void Applier::on_done(ApplyJob& job) {
 
 void Applier::on_failure(ApplyJob& job) {
   if (committed_.empty()) audit_undone_ = std::move(job.audit);
+  compacts_first_ = !job.batches.empty() && compactor_.is_short_of_disk();
   failure_ = job.status.error().message;
   context_.ports.log.error("writing the tables failed: " + failure_);
   timer_ = context_.ports.clock.after(kRetry, [this] { on_timeout(); });
@@ -319,12 +332,20 @@ Room Applier::room() const {
 }
 
 void Applier::watch_room() {
-  room_timer_.reset();
-  if (room() == Room::kOk) return;
+  if (room_timer_ || trimming_) return;
+  if (room() == Room::kOk && context_.usage.disk_free >= Compactor::kFreeBytes) return;
   room_timer_ = context_.ports.clock.after(kRoomCheck, [this] {
-    if (!job_) context_.usage = context_.engine->usage();
-    watch_room();
+    room_timer_.reset();
+    trimming_ = std::make_shared<ApplyJob>();
+    run(trimming_, trim_if_short, &Applier::on_trimmed);
   });
+}
+
+void Applier::on_trimmed(ApplyJob& job) {
+  auto keep = std::move(trimming_);
+  context_.usage = job.usage;
+  watch_room();
+  schedule();
 }
 
 std::string Applier::room_reason() const {

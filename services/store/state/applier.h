@@ -61,7 +61,8 @@ class Applier {
   Room room() const;
   std::string room_reason() const;
   bool can_write() const;
-  // While there is no room, checks for it once a second: no write would show it.
+  // While room is short, checks for it once a second, since there may be no write to show it, and
+  // returns the space that compaction has freed to the file system.
   void watch_room();
 
  private:
@@ -75,6 +76,7 @@ class Applier {
   void write_committed();
   void on_done(ApplyJob& job);
   void on_failure(ApplyJob& job);
+  void on_trimmed(ApplyJob& job);
   void drop_batches(const ApplyJob& job);
   void on_drop_timeout();
   void finish_flushes();
@@ -92,11 +94,13 @@ class Applier {
 
   std::shared_ptr<ApplyJob> job_;       // running
   std::shared_ptr<ApplyJob> proposed_;  // being planned, or on its way through a shared journal
+  std::shared_ptr<ApplyJob> trimming_;  // running
   std::deque<std::shared_ptr<ApplyJob>> committed_;
   uint64_t last_rewrite_ = 0;
   std::unique_ptr<bus::Timer> timer_, drop_timer_, room_timer_;
-  bool rechecking_ = false;  // the timer only checks whether something has become old enough
-  std::string failure_;      // of the last write; "": none
+  bool rechecking_ = false;      // the timer only checks whether something has become old enough
+  bool compacts_first_ = false;  // the waiting batches didn't fit on the disk
+  std::string failure_;          // of the last write; "": none
   std::vector<std::pair<Revision, std::function<void(Status)>>> flushes_;
   AuditSource audit_;
   std::vector<AuditPut> audit_undone_;  // of a job that failed

@@ -44,8 +44,8 @@ void ApplyJob::plan(const Engine& engine) {
     status = tables.error();
     return;
   }
-  auto erasures =
-      plan_compaction(**tables, {compact_to, compact_before, compact_anyway}, &compacted);
+  auto erasures = plan_compaction(**tables, {compact_to, compact_before, compact_anyway, shrinking},
+                                  &compacted);
   auto encrypted = plan_re_encryption(**tables, &re_encryption);
   auto purged = plan_purge(**tables, &purge);
   auto pruned = plan_pruning(**tables, &pruning);

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/result.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/audit_puts.h"
+#include "services/store/state/compaction.h"
 #include "services/store/state/encoding.h"
 #include "services/store/state/overlay.h"
 #include "services/store/state/pruning.h"
@@ -30,6 +31,7 @@ struct ApplyJob : TableWrite {
   uint64_t compact_to = 0;      // at most what was applied before this job
   int64_t compact_before = 0;   // unix ns; younger records stay …
   uint64_t compact_anyway = 0;  // … except up to this revision
+  Shrinking shrinking;
   ReEncryptionStep re_encryption;
   PurgeStep purge;
   PruningStep pruning;

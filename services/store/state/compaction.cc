@@ -11,7 +11,8 @@ namespace {
 
 class Planner {
  public:
-  explicit Planner(const Snapshot& tables) : tables_(tables) {}
+  // `counts`: whether freed() is needed.
+  Planner(const Snapshot& tables, bool counts) : tables_(tables), counts_(counts) {}
 
   // Compacts one record. Returns false if it is too young.
   bool pass(uint64_t revision, const Record& record, ByteView bytes, const CompactionStep& step,
@@ -35,6 +36,7 @@ class Planner {
   }
 
   std::vector<Erasure> take() { return std::move(erasures_); }
+  uint64_t freed() const { return freed_; }
 
  private:
   void extend_chain(uint64_t revision, const Record& record, ByteView bytes, bool secret,
@@ -56,10 +58,15 @@ class Planner {
 
   void erase_version(uint64_t oid, uint64_t revision, bool secret) {
     erasures_.push_back({Keyspace::kHistory, history_key(oid, Revision(revision))});
-    if (secret) erasures_.push_back({Keyspace::kSecrets, revision_key(Revision(revision))});
+    if (secret) erase_value(Keyspace::kSecrets, revision);
   }
-  void erase_record(uint64_t revision) {
-    erasures_.push_back({Keyspace::kJournal, revision_key(Revision(revision))});
+  void erase_record(uint64_t revision) { erase_value(Keyspace::kJournal, revision); }
+  void erase_value(Keyspace space, uint64_t revision) {
+    constexpr size_t kRowBytes = 64;  // keys, and what the engine adds
+    erasures_.push_back({space, revision_key(Revision(revision))});
+    if (!counts_) return;
+    if (auto value = tables_.get(space, as_bytes(erasures_.back().key)))
+      freed_ += value->size() + kRowBytes;
   }
 
   void erase_causes(uint64_t revision, const wire::Event& event) {
@@ -94,19 +101,44 @@ class Planner {
   }
 
   const Snapshot& tables_;
+  bool counts_;
   std::vector<Erasure> erasures_;
+  uint64_t freed_ = 0;
 };
+
+// Returns the last revision that shrinking may compact. Counts entire events, not stored bytes: the
+// small record of a deletion keeps its large object on the disk.
+uint64_t end_of_shrinking(const Snapshot& tables, const Shrinking& shrinking) {
+  if (shrinking.bytes == 0) return 0;
+  if (shrinking.to <= shrinking.newest_after) return shrinking.to;
+  uint64_t bytes = 0;
+  auto cursor = tables.cursor(Keyspace::kJournal);
+  for (cursor->last(); cursor->valid(); cursor->prev()) {
+    uint64_t revision = read_u64(cursor->key(), 0);
+    if (auto record = decode_record(cursor->value())) bytes += record->header.event_size;
+    if (auto body = tables.get(Keyspace::kSecrets, cursor->key())) bytes += body->size();
+    if (revision <= shrinking.newest_after || bytes > shrinking.newest_bytes)
+      return std::min(revision, shrinking.to);
+  }
+  return 0;
+}
 
 }  // namespace
 
 Result<std::vector<Erasure>> plan_compaction(const Snapshot& tables, const CompactionStep& step,
                                              Applied* compacted) {
-  Planner planner(tables);
+  Planner planner(tables, step.shrinking.bytes > 0);
+  uint64_t shrink_to = end_of_shrinking(tables, step.shrinking);
+  CompactionStep at_any_age = step;
+  at_any_age.anyway = shrink_to;
+  auto shrinks = [&] {
+    return compacted->revision < shrink_to && planner.freed() < step.shrinking.bytes;
+  };
   EventCache events;
   FindRecord find = in_tables(tables);
   auto cursor = tables.cursor(Keyspace::kJournal);
   cursor->lower_bound(as_bytes(revision_key(Revision(compacted->revision + 1))));
-  for (; cursor->valid() && compacted->revision < step.to; cursor->next()) {
+  for (; cursor->valid() && (compacted->revision < step.to || shrinks()); cursor->next()) {
     uint64_t revision = read_u64(cursor->key(), 0);
     auto record = decode_record(cursor->value());
     if (!bus::can_follow(compacted->revision, revision) || !record) {
@@ -120,7 +152,7 @@ Result<std::vector<Erasure>> plan_compaction(const Snapshot& tables, const Compa
       return Error(Code::kInvalid, "the base of revision " + std::to_string(revision) +
                                        " is missing from the tables or does not match");
     }
-    if (!planner.pass(revision, *record, event, step, compacted)) break;
+    if (!planner.pass(revision, *record, event, shrinks() ? at_any_age : step, compacted)) break;
   }
   return planner.take();
 }

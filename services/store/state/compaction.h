@@ -17,10 +17,19 @@ struct Erasure {
   std::string key;
 };
 
+// Compaction at any age, to get the history below a size.
+struct Shrinking {
+  uint64_t bytes = 0;  // to free
+  uint64_t to = 0;     // the last revision that the step may compact
+  // The newest records behind this revision stay, as far as their events fit into these bytes.
+  uint64_t newest_after = 0, newest_bytes = 0;
+};
+
 struct CompactionStep {
-  uint64_t to = 0;        // the last revision to compact
-  int64_t before_ns = 0;  // ends at a younger record …
-  uint64_t anyway = 0;    // … unless its revision is at most this
+  uint64_t to = 0;           // the last revision to compact
+  int64_t before_ns = 0;     // ends at a younger record …
+  uint64_t anyway = 0;       // … unless its revision is at most this
+  Shrinking shrinking = {};  // may go further
 };
 
 // Returns what to erase, and moves `*compacted` to the new horizon and its chain hash.

@@ -31,16 +31,40 @@ uint64_t Compactor::history_bytes() const {
   return bytes;
 }
 
+uint64_t Compactor::history_room() const {
+  return history_bytes() + context_.usage.unused + context_.usage.disk_free;
+}
+
+uint64_t Compactor::smallest_room() const {
+  return std::min(history_room(), members_room_ ? members_room_() : UINT64_MAX);
+}
+
+bool Compactor::is_short_of_disk(uint64_t more_bytes) const {
+  return smallest_room() < history_bytes() + kFreeBytes + more_bytes;
+}
+
+// A small history stays: without it the disk would be just as full.
+uint64_t Compactor::max_bytes() const {
+  const StateOptions& options = context_.options;
+  uint64_t fits = std::max(smallest_room(), kFreeBytes + options.keep_least_bytes) - kFreeBytes;
+  return std::min(options.keep_bytes, fits);
+}
+
+uint64_t Compactor::excess_bytes() const {
+  if (is_deferred() && !is_pressing()) return 0;
+  uint64_t bytes = history_bytes();
+  return bytes - std::min(bytes, max_bytes());
+}
+
 bool Compactor::is_pressing() const {
   const StateOptions& options = context_.options;
   uint64_t held = context_.jumps.count(context_.tables.compacted().revision,
                                        context_.tables.applied().revision);
   uint64_t bytes = history_bytes();
-  return context_.usage.percent() >= kTightPercent ||
+  return context_.usage.percent() >= kTightPercent || (is_short_of_disk() && bytes > max_bytes()) ||
          held - held / 5 > options.keep_revisions_max || bytes - bytes / 5 > options.keep_bytes;
 }
 
-// How much space a step frees is only known after it.
 uint64_t Compactor::target_at_any_age() const {
   const StateOptions& options = context_.options;
   uint64_t applied = position_of(context_.tables.applied().revision),
@@ -48,14 +72,14 @@ uint64_t Compactor::target_at_any_age() const {
   uint64_t head = position_of(context_.committed.revision.value()),
            to = position_of(requested_.value());
   if (head > options.keep_revisions_max) to = std::max(to, head - options.keep_revisions_max);
-  if (history_bytes() > options.keep_bytes && head > options.keep_least)
-    to = std::max(to, head - options.keep_least);
   if (context_.usage.percent() >= kTightPercent)
     to = std::max(to, compacted + (applied - compacted) / 2);
   return to;
 }
 
+// How many revisions an excess of bytes takes is only known in the step.
 uint64_t Compactor::target() const {
+  if (excess_bytes() > 0) return context_.tables.applied().revision;
   return context_.jumps.revision_of(target_position());
 }
 
@@ -79,8 +103,14 @@ void Compactor::plan(ApplyJob* job) const {
   job->compact_anyway = context_.jumps.revision_of(target_at_any_age());
   if (changes >= options.apply_changes / 4 && !is_pressing()) return;
   uint64_t step = std::max<uint64_t>(options.compact_step, 2 * changes);
-  job->compact_to = context_.jumps.revision_of(
-      std::min(target_position(), position_of(context_.tables.compacted().revision) + step));
+  uint64_t end = position_of(context_.tables.compacted().revision) + step,
+           applied = position_of(context_.tables.applied().revision);
+  job->compact_to = context_.jumps.revision_of(std::min(target_position(), end));
+  job->shrinking = {
+      .bytes = excess_bytes(),
+      .to = context_.jumps.revision_of(std::min(applied, end)),
+      .newest_after = context_.jumps.revision_of(applied - std::min(applied, options.keep_least)),
+      .newest_bytes = options.keep_least_bytes};
 }
 
 }  // namespace kubus::store

@@ -24,19 +24,33 @@ class Compactor {
   bool is_pressing() const;
   // What StateOptions::keep_bytes bounds.
   uint64_t history_bytes() const;
+  // What the history would fill if it took all that is left of this disk. Compaction doesn't change
+  // it, so a member's report stays right until the next one.
+  uint64_t history_room() const;
+  void set_members_room(std::function<uint64_t()> f) { members_room_ = std::move(f); }
+  // Whether less than kFreeBytes + `more_bytes` are left on the disk of any member.
+  bool is_short_of_disk(uint64_t more_bytes = 0) const;
 
   // Plans the job's step of compaction; `job.applied` must be set.
   void plan(ApplyJob* job) const;
 
   static constexpr bus::Duration kDeferral = std::chrono::seconds(5);
+  // The history gives way to keep this much of the disk free: twice what the store needs to accept
+  // writes, because the journal grows while the tables are behind.
+  static constexpr uint64_t kFreeBytes = 256 << 20;
 
  private:
+  uint64_t smallest_room() const;
+  // The limit that options and disks set for history_bytes(), and how far it is exceeded now.
+  uint64_t max_bytes() const;
+  uint64_t excess_bytes() const;
   // These two count records: they return positions (jumps.h).
   uint64_t target_position() const;
   uint64_t target_at_any_age() const;
   uint64_t position_of(uint64_t revision) const { return context_.jumps.position_of(revision); }
 
   StateContext& context_;
+  std::function<uint64_t()> members_room_;
   Revision requested_;
   bus::Instant deferred_until_;
 };

@@ -168,6 +168,9 @@ Room State::room() const {
 std::string State::room_reason() const {
   return parts_->applier.room_reason();
 }
+bool State::is_short_of_disk(uint64_t more_bytes) const {
+  return parts_->compactor.is_short_of_disk(more_bytes);
+}
 bool State::saturated(size_t percent) const {
   return parts_->applier.is_saturated(percent);
 }
@@ -194,6 +197,10 @@ void State::set_following(Following following) {
 
 void State::set_written_everywhere(std::function<uint64_t()> f) {
   parts_->written_everywhere = std::move(f);
+}
+
+void State::set_members_room(std::function<uint64_t()> f) {
+  parts_->compactor.set_members_room(std::move(f));
 }
 
 void State::lead() {
@@ -321,6 +328,7 @@ StateStats State::stats() const {
   stats.engine_size = context.usage.size;
   stats.free_bytes = std::min(context.usage.disk_free, stats.engine_size - stats.engine_used);
   stats.past_bytes = parts_->compactor.history_bytes();
+  stats.history_room = parts_->compactor.history_room();
   return stats;
 }
 

@@ -41,10 +41,12 @@ struct StateOptions {
   uint64_t keep_revisions = 1'000'000;
   bus::Duration keep_time = std::chrono::hours(24);
   // Limits at any age: revisions, and bytes on disk for records and what finds them. Living objects
-  // count too, but are always kept, and so are the newest keep_least revisions.
+  // count too, but are always kept. For followers, so are the newest keep_least revisions, as far
+  // as their events fit into keep_least_bytes. A disk that is nearly full lowers keep_bytes.
   uint64_t keep_revisions_max = 4'000'000;
   uint64_t keep_bytes = uint64_t{4} << 30;
   uint64_t keep_least = 10'000;
+  uint64_t keep_least_bytes = 16 << 20;
   uint32_t compact_step = 2048;  // revisions per apply
   // By a kind's number: past values older than that are pruned, earlier than the rest of the
   // history.
@@ -90,6 +92,7 @@ struct StateStats {
   uint64_t free_bytes = 0;                    // of the disk or the map, whichever has less
   uint64_t past_bytes = 0;                    // what StateOptions::keep_bytes bounds
   uint64_t pruned = 0;                        // versions whose values were too old for their kind
+  uint64_t history_room = 0;  // bytes that the history has on this disk, or could take
 };
 
 // What a follower of a replicated store is told about the leader's work.
@@ -152,6 +155,8 @@ class State {
   void set_following(Following following);
   // `f` returns the last write of the tables that all members are known to have.
   void set_written_everywhere(std::function<uint64_t()> f);
+  // `f` returns the smallest StateStats::history_room of the members.
+  void set_members_room(std::function<uint64_t()> f);
   // The journal must have delivered all that former leaders committed.
   void lead();
   // Commits that are under way fail, although they may still happen.
@@ -164,6 +169,9 @@ class State {
   const std::string& cluster_id() const;
   Room room() const;
   std::string room_reason() const;  // the message for refused writes; "" if kOk
+  // Whether the history gives way to keep the disk of any member from filling up, or would if
+  // `more_bytes` of it were taken.
+  bool is_short_of_disk(uint64_t more_bytes = 0) const;
   // True while more waits for the tables than this part of the limit. on_relief's callback runs
   // once less than the limit waits.
   bool saturated(size_t percent = 100) const;

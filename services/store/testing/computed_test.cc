@@ -54,6 +54,22 @@ TEST_F(Computed, ALeaderThatCannotListIsUnhealthy) {
   EXPECT_EQ(healthy("scheduler"), "True");
 }
 
+TEST_F(Computed, AShortageOfDiskIsReportedWhileLeasesAreRenewed) {
+  auto with_disk = [&](uint64_t mib) {
+    w.tables().disk_bytes = mib << 20;
+    w.restart();
+    w.world.run_for(std::chrono::seconds(8));
+    return boost::json::serialize(
+        w.get("namespaces", "", "kube-system").at("metadata.annotations"));
+  };
+  EXPECT_EQ(with_disk(300), "null");
+  EXPECT_EQ(with_disk(200), R"({"kubus.io/store-disk":"low"})");
+  EXPECT_EQ(with_disk(100), R"({"kubus.io/store-disk":"full"})");
+  EXPECT_TRUE(w.create("leases", "kube-system", lease("kube-scheduler", "a"), "scheduler"));
+  EXPECT_EQ(with_disk(300), R"({"kubus.io/store-disk":"low"})");
+  EXPECT_EQ(with_disk(400).find("store-disk"), std::string::npos);
+}
+
 TEST_F(Computed, ComponentsCanBeListedButNotWritten) {
   Got all = w.list("componentstatuses", "");
   ASSERT_TRUE(all) << all.message();

@@ -20,8 +20,19 @@ say "a warning comes first"
 expect "ok; the store has room for" kubus get componentstatuses etcd-0
 refuse "or the store will refuse writes" kubus doctor
 
+say "the history gives way, and a Problem says so"
+large() { config large "$(head -c 700000 /dev/urandom | base64 -w0)" | kubus apply -f - 2>&1; }
+for _ in {1..70}; do expect large large; done
+# Only the history's 60 MiB can bring the disk back above the 128 MiB that writes need.
+fill_but 115
+eventually 30 "the history is shortened" kubus get clusterproblems
+has_room() { (($(free) > 128)) && echo yes; }
+eventually 30 yes has_room
+eventually 30 large large
+rm "$KUBUS_STATE/store/filler"
+
 say "little room: deletes only"
-fill_but 100
+fill_but 90
 # The store checks its disk when it writes.
 write_probe() { kubus apply -f - 2>&1 < <(config probe $((++probes))) || true; }
 probes=0
