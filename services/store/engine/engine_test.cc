@@ -187,6 +187,26 @@ TEST(Lmdb, trimming_frees_the_disk_except_for_what_snapshots_read) {
   EXPECT_TRUE(text(*after, Keyspace::kObjects, "c") == first);
 }
 
+TEST(Lmdb, a_truncated_file_is_reported_with_the_remedy) {
+  TempDir dir;
+  const std::string path = dir.path() + "/data.mdb", value(200'000, 'x');
+  ASSERT_TRUE(open_lmdb({dir.path(), 1 << 30, 16})
+                  .value()
+                  ->write({{set(Keyspace::kObjects, "a", value)}})
+                  .ok());
+  uintmax_t whole = std::filesystem::file_size(path);
+  for (uintmax_t size : {whole - 1, whole / 2, uintmax_t{8192}, uintmax_t{100}, uintmax_t{0}}) {
+    std::filesystem::resize_file(path, size);
+    for (bool read_only : {true, false}) {
+      auto engine =
+          open_lmdb({.directory = dir.path(), .map_size = 1 << 30, .read_only = read_only});
+      ASSERT_FALSE(engine.ok()) << size;
+      EXPECT_NE(engine.error().message.find("data.mdb is truncated; restore"), std::string::npos)
+          << engine.error().message;
+    }
+  }
+}
+
 TEST(Lmdb, reports_a_directory_that_cannot_be_created) {
   auto engine = open_lmdb({"/proc/nowhere/tables", 1 << 20, 16});
   ASSERT_FALSE(engine.ok());

@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -34,7 +36,16 @@ constexpr const char* kReserveFile = "/reserve";
 // The reserve is created once this much is free, so that it never causes a shortage.
 constexpr uint64_t kReserveBytes = 16 << 20, kRoomForReserve = 192 << 20;
 
+// Beside LMDB's own codes.
+constexpr int kTruncated = MDB_KEYEXIST - 1;
+constexpr const char* kRemedy =
+    "; restore a backup with `kubus restore FILE --replace`, or remove this member of a replicated "
+    "store and join again";
+
 Error failure(const std::string& what, int rc) {
+  if (rc == kTruncated) return Error(Code::kInvalid, what + ": data.mdb is truncated" + kRemedy);
+  if (rc == MDB_INVALID || rc == MDB_CORRUPTED)
+    return Error(Code::kInvalid, what + ": data.mdb is damaged: " + mdb_strerror(rc) + kRemedy);
   return Error(Code::kUnavailable, what + ": " + mdb_strerror(rc));
 }
 
@@ -69,7 +80,7 @@ std::string damage(const std::string& directory, size_t space, ByteView key) {
   std::string shown;
   for (uint8_t c : key) shown += c > 0x20 && c < 0x7f ? static_cast<char>(c) : '.';
   return directory + "/data.mdb is damaged: \"" + shown + "\" of the table " + kNames[space] +
-         " was altered";
+         " was altered" + kRemedy;
 }
 
 // The environment and its tables. Shared, because snapshots can outlive the engine.
@@ -406,8 +417,38 @@ int open_tables(Environment* e, bool read_only) {
   return mdb_txn_commit(txn);
 }
 
+// Reading a page behind the file's end raises SIGBUS. A sound file may lack its last pages too, if
+// they were freed before they were written. The list of free pages may itself be behind the end, so
+// a child process reads it.
+int check_length(MDB_env* env) {
+  MDB_txn* txn = nullptr;
+  if (int rc = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn); rc != 0) return rc;
+  std::unique_ptr<MDB_txn, void (*)(MDB_txn*)> ends(txn, mdb_txn_abort);
+  DataFile file(env);
+  // A newer transaction: a store is running, and has checked the file.
+  if (file.pages > file.info.me_last_pgno || file.info.me_last_txnid != mdb_txn_id(txn)) return 0;
+  pid_t child = fork();
+  if (child < 0) return errno;
+  if (child == 0) {
+    std::signal(SIGBUS, [](int) { _exit(1); });
+    size_t end = file.pages;
+    for_free_pages(txn, SIZE_MAX, [&](size_t page) { end += page >= file.pages ? 1 : 0; });
+    _exit(end > file.info.me_last_pgno ? 0 : 1);
+  }
+  int status = 0;
+  while (waitpid(child, &status, 0) < 0) {
+    if (errno != EINTR) return errno;
+  }
+  return status == 0 ? 0 : kTruncated;
+}
+
 int open_environment(const LmdbOptions& options, const std::string& path, unsigned flags,
                      Environment* e) {
+  // LMDB would take an empty file for a new one. It begins with two pages of its own.
+  constexpr off_t kMinPageBytes = 4096;
+  struct stat file {};
+  if (stat((path + "/data.mdb").c_str(), &file) == 0 && file.st_size < 2 * kMinPageBytes)
+    return kTruncated;
   if (int rc = mdb_env_create(&e->env); rc != 0) return rc;
   if (int rc = mdb_env_set_mapsize(e->env, options.map_size); rc != 0) return rc;
   if (int rc = mdb_env_set_maxdbs(e->env, kKeyspaces); rc != 0) return rc;
@@ -416,6 +457,7 @@ int open_environment(const LmdbOptions& options, const std::string& path, unsign
   if (int rc = mdb_env_open(e->env, path.c_str(), MDB_NOTLS | flags, 0600); rc != 0) return rc;
   int dead = 0;
   mdb_reader_check(e->env, &dead);
+  if (int rc = check_length(e->env); rc != 0) return rc;
   return open_tables(e, (flags & MDB_RDONLY) != 0);
 }
 
@@ -444,7 +486,7 @@ Status check_all(const Environment& e) {
     }
     if (count != stat.ms_entries)
       return Error(Code::kInvalid, e.directory + "/data.mdb is damaged: the table " +
-                                       kNames[space] + " has lost entries");
+                                       kNames[space] + " has lost entries" + kRemedy);
   }
   return {};
 }
@@ -534,6 +576,7 @@ Status scrub_files(const LmdbOptions& options) {
   if (rc == 0 && rename(fresh.c_str(), data.c_str()) != 0) rc = errno;
   if (rc != 0) {
     unlink(fresh.c_str());
+    if (rc == kTruncated) return failure("opening " + options.directory, rc);
     std::fprintf(stderr, "%s: removed values stay in the file until the next start: %s\n",
                  data.c_str(), mdb_strerror(rc));
     return {};
