@@ -178,8 +178,8 @@ void Store::create_first_objects() {
 void Store::serve() {
   allocator_->rebuild(state_->latest());
   if (state_->must_jump()) {
-    intake_->push_own(announce_restore(state_->latest().revision(), ports_.clock.wall_seconds(),
-                                       ports_.random.uuid()));
+    intake_->push_own(announce_restore(state_->latest().revision(), state_->stats().lost_journal,
+                                       ports_.clock.wall_seconds(), ports_.random.uuid()));
   }
   create_first_objects();
   std::string id = ports_.random.uuid();

@@ -64,6 +64,8 @@ class Journal {
   // offset. Blocks.
   virtual Result<std::vector<Durable>> recover(Revision applied, const Chain& chain,
                                                const Replay& replay) = 0;
+  // Whether recover() missed the newest part of the journal, which may have had further batches.
+  virtual bool lacks_end() const { return false; }
   // Call once, after recover().
   virtual void start(JournalHandler handler) = 0;
   virtual void append(JournalEntry entry) = 0;

@@ -20,6 +20,7 @@ class SegmentJournal : public Journal {
                                        const Replay& replay) override {
     return files_->recover(applied, chain, replay);
   }
+  bool lacks_end() const override { return files_->lacks_end(); }
   void start(JournalHandler handler) override {
     group_.start(std::move(handler));
     in_background(workers_, files_, [](SegmentFiles& files) { files.prepare(); });

@@ -92,6 +92,20 @@ Status SegmentFiles::open() {
   return {};
 }
 
+// Without this note, a journal whose newest segment was deleted would look complete.
+Revision SegmentFiles::noted_newest() const {
+  char digits[21] = {};
+  if (pread(lock_, digits, sizeof digits - 1, 0) != sizeof digits - 1) return {};
+  return Revision(std::strtoull(digits, nullptr, 10));
+}
+
+// Needs no sync, and may fail: a note that is out of date names an older segment.
+void SegmentFiles::note_newest(Revision first) {
+  std::string digits = fmt::format("{:020}", first.value());
+  write_fully(lock_, {piece(digits.data(), digits.size())}, 0);
+  newest_ = first;
+}
+
 // ---- recovery ----
 
 struct SegmentFiles::Recovery {
@@ -125,6 +139,9 @@ Result<std::vector<Durable>> SegmentFiles::recover(Revision applied, const Chain
                                                    const Journal::Replay& replay) {
   std::vector<Segment> segments;
   if (Status s = find_segments(&segments); !s.ok()) return s.error();
+  newest_ = noted_newest();
+  lacks_end_ = segments.empty() ? applied > Revision() || newest_ > Revision()
+                                : segments.back().first < newest_;
   Recovery r{applied, applied.next(), chain, &replay, {}, options_.directory, 0};
   for (size_t i = 0; i < segments.size(); ++i) {
     if (Status s = recover_segment(segments[i], i + 1 == segments.size(), &r); !s.ok())
@@ -282,6 +299,8 @@ Status SegmentFiles::put_header(int fd, const std::string& path, Revision first)
   if (rename(path.c_str(), current_.path.c_str()) != 0 || fsync(directory_) != 0) {
     return failed("naming", current_.path);
   }
+  std::lock_guard lock(mutex_);
+  note_newest(first);
   return {};
 }
 
@@ -365,6 +384,7 @@ void SegmentFiles::release(Revision applied) {
       closed_.pop_front();
       bool keep =
           free_.size() + dirty.size() < options_.spares && segment.size == options_.segment_bytes;
+      if (!keep && segment.first == newest_) note_newest({});
       if (keep && segment.first > scrub_to_) {
         free_.push_back(std::move(segment));
       } else {

@@ -23,6 +23,7 @@ class SegmentFiles {
   Status open();  // creates and locks the directory
   Result<std::vector<Durable>> recover(Revision applied, const Chain& chain,
                                        const Journal::Replay& replay);
+  bool lacks_end() const { return lacks_end_; }
   // Writes the group and makes it durable.
   Status write(std::span<const JournalEntry> group, std::vector<Durable>* durable);
   // Closes the present segment, if there is one: the next group begins another. Segments that begin
@@ -48,6 +49,8 @@ class SegmentFiles {
   Status find_segments(std::vector<Segment>* segments);
   Status check_tail(const Segment& segment, ByteView file, uint64_t id, size_t offset) const;
   Status roll(Revision first, size_t needed);
+  Revision noted_newest() const;
+  void note_newest(Revision first);
   Status put_header(int fd, const std::string& path, Revision first);
   Result<std::string> take_file(uint64_t size);
   Result<std::string> make_file(uint64_t size);
@@ -59,6 +62,7 @@ class SegmentFiles {
   SegmentOptions options_;
   int lock_ = -1, directory_ = -1;
   std::atomic<bool> stopped_ = false;
+  bool lacks_end_ = false;
 
   // The lane "journal" alone.
   int fd_ = -1;
@@ -70,6 +74,7 @@ class SegmentFiles {
 
   std::mutex mutex_;  // guards what follows
   uint64_t next_id_ = 1, next_spare_ = 1;
+  Revision newest_;  // the first revision of the segment that the lock file names
   Revision scrub_to_;
   bool scrub_free_ = false;
   std::deque<Segment> closed_;

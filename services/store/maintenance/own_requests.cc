@@ -284,7 +284,11 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
   return out;
 }
 
-Payload announce_restore(Revision last, int64_t unix_seconds, const std::string& id) {
+Payload announce_restore(Revision last, bool lost_journal, int64_t unix_seconds,
+                         const std::string& id) {
+  std::string what = lost_journal
+                         ? "The store's journal was missing. Changes may be lost after revision "
+                         : "The cluster was restored to revision ";
   std::string now = codec::format_time(unix_seconds);
   json::object event{
       {"metadata", {{"name", "restored." + id}}},
@@ -293,10 +297,9 @@ Payload announce_restore(Revision last, int64_t unix_seconds, const std::string&
         {"kind", "Namespace"},
         {"name", "kube-system"},
         {"namespace", "kube-system"}}},
-      {"type", "Normal"},
-      {"reason", "Restored"},
-      {"message", "The cluster was restored to revision " + std::to_string(last.value()) +
-                      ". Revisions continue at a higher number."},
+      {"type", lost_journal ? "Warning" : "Normal"},
+      {"reason", lost_journal ? "JournalLost" : "Restored"},
+      {"message", what + std::to_string(last.value()) + ". Revisions continue at a higher number."},
       {"source", {{"component", "store"}}},
       {"count", 1},
       {"firstTimestamp", now},

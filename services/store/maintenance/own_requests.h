@@ -45,6 +45,8 @@ std::optional<Payload> remove_finalizer(const Object& object, std::string_view f
 
 // Creates an Event about a restore to that revision. It makes revisions jump at once, so that no
 // client lists at a revision that it can't follow from.
-Payload announce_restore(Revision last, int64_t unix_seconds, const std::string& id);
+// `lost_journal`: the loss of the journal has undone the later revisions.
+Payload announce_restore(Revision last, bool lost_journal, int64_t unix_seconds,
+                         const std::string& id);
 
 }  // namespace kubus::store

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <set>
 
 #include "schemas/bus/continue.h"
 #include "services/store/engine/lmdb.h"
@@ -123,6 +124,30 @@ TEST_F(FilesTest, a_clean_exit_leaves_nothing_to_recover) {
   EXPECT_EQ(state_->committed().revision(), Revision(250));
   EXPECT_TRUE(state_->remembered("tester", "250"));
   check_all();
+}
+
+TEST_F(FilesTest, revisions_jump_if_journal_segments_were_deleted) {
+  for (bool all : {false, true}) {
+    commit({add("kept" + std::to_string(all), "1")});
+    apply();
+    reopen();  // begins a segment
+    EXPECT_FALSE(state_->must_jump());
+    commit({add("lost", "2")});
+    settle();
+    Revision seen = last_.first;
+    crash();
+    std::set<std::filesystem::path> segments;
+    for (const auto& file : std::filesystem::directory_iterator(directory_ + "/journal")) {
+      if (file.path().extension() == ".seg") segments.insert(file.path());
+    }
+    std::filesystem::remove_all(all ? segments.begin()->parent_path() : *segments.rbegin());
+    open();
+    EXPECT_TRUE(state_->stats().lost_journal);
+    EXPECT_EQ(now("lost"), "-");
+    commit({add("next" + std::to_string(all), "3")});
+    apply();
+    EXPECT_GT(last_.first.value(), seen.value() + 900'000);
+  }
 }
 
 TEST_F(FilesTest, a_jump_that_is_only_in_the_journal_is_recovered) {

@@ -35,8 +35,7 @@ class Opening {
     context_.chain = applied.chain;
     const Snapshot& tables = context_.tables.snapshot();
     context_.jumps.load(tables, context_.tables.compacted().revision, applied.revision);
-    if (auto due = tables.get(Keyspace::kMeta, as_bytes(kMetaJumpDue)))
-      context_.jump_due = as_text(*due);
+    read_jump_request();
     auto durable =
         context_.journal->recover(context_.latest.revision, applied.chain,
                                   [this](const JournalEntry& e) { return recover_batch(e); });
@@ -58,9 +57,29 @@ class Opening {
     return s.ok() ? context_.tables.load(*context_.engine) : s;
   }
 
+  // Clients may have seen the revisions of the missing batches. After a restore there is no journal
+  // either, but a jump is due already.
+  Status jump_if_journal_is_lost() {
+    if (!context_.journal->lacks_end() || context_.must_jump()) return {};
+    context_.ports.log.error(
+        fmt::format("the newest journal segment is missing: changes after revision {} may be lost; "
+                    "revisions continue at a higher number",
+                    context_.latest.revision.value()));
+    context_.stats.lost_journal = true;
+    Status s = request_jump(*context_.engine, context_.ports.clock.wall_ns());
+    if (s) s = context_.tables.load(*context_.engine);
+    if (s) read_jump_request();
+    return s;
+  }
+
   void remember_requests(RequestMemory* requests) const;
 
  private:
+  void read_jump_request() {
+    if (auto due = context_.tables.snapshot().get(Keyspace::kMeta, as_bytes(kMetaJumpDue)))
+      context_.jump_due = as_text(*due);
+  }
+
   Status create_tables() {
     std::string format = encode_format(kStateFormat), none = encode(Applied()),
                 id = context_.options.cluster_id;
@@ -140,6 +159,7 @@ Status open_disks(StateContext* context, Applier* applier, RequestMemory* reques
   if (Status s = load_keys(context); !s.ok()) return s;
   if (Status s = opening.recover_journal(); !s.ok()) return s;
   if (Status s = opening.upgrade_format(); !s.ok()) return s;
+  if (Status s = opening.jump_if_journal_is_lost(); !s.ok()) return s;
   if (Status s = learn_all_kinds(context->committed_view(), context->ports.kinds); !s) return s;
   context->usage = context->engine->usage();
   opening.remember_requests(requests);

@@ -93,6 +93,7 @@ struct StateStats {
   uint64_t past_bytes = 0;                    // what StateOptions::keep_bytes bounds
   uint64_t pruned = 0;                        // versions whose values were too old for their kind
   uint64_t history_room = 0;  // bytes that the history has on this disk, or could take
+  bool lost_journal = false;  // its newest segment was missing at the start
 };
 
 // What a follower of a replicated store is told about the leader's work.
