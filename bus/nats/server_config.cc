@@ -240,7 +240,9 @@ std::string link_text(const ServerConfig& c) {
 std::string stream_text(const ServerConfig& c) {
   bool here = !c.stream->store_dir.empty();
   std::string out;
-  if (here) out += "jetstream { store_dir: " + in_quotes(c.stream->store_dir) + " }\n";
+  uint64_t bytes = c.stream->max_file_bytes;
+  std::string limit = bytes == 0 ? "" : ", max_file_store: " + std::to_string(bytes);
+  if (here) out += "jetstream { store_dir: " + in_quotes(c.stream->store_dir) + limit + " }\n";
   // Lets JetStream's API cross the link.
   if (c.accepts || !here) out += "default_js_domain: { STREAM: \"\" }\n";
   out += here ? "accounts {\n  STREAM { jetstream: enabled, users: [\n"

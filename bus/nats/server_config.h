@@ -40,6 +40,9 @@ std::vector<BusUser> node_users(const std::string& node, bool ingress);
 struct StreamConfig {
   std::string store_dir;  // "": the server at the other end of the link has the stream
   std::vector<BusUser> users;
+  // The server restores no stream whose maximum size is larger, and refuses a reload that changes
+  // this. 0: three quarters of the free disk at its start.
+  uint64_t max_file_bytes = 0;
 };
 
 // Joins two servers on one machine as leaf nodes: clients of both exchange messages, each with the

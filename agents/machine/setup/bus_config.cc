@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 #include <boost/json.hpp>
+#include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "agents/machine/setup/memory_limit.h"
@@ -97,11 +99,36 @@ std::string stream_folder(const ClusterConfig& config, const Layout& layout) {
   return layout.jetstream() + "-" + std::to_string(config.stream_deleted);
 }
 
+std::string stream_limit_file(const Layout& layout) {
+  return layout.dir + "/bus/stream-limit";
+}
+
+// Returns the server's limit for the stream's files: three quarters of the room that they have, but
+// never too little for a stream that exists. The first answer after a start is kept for reloads.
+Result<uint64_t> stream_limit(const ClusterConfig& config, const Layout& layout) {
+  namespace fs = std::filesystem;
+  uint64_t limit = std::strtoull(read_or_empty(stream_limit_file(layout)).c_str(), nullptr, 10);
+  if (limit != 0) return limit;
+  std::error_code code;
+  uint64_t room = fs::space(layout.dir, code).available;
+  if (code) return Error(Code::kInternal, "cannot measure " + layout.dir + ": " + code.message());
+  std::string folder = stream_folder(config, layout);
+  for (fs::recursive_directory_iterator at(folder, code), end; at != end; at.increment(code)) {
+    if (uintmax_t size = at->file_size(code); !code) room += size;
+  }
+  limit = std::max({room / 4 * 3, exists(folder) ? config.stream_max_bytes : 0, uint64_t{1}});
+  if (Status s = write_file(stream_limit_file(layout), std::to_string(limit)); !s) return s.error();
+  return limit;
+}
+
 Result<bus::StreamConfig> stream_of(const ClusterConfig& config, const Layout& layout,
                                     const std::vector<KnownUser>& outside) {
   bus::StreamConfig out{.store_dir = stream_folder(config, layout),
                         .users = {{.actor = "stream-writer", .role = bus::Role::kStreamWriter},
                                   {.actor = "stream-admin", .role = bus::Role::kStreamAdmin}}};
+  auto limit = stream_limit(config, layout);
+  if (!limit) return limit.error();
+  out.max_file_bytes = *limit;
   for (bus::BusUser& user : out.users) {
     if (Status s = set_stream_password(config, layout, &user); !s) return s.error();
   }
@@ -210,6 +237,10 @@ void remove_deleted_streams(const ClusterConfig& config, const Layout& layout) {
     if (path.starts_with(first.native()) && path != stream_folder(config, layout))
       std::filesystem::remove_all(entry.path(), ignored);
   }
+}
+
+void reset_stream_limit(const Layout& layout) {
+  std::remove(stream_limit_file(layout).c_str());
 }
 
 Status write_bus_config(const ClusterConfig& config, const Layout& layout) {

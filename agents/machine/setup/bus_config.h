@@ -14,5 +14,7 @@ void remove_deleted_streams(const ClusterConfig& config, const Layout& layout);
 
 // Also creates missing credentials. The server reads the file when it starts and on SIGHUP.
 Status write_bus_config(const ClusterConfig& config, const Layout& layout);
+// Makes the next configuration measure the room for the event stream. No bus server may be running.
+void reset_stream_limit(const Layout& layout);
 
 }  // namespace kubus::machine

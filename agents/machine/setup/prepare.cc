@@ -59,6 +59,7 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
   if (!config.joined()) {
     if (Status s = prepare_member(config, layout, now); !s) return s;
     if (Status s = prepare_certificates(config, layout, now); !s) return s;
+    reset_stream_limit(layout);
     if (Status s = write_bus_config(config, layout); !s) return s;
     if (Status s = prepare_secrets_keys(layout, now); !s) return s;
   }
