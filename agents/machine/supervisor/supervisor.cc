@@ -193,6 +193,7 @@ void Supervisor::watch_silence() {
   constexpr int kDownAfterSeconds = 4;
   if (now_ms() < watch_at_ms_) return;
   watch_at_ms_ = now_ms() + 1000;
+  if (status_is_stale_) write_status();
   for (Child& child : children_) {
     if (child.spec.hang_seconds == 0) continue;
     if (++child.silent_seconds == kDownAfterSeconds && !child.spec.down_file.empty())
@@ -289,7 +290,7 @@ void Supervisor::on_restart_request() {
 int Supervisor::next_timeout_ms() const {
   constexpr int64_t kIdle = 60'000;
   int64_t now = now_ms();
-  int64_t wait = kIdle;
+  int64_t wait = status_is_stale_ && !stopping_ ? watch_at_ms_ - now : kIdle;
   for (const Child& child : children_) {
     if (!stopping_ && child.pid == 0) wait = std::min(wait, child.start_at_ms - now);
     if (!stopping_ && child.spec.hang_seconds != 0) wait = std::min(wait, watch_at_ms_ - now);
@@ -298,7 +299,8 @@ int Supervisor::next_timeout_ms() const {
   return static_cast<int>(std::clamp<int64_t>(wait, 1, kIdle));
 }
 
-void Supervisor::write_status() const {
+// On a full disk there is no room for a second file, but the present one has its blocks.
+void Supervisor::write_status() {
   boost::json::array list;
   for (const Child& child : children_) {
     list.push_back({{"name", child.spec.name},
@@ -308,9 +310,11 @@ void Supervisor::write_status() const {
   }
   boost::json::object status{
       {"pid", getpid()}, {"stopping", stopping_}, {"components", std::move(list)}};
-  if (Status s = write_file(options_.status_file, boost::json::serialize(status)); !s) {
-    std::fprintf(stderr, "%s\n", s.error().message.c_str());
-  }
+  std::string text = boost::json::serialize(status);
+  Status s = write_file(options_.status_file, text);
+  if (!s) s = write_in_place(options_.status_file, text, {.mode = 0644});
+  if (!s && !status_is_stale_) std::fprintf(stderr, "%s\n", s.error().message.c_str());
+  status_is_stale_ = !s;
 }
 
 std::vector<ChildState> read_children(const std::string& status_file) {

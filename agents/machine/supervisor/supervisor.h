@@ -92,13 +92,14 @@ class Supervisor {
   void stop(Child& child);
   void stop_step();
   int next_timeout_ms() const;
-  void write_status() const;
+  void write_status();
 
   SupervisorOptions options_;
   Outputs outputs_;
   std::vector<Child> children_;
   int signal_fd_ = -1;
   bool stopping_ = false;
+  bool status_is_stale_ = false;  // its last write failed
   int64_t daily_at_ms_ = 0, watch_at_ms_ = 0;
 };
 

@@ -51,8 +51,8 @@ struct SupervisorTest : testing::Test {
     return WEXITSTATUS(status);
   }
   boost::json::value status() {
-    auto text = read_file(dir + "/status.json");
-    return text ? boost::json::parse(*text) : boost::json::value();
+    boost::system::error_code incomplete;
+    return boost::json::parse(read_or_empty(dir + "/status.json"), incomplete);
   }
   // Waits until `true_of` holds of the status of component 0, looking whenever a file changes; the
   // test's own time limit bounds it.
@@ -82,6 +82,15 @@ struct SupervisorTest : testing::Test {
 
 bool runs(const boost::json::object& c) {
   return c.at("pid").as_int64() != 0;
+}
+
+TEST_F(SupervisorTest, ReportsAnEndAlthoughNoFileCanBeCreated) {
+  run({{.name = "child", .argv = {"sleep", "600"}}});
+  auto first = static_cast<pid_t>(wait_for(runs).at("pid").as_int64());
+  std::filesystem::create_directory(dir + "/status.json.new");
+  ::kill(first, SIGKILL);
+  auto child = wait_for([](const boost::json::object& c) { return c.at("restarts") == 1; });
+  EXPECT_NE(child.at("pid"), first);
 }
 
 TEST_F(SupervisorTest, RestartsAChildThatShowsNoLife) {
