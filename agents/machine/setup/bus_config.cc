@@ -22,7 +22,8 @@
 namespace kubus::machine {
 namespace {
 
-// For clients behind slow networks, and for simulated nodes, which run at a low priority.
+// For outside programs, for clients behind slow networks, and for simulated nodes, which run at a
+// low priority.
 constexpr int kPatientDeadlineMs = 10'000;
 // A server's deadline also holds for its link and its routes. The link ends only if a write moves
 // nothing in that time; a route, because of TLS, whenever a write takes longer. Each second costs
@@ -264,8 +265,10 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
     for (bus::BusUser& user : bus::node_users(config.node, config.ingress))
       users.push_back(std::move(user));
   }
+  // Otherwise outside programs have the TLS port, whose server can limit bytes without delaying
+  // the store.
+  if (config.hollow > 0 || config.nodes_port == 0) server.write_deadline_ms = kPatientDeadlineMs;
   if (config.hollow > 0) {
-    server.write_deadline_ms = kPatientDeadlineMs;
     bus::BusUser hollow{.actor = kHollowPrefix, .role = bus::Role::kHollow};
     for (int i = 0; i < config.hollow; ++i)
       hollow.nodes.push_back(std::string(kHollowPrefix) + "-" + std::to_string(i));
