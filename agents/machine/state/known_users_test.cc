@@ -43,6 +43,11 @@ TEST_F(KnownUsers, AreKeptAsTheyAre) {
   }
 }
 
+TEST_F(KnownUsers, HaveTenSecondsToReadOnTheOnlyPort) {
+  config.nodes_port = 0;
+  EXPECT_NE(server_config().find("write_deadline: \"10000ms\""), std::string::npos);
+}
+
 TEST_F(KnownUsers, TheServerLetsThemDoTheirPartAlone) {
   ASSERT_TRUE(write_known_users(
       layout,
