@@ -48,6 +48,17 @@ TEST_F(KnownUsers, HaveTenSecondsToReadOnTheOnlyPort) {
   EXPECT_NE(server_config().find("write_deadline: \"10000ms\""), std::string::npos);
 }
 
+TEST_F(KnownUsers, KeepTheirStreamIfItNoLongerFitsOnTheDisk) {
+  const std::string limit = "max_file_store: 900000000000000000 ";
+  config.stream = true;
+  config.stream_max_bytes = 900'000'000'000'000'000;
+  EXPECT_EQ(server_config().find(limit), std::string::npos) << "a new stream has to fit";
+  ASSERT_TRUE(make_directories(layout.jetstream()));
+  EXPECT_EQ(server_config().find(limit), std::string::npos) << "a reload can't change the limit";
+  reset_stream_limit(layout);
+  EXPECT_NE(server_config().find(limit), std::string::npos);
+}
+
 TEST_F(KnownUsers, TheServerLetsThemDoTheirPartAlone) {
   ASSERT_TRUE(write_known_users(
       layout,
