@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# The store's disk becomes full: writes are refused with the reason, deletes work while there is room for them, and reads always do. No
+# The store's disk becomes full: the history gives way, writes are refused with the reason, deletes work while there is room for them, and reads always do. No
 # acknowledged write is lost, even if the store is killed. Everything works again once there is room.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
-mkdir -p "$KUBUS_STATE/store"
-mount -t tmpfs -o size=400m kubus-fault "$KUBUS_STATE/store" || exit 77
-trap 'rc=$?; set +e; kubus down >/dev/null 2>&1; umount -l "$KUBUS_STATE/store"; (exit $rc); cleanup' EXIT
+mkdir -p "$KUBUS_STATE"
+mount -t tmpfs -o size=600m kubus-fault "$KUBUS_STATE" || exit 77
+trap 'rc=$?; set +e; kubus down >/dev/null 2>&1; ((rc == 0)) || tail -n 15 "$KUBUS_STATE"/logs/*.log; umount -l "$KUBUS_STATE"; (exit $rc); cleanup' EXIT
 
 config() { printf '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"%s"},"data":{"v":"%s"}}' "$1" "$2"; }
 free() { df --output=avail -m "$KUBUS_STATE/store" | tail -n 1; }
@@ -22,8 +22,8 @@ refuse "or the store will refuse writes" kubus doctor
 
 say "the history gives way, and a Problem says so"
 large() { config large "$(head -c 700000 /dev/urandom | base64 -w0)" | kubus apply -f - 2>&1; }
-for _ in {1..70}; do expect large large; done
-# Only the history's 60 MiB can bring the disk back above the 128 MiB that writes need.
+for _ in {1..90}; do expect large large; done
+# Only the history's 80 MiB can bring the disk back above the 128 MiB that writes need.
 fill_but 115
 eventually 30 "the history is shortened" kubus get clusterproblems
 has_room() { (($(free) > 128)) && echo yes; }
@@ -31,8 +31,18 @@ eventually 30 yes has_room
 eventually 30 large large
 rm "$KUBUS_STATE/store/filler"
 
+say "a cluster starts on a disk without any room, and frees some"
+for _ in {1..90}; do eventually 10 large large; done
+kubus down >/dev/null
+fill_but 0
+expect "ready after" kubus up
+some_room() { (($(free) > 48)) && echo yes; }
+eventually 30 yes some_room
+eventually 10 deleted kubus delete configmap large
+rm "$KUBUS_STATE/store/filler"
+
 say "little room: deletes only"
-fill_but 90
+fill_but 100
 # The store checks its disk when it writes.
 write_probe() { kubus apply -f - 2>&1 < <(config probe $((++probes))) || true; }
 probes=0
@@ -57,6 +67,7 @@ expect '"v": "1"' kubus get configmap before -o json
 say "a store killed on a full disk restarts with all its data"
 kill_component store
 eventually 20 '"v": "1"' kubus get configmap before -o json
+eventually 20 "restarts 1" kubus status
 refuse "" kubus create -f - < <(config late 1)
 
 say "everything works once there is room"
