@@ -18,6 +18,7 @@ LogFile::~LogFile() {
 }
 
 void LogFile::write(std::string_view bytes) {
+  constexpr int64_t kMaxLineBytes = 1 << 20;
   if (bytes.empty() || !open()) return;
   bool ends_line = bytes.back() == '\n';
   size_t line_end = in_line_ ? bytes.find('\n') + 1 : 0;  // 0 also if the line continues
@@ -25,6 +26,8 @@ void LogFile::write(std::string_view bytes) {
     append(bytes.substr(0, line_end));
     bytes.remove_prefix(line_end);
     if (!bytes.empty() && rotate_log(path_, limits_)) open();
+  } else if (rotate_log(path_, {limits_.max_bytes + kMaxLineBytes, limits_.files})) {
+    open();
   }
   append(bytes);
   in_line_ = !ends_line;

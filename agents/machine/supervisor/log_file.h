@@ -18,8 +18,8 @@ class LogFile {
   ~LogFile();
   LogFile(const LogFile&) = delete;
 
-  // Appends the bytes. Lines that arrive in parts aren't split between files. If the disk is full,
-  // the rest of the bytes is lost.
+  // Appends the bytes. Lines of up to 1 MiB that arrive in parts aren't split between files. If the
+  // disk is full, the rest of the bytes is lost.
   void write(std::string_view bytes);
 
  private:

@@ -42,6 +42,12 @@ TEST_F(LogFileTest, ALineInPartsStaysInOneFile) {
   EXPECT_EQ(text(), "last\n");
 }
 
+TEST_F(LogFileTest, OutputWithoutLineEndsIsRotatedToo) {
+  LogFile log(dir + "/a.log", {.max_bytes = 4, .files = 2});
+  for (int i = 0; i < 50; ++i) log.write(std::string(100'000, '.'));
+  EXPECT_LT(text().size() + text(".1").size(), 2'300'000u);
+}
+
 TEST_F(LogFileTest, ARemovedFileIsCreatedAgain) {
   LogFile log(dir + "/a.log", {});
   log.write("one\n");
