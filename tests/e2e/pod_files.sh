@@ -71,6 +71,7 @@ spec:
     command: [sh, -c, "echo in the log; echo in the file >/dev/termination-log"]
   - {name: none, image: "kubus.local/web:1", terminationMessagePolicy: FallbackToLogsOnError, command: [echo, in the log]}
   - {name: log, image: "kubus.local/web:1", terminationMessagePolicy: FallbackToLogsOnError, command: [sh, -c, "echo in the log; exit 3"]}
+  - {name: latin, image: "kubus.local/web:1", command: [sh, -c, "echo -e 'caf\\0351' >/dev/termination-log"]}
   - name: elsewhere
     image: kubus.local/web:1
     terminationMessagePath: /dev/other-log
@@ -296,6 +297,7 @@ say "termination messages"
 eventually 20 "elsewhere ended with 0: at another path" ends messages
 eventually 20 "file ended with 0: in the file" ends messages
 eventually 20 "none ended with 0: no message" ends messages
+eventually 20 "latin ended with 0: caf?" ends messages
 eventually 20 "log ended with 3: in the log" ends messages
 
 say "emptyDir: modes, owners, memory, several containers"

@@ -55,4 +55,38 @@ kubus down >/dev/null
 
 say "an exported history"
 expect "configmaps/shop/m1" kubus replay --file "$data/history.archive" -A --speed max
+
+say "text that isn't UTF-8, which releases accepted"
+# The backup has a Pod and two ConfigMaps of the field manager caf\xe9, a write by the user ren\xe9, and the ClusterRole caf\xe9 with a finalizer.
+kubus restore "$data/not-utf8.kubus" --replace >/dev/null
+kubus up --api-port 0 --bus-port 0 >/dev/null
+# api PATH [OPTION…]: fails unless the answer is UTF-8.
+api() {
+  curl -fsS -m 60 --cacert "$KUBUS_STATE/pki/ca.crt" --cert "$KUBUS_STATE/pki/admin.crt" --key "$KUBUS_STATE/pki/admin.key" "${@:2}" \
+    "$(sed -n 's/^ *server: //p' "$KUBUS_STATE/kubeconfig" | tr -d '"')$1" | iconv -f UTF-8 -t UTF-8
+}
+role=/apis/rbac.authorization.k8s.io/v1/clusterroles/caf%E9
+expect odd kubus get pods
+expect 'caf?' kubus get clusterroles
+expect '"manager":"caf?"' api /api/v1/pods
+expect '"manager":"caf?"' api /api/v1/namespaces/default/configmaps/odd
+expect '"user":"ren?"' api '/history/v1/events?objects=true'
+expect hidden-odd kubus history configmap/odd -o json
+kubus export "$work/odd" --redact >/dev/null 2>&1
+expect other kubus get configmaps --file "$work/odd"
+refuse "" grep -q hidden- <(kubus get configmaps -o json --file "$work/odd")
+refuse "configmaps/odd -n default has text that isn't UTF-8" kubus doctor
+refuse "kubectl delete --raw $role" kubus doctor
+# The controllers work, although they list these kinds.
+kubus apply -f - >/dev/null <<<'{apiVersion: batch/v1, kind: Job, metadata: {name: after}, spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: web}]}}}}'
+eventually 60 after- kubus get pods
+kubus annotate configmap/odd repaired=yes >/dev/null
+kubus delete configmap/other pod/odd job/after >/dev/null
+expect deletionTimestamp api "$role" -X DELETE
+api "$role" -X PATCH -H 'Content-Type: application/merge-patch+json' -d '{"metadata":{"finalizers":null}}' >/dev/null
+refuse 404 api "$role"
+doctor() { kubus doctor || true; }
+expect "ok       objects" doctor
+kubus down >/dev/null
+kubus store check >/dev/null
 say "passed"
