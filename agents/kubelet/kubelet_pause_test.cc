@@ -60,6 +60,31 @@ TEST_F(KubeletPauseTest, HooksRunInParallelAndEndWithTheLimit) {
   EXPECT_TRUE(pauses(20, seconds(5)));
 }
 
+TEST_F(KubeletPauseTest, CriticalPodsStopLastAndStillGetTime) {
+  runtime_.hang_exec_of("flush");
+  create("database", R"({"containers":[{"name":"database","image":"web:1",
+      "lifecycle":{"preStop":{"exec":{"command":["flush"]}}}}]})");
+  create("disks", R"({"priority":2000001000,"containers":[{"name":"disks","image":"web:1"}]})");
+  ASSERT_TRUE(gets_ready("database") && gets_ready("disks"));
+  EXPECT_FALSE(pauses(20, seconds(19)));
+  EXPECT_EQ(runtime_.running(), 2U);
+  ASSERT_TRUE(pauses(20, seconds(5)));
+  EXPECT_EQ(runtime_.done().back(), "stop disks 10");
+  kubelet_->resume();
+  EXPECT_TRUE(runs_again("disks"));
+}
+
+TEST_F(KubeletPauseTest, CriticalPodsDoNotWaitForOneThatCannotBeStopped) {
+  create("stuck", kOnce);
+  create("disks", R"({"priority":2000001000,"containers":[{"name":"disks","image":"web:1"}]})");
+  ASSERT_TRUE(gets_ready("stuck") && gets_ready("disks"));
+  runtime_.refuse_stops(true);
+  EXPECT_FALSE(pauses(20, seconds(21)));
+  runtime_.refuse_stops(false);  // the next attempt for "stuck" is 10 s away
+  EXPECT_FALSE(pauses(20, seconds(3)));
+  EXPECT_EQ(runtime_.done().back(), "stop disks 10");
+}
+
 TEST_F(KubeletPauseTest, NothingStartsUntilThePauseEnds) {
   create("old", kOnce);
   ASSERT_TRUE(gets_ready("old"));

@@ -3,6 +3,7 @@
 #include <fstream>
 #include <utility>
 
+#include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/units.h"
 #include "services/common/os/files.h"
@@ -12,31 +13,49 @@ namespace {
 
 // Has a line "CONTAINER-ID UNIX-NANOSECONDS" for each run that a pause has stopped.
 constexpr const char* kInterruptedFile = "/interrupted";
+// In seconds: how long critical Pods wait after the others were killed, and the time that they get
+// even then. `kubus down` waits 15 s longer than the grace period.
+constexpr int64_t kKillingTakes = 2, kLeftForCritical = 10;
 
 }  // namespace
 
 std::optional<int64_t> PodWorkers::pause(int64_t seconds) {
+  int64_t now = ports_.clock.wall_ns();
   if (!paused_until_) {
-    paused_until_ = ports_.clock.wall_ns() + seconds * kSecond;
+    paused_until_ = now + seconds * kSecond;
     for (const auto& [uid, worker] : workers_) mark(uid);
   }
   if (!runtime_view_.synced()) return std::nullopt;
-  return std::ranges::count_if(workers_, [this](const auto& worker) {
-    auto observed = runtime_view_.of(worker.first);
-    return !std::ranges::all_of(observed->containers, ended);
-  });
+  int64_t running = 0;
+  bool only_critical = all_known_ || !patient_;
+  for (const auto& [uid, worker] : workers_) {
+    auto observed = runtime_view_.of(uid);
+    if (std::ranges::all_of(observed->containers, ended)) continue;
+    ++running;
+    only_critical &= worker.pod && is_critical(*worker.pod);
+  }
+  if (!critical_paused_until_ &&
+      (only_critical || now >= *paused_until_ + kKillingTakes * kSecond)) {
+    critical_paused_until_ =
+        std::max(*paused_until_, now + std::min(seconds, kLeftForCritical) * kSecond);
+    for (const auto& [uid, worker] : workers_) mark(uid);
+  }
+  return running;
 }
 
 void PodWorkers::resume() {
   if (!std::exchange(paused_until_, std::nullopt)) return;
+  critical_paused_until_.reset();
   for (const auto& [uid, worker] : workers_) mark(uid);
 }
 
 int64_t PodWorkers::grace_in_pause(Worker& worker, int64_t grace, int64_t now) const {
-  worker.memory.paused = paused_until_.has_value();
-  if (!paused_until_) return grace;
+  const auto& until =
+      worker.pod && is_critical(*worker.pod) ? critical_paused_until_ : paused_until_;
+  worker.memory.paused = until.has_value();
+  if (!until) return grace;
   int64_t since = worker.memory.ending_since > 0 ? worker.memory.ending_since : now;
-  return std::clamp<int64_t>((*paused_until_ - since + kSecond - 1) / kSecond, 0,
+  return std::clamp<int64_t>((*until - since + kSecond - 1) / kSecond, 0,
                              std::max<int64_t>(grace, 0));
 }
 

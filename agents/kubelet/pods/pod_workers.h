@@ -77,7 +77,8 @@ class PodWorkers {
   void evict(const std::string& uid, Eviction eviction);
 
   // Stops the containers of all Pods, with grace periods of up to `seconds` from the first call,
-  // and starts none. After resume() or a restart they run again, whatever their restart policy.
+  // and starts none. Critical Pods follow the others, and may take up to 12 s longer. After
+  // resume() or a restart all run again, whatever their restart policy.
   // Returns the number of Pods that still run; nullopt: the runtime hasn't answered yet.
   std::optional<int64_t> pause(int64_t seconds);
   void resume();
@@ -254,9 +255,10 @@ class PodWorkers {
   std::vector<std::string> arrivals_;  // uids of workers that may wait for admission, oldest first
   std::set<std::string> dirty_;
   std::unique_ptr<bus::Timer> dirty_timer_;
-  int starting_ = 0;                     // sandboxes
-  std::deque<std::string> waiting_;      // uids of workers that may have `waits_for_turn`
-  std::optional<int64_t> paused_until_;  // the end of all grace periods
+  int starting_ = 0;                              // sandboxes
+  std::deque<std::string> waiting_;               // uids of workers that may have `waits_for_turn`
+  std::optional<int64_t> paused_until_;           // the end of all grace periods
+  std::optional<int64_t> critical_paused_until_;  // the same for critical Pods, once they stop
   bool all_known_ = false, patient_ = true;
   std::unique_ptr<bus::Timer> patience_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
