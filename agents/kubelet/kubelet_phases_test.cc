@@ -155,5 +155,23 @@ TEST_F(KubeletPhases, ARuleRestartsAllContainersInOrder) {
   EXPECT_EQ(runtime_.sandboxes().size(), 1u);
 }
 
+TEST_F(KubeletPhases, AnInitContainerThatLostAProcessForMemoryHasFailed) {
+  create("a", R"({"restartPolicy":"Never","initContainers":[{"name":"once","image":"web:1"}],
+      "containers":[{"name":"a","image":"web:1"}]})");
+  create("b", R"({"restartPolicy":"OnFailure","initContainers":[{"name":"again","image":"web:1"}],
+      "containers":[{"name":"b","image":"web:1"}]})");
+  ASSERT_TRUE(reaches("once", 0) && reaches("again", 0));
+  runtime_.end("once", 0, "OOMKilled");
+  runtime_.end("again", 0, "OOMKilled");
+  ASSERT_TRUE(becomes("a", "Failed"));
+  EXPECT_EQ(status("a").at_pointer("/initContainerStatuses/0/state/terminated/exitCode"), 137);
+  ASSERT_TRUE(reaches("again", 1));
+  EXPECT_EQ(runtime_.configs().count("a") + runtime_.configs().count("b"), 0u);
+  runtime_.end("again", 0);
+  ASSERT_TRUE(reaches("b", 0));
+  runtime_.end("b", 0, "OOMKilled");
+  EXPECT_TRUE(becomes("b", "Succeeded")) << "other containers decide by their exit code";
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -101,9 +101,9 @@ std::string FakeRuntime::next_ip() const {
   return ip;
 }
 
-void FakeRuntime::end(const std::string& container, int exit_code) {
+void FakeRuntime::end(const std::string& container, int exit_code, const char* reason) {
   ContainerStatus* c = newest(container);
-  if (c) finish(*c, exit_code, exit_code == 0 ? "Completed" : "Error");
+  if (c) finish(*c, exit_code, reason ? reason : exit_code == 0 ? "Completed" : "Error");
 }
 
 void FakeRuntime::break_sandbox() {

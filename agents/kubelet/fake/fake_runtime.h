@@ -55,8 +55,8 @@ class FakeRuntime final : public Runtime {
   // Sets the memory that a container uses.
   void use_memory(const std::string& container, uint64_t bytes) { memory_[container] = bytes; }
   void add_to_registry(const std::string& name) { registry_.insert(name); }
-  // Ends the newest run of that container.
-  void end(const std::string& container, int exit_code);
+  // Ends the newest run of that container. `reason` null: the usual one for the exit code.
+  void end(const std::string& container, int exit_code, const char* reason = nullptr);
   // Breaks all sandboxes and ends their containers.
   void break_sandbox();
   // Turns the state of the newest run to unknown; it goes on running.

@@ -163,7 +163,9 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   out.annotations[kStreak] = std::to_string(in.streak);
   out.annotations[kGrace] = grace_of(spec);
   out.annotations[kImage] = out.image_name;
-  if (std::string role = role_of(in.pod, *c); !role.empty()) out.annotations[kRole] = role;
+  std::string role = role_of(in.pod, *c);
+  if (!role.empty()) out.annotations[kRole] = role;
+  if (role == "init") out.annotations[kFailsOnOom] = "true";
   out.annotations[kResources] = resources_text(*c);
   if (c->lifecycle() && c->lifecycle()->stop_signal())
     out.annotations[kStopSignal] = string_of(c->lifecycle()->stop_signal());

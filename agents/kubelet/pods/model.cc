@@ -107,6 +107,14 @@ void ObservedPod::excuse_ends_of_sandboxes() {
   }
 }
 
+void ObservedPod::fail_runs_out_of_memory() {
+  constexpr int kKilledExitCode = 137;
+  for (ContainerStatus& c : containers) {
+    if (ended(c) && c.exit_code == 0 && c.reason == "OOMKilled" && !noted(c, kFailsOnOom).empty())
+      c.exit_code = kKilledExitCode;
+  }
+}
+
 const ContainerMemory& PodMemory::of(std::string_view name) const {
   static const ContainerMemory kNone;
   auto found = containers.find(name);

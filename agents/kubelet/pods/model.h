@@ -27,7 +27,9 @@ constexpr const char* kImage = "io.kubus.image";  // as written in the Pod
 constexpr const char* kDevices = "io.kubus.devices";
 constexpr const char* kStopSignal = "io.kubus.stop-signal";  // "" : that of the image
 constexpr const char* kResources = "io.kubus.resources";     // the container's, as JSON
-constexpr const char* kRound = "io.kubus.round";             // see round_of(); absent: 0
+// Set on init containers. A Pod that an earlier release started may be past such a run already.
+constexpr const char* kFailsOnOom = "io.kubus.fails-on-oom";
+constexpr const char* kRound = "io.kubus.round";  // see round_of(); absent: 0
 
 // Restarts a container after some exit codes, whatever the policy.
 struct RestartRule {
@@ -78,6 +80,9 @@ struct ObservedPod {
   void sort();
   // Ends the streak of runs that ended with their sandbox, as by `kubus down`. Call after sort().
   void excuse_ends_of_sandboxes();
+  // Sets the exit code 137 for runs with kFailsOnOom that ended with 0 although one of their
+  // processes was killed for memory: their work is incomplete.
+  void fail_runs_out_of_memory();
 };
 
 // One run of a container, as seen by hooks and probes.

@@ -287,6 +287,13 @@ TEST(Plan, RestartRulesOverrideThePolicy) {
   EXPECT_FALSE(restarts(1));
 }
 
+TEST(Plan, RunsOfEarlierReleasesKeepTheirExitCode) {
+  ObservedPod observed = seen({sandbox("s")}, {exited("i", "1", "s", 0)});
+  observed.containers[0].reason = "OOMKilled";
+  observed.fail_runs_out_of_memory();
+  EXPECT_EQ(observed.containers[0].exit_code, 0);
+}
+
 TEST(Plan, RestartDelaysGrow) {
   DesiredPod pod = pod_of({container("c")});
   struct Case {

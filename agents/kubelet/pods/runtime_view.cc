@@ -54,6 +54,7 @@ std::shared_ptr<const ObservedPod> RuntimeView::of(const std::string& uid) const
     out.containers.push_back(containers_.at(id).status);
   out.sort();
   out.excuse_ends_of_sandboxes();
+  out.fail_runs_out_of_memory();
   return parts->second.observed = std::make_shared<const ObservedPod>(std::move(out));
 }
 
