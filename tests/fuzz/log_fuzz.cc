@@ -18,6 +18,7 @@ void check_format(std::string_view text, int64_t limit) {
   std::string out;
   fuzz::Input in(text);
   while (!in.empty() && !formatter.full()) formatter.add(in.line(), &out);
+  formatter.flush(&out);
   KUBUS_CHECK(out.size() <= static_cast<size_t>(limit));
 }
 

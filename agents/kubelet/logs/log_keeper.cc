@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "agents/kubelet/stream/log_text.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {
@@ -21,20 +22,6 @@ std::string time_text(int64_t seconds) {
     if (c >= '0' && c <= '9') out += c;
   }
   return out.insert(8, "-");
-}
-
-// Returns the text of a line such as "2026-11-23T10:40:28.1Z stderr F text"; "" for a malformed
-// one. A line that was split (P) continues in the next entry.
-std::string text_of(std::string_view line) {
-  for (int words = 0; words < 2; ++words) {
-    size_t space = line.find(' ');
-    if (space == std::string_view::npos) return "";
-    line.remove_prefix(space + 1);
-  }
-  bool whole = line.substr(0, 1) == "F";
-  size_t space = line.find(' ');
-  if (space == std::string_view::npos) return whole ? "\n" : "";
-  return std::string(line.substr(space + 1)) + (whole ? "\n" : "");
 }
 
 }  // namespace
@@ -97,21 +84,25 @@ void remove_log(const std::string& path) {
 std::string log_tail(const std::string& path, size_t lines, size_t bytes) {
   std::ifstream in(path, std::ios::binary | std::ios::ate);
   if (!in) return "";
-  // The time and tags before each text aren't counted.
-  constexpr std::streamoff kPerLine = 64;
-  std::streamoff most = static_cast<std::streamoff>(bytes + lines * kPerLine);
+  // The time and tags before each text aren't counted. The margin holds several entries of 16 KiB.
+  constexpr size_t kPerLine = 64, kMargin = 64 << 10;
+  std::streamoff most = static_cast<std::streamoff>(bytes + lines * kPerLine + kMargin);
   std::streamoff size = in.tellg(), from = std::max<std::streamoff>(size - most, 0);
   in.seekg(from);
-  std::string text(std::istreambuf_iterator<char>(in), {});
-  std::vector<std::string> found;
-  for (size_t at = 0, end; at < text.size(); at = end + 1) {
-    end = std::min(text.find('\n', at), text.size());
-    bool cut = at == 0 && from > 0;
-    if (!cut) found.push_back(text_of(std::string_view(text).substr(at, end - at)));
+  // The first entry is cut. It matters only if the runtime writes far longer ones.
+  std::string entries = from > 0 ? "- stdout F " : "", out;
+  entries.append(std::istreambuf_iterator<char>(in), {});
+  const LogOptions plain;
+  LogFormatter formatter(plain);
+  size_t used = formatter.add_all(entries, &out);
+  formatter.add(std::string_view(entries).substr(used), &out);
+  formatter.flush(&out);
+  for (size_t at = out.size(), seen = 0; at > 0; --at) {
+    if ((at == out.size() || out[at - 1] == '\n') && seen++ == lines) {
+      out.erase(0, at);
+      break;
+    }
   }
-  std::string out;
-  for (size_t i = found.size() - std::min(lines, found.size()); i < found.size(); ++i)
-    out += found[i];
   return out.size() <= bytes ? out : out.substr(out.size() - bytes);
 }
 

@@ -91,5 +91,14 @@ TEST_F(LogKeeperTest, TheTailIsTextWithoutTimes) {
   EXPECT_EQ(log_tail(log(), 80, 4), "ree\n");
 }
 
+TEST_F(LogKeeperTest, TheTailOfALongLastLineIsItsEnd) {
+  for (size_t entry_size : {16 << 10, 200 << 10}) {
+    std::string text(entry_size, 'x');
+    std::ofstream(log()) << "2026-11-23T10:40:28Z stdout P " << text << "\n"
+                         << "2026-11-23T10:40:28Z stdout F " << text << "end\n";
+    EXPECT_EQ(log_tail(log(), 50, 8), "xxxxend\n") << entry_size;
+  }
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -83,6 +83,11 @@ void LogFiles::seek_tail(int64_t lines) {
   }
 }
 
+std::string LogFiles::read_before(size_t most) const {
+  int64_t begin = std::max<int64_t>(0, offset_ - static_cast<int64_t>(most));
+  return read_range(*files_[at_].descriptor, begin, offset_);
+}
+
 bool LogFiles::read(size_t most, std::string* out) {
   size_t before = out->size();
   out->resize(before + most);

@@ -21,6 +21,8 @@ class LogFiles {
 
   // Moves to the start of the last `lines` lines.
   void seek_tail(int64_t lines);
+  // Returns up to `most` bytes of the same file that precede the position.
+  std::string read_before(size_t most) const;
   // Appends up to `most` bytes; false: there is nothing more now.
   bool read(size_t most, std::string* out);
   // Whether the log was rotated since the last read; the new file is read next.

@@ -8,6 +8,7 @@ constexpr int kReadsAtOnce = 4;
 // The runtime writes up to 16 KiB of text in one entry; anything much longer is malformed.
 constexpr size_t kMaxEntryBytes = 1 << 20;
 constexpr std::chrono::milliseconds kRetryAfter{100};
+constexpr int kIdleReadsUntilFlush = 30;  // then a follower gets the start of an unfinished line
 
 }  // namespace
 
@@ -52,6 +53,7 @@ void LogStream::open() {
 void LogStream::on_open(Result<LogFiles> files) {
   if (!files) return finish({files.error()});
   files_ = *std::move(files);
+  formatter_.skip(files_->read_before(kMaxJoinedLine));
   stream_->open();
   step();
 }
@@ -74,10 +76,8 @@ bool LogStream::read_some() {
 
 void LogStream::take_lines() {
   std::string shown;
-  size_t begin = 0;
-  for (size_t end; (end = rest_.find('\n', begin)) != std::string::npos; begin = end + 1)
-    formatter_.add(std::string_view(rest_).substr(begin, end - begin), &shown);
-  rest_.erase(0, begin);
+  idle_reads_ = 0;
+  rest_.erase(0, formatter_.add_all(rest_, &shown));
   if (rest_.size() > kMaxEntryBytes) rest_.clear();
   stream_->write(stream::Channel::kOut, shown);
 }
@@ -87,6 +87,7 @@ void LogStream::on_end_of_file() {
   if (options_.follow && !files_->follow_rotation()) {
     if (last_look_) return finish({});
     last_look_ = ended_();
+    if (idle_reads_ < kIdleReadsUntilFlush && ++idle_reads_ == kIdleReadsUntilFlush) flush();
     timer_ = ports_.clock.after(last_look_ ? bus::Duration(0) : bus::Duration(kRetryAfter),
                                 [this] { step(); });
     return;
@@ -94,7 +95,14 @@ void LogStream::on_end_of_file() {
   timer_ = ports_.clock.after({}, [this] { step(); });
 }
 
+void LogStream::flush() {
+  std::string shown;
+  formatter_.flush(&shown);
+  if (!shown.empty()) stream_->write(stream::Channel::kOut, shown);
+}
+
 void LogStream::finish(stream::End end) {
+  flush();
   stream_->end(std::move(end));
   if (auto f = std::exchange(over_, nullptr)) f();
 }

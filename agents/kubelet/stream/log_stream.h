@@ -27,6 +27,7 @@ class LogStream {
   bool read_some();
   void on_end_of_file();
   void take_lines();
+  void flush();
   void finish(stream::End end);
 
   bus::Ports ports_;
@@ -38,6 +39,7 @@ class LogStream {
   LogFormatter formatter_;
   std::optional<LogFiles> files_;
   std::string rest_;        // the start of an incomplete entry
+  int idle_reads_ = 0;      // in a row
   bool last_look_ = false;  // the container ended before the last read
   std::unique_ptr<bus::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -23,6 +23,7 @@ std::string shown(const LogOptions& options, const std::vector<std::string>& lin
   LogFormatter formatter(options);
   std::string out;
   for (const std::string& line : lines) formatter.add(line, &out);
+  formatter.flush(&out);
   return out;
 }
 
@@ -51,6 +52,16 @@ TEST(LogText, PartsOfALineAreJoined) {
   EXPECT_EQ(shown(stamped, {entry("one", "P"), entry(" line", "F", 1)}),
             "2026-11-23T10:00:00.000000000Z one line\n");
   EXPECT_EQ(shown({}, {"garbage", entry("good")}), "good\n");
+}
+
+TEST(LogText, TheOtherStreamDoesNotInterruptALine) {
+  std::string warning = "2026-11-23T10:00:01Z stderr F careful";
+  EXPECT_EQ(shown({}, {entry("one", "P"), warning, entry(" line")}), "careful\none line\n");
+  EXPECT_EQ(shown({.timestamps = true}, {entry("unfinished", "P"), warning}),
+            "2026-11-23T10:00:01Z careful\n2026-11-23T10:00:00.000000000Z unfinished");
+  std::string huge(kMaxJoinedLine, 'x');
+  EXPECT_TRUE(shown({}, {entry(huge, "P"), entry("y")}) == huge + "y\n");
+  EXPECT_TRUE(shown({}, {entry(huge, "P"), warning, entry("y")}) == huge + "\ncareful\ny\n");
 }
 
 TEST(LogText, LimitsAndAges) {
@@ -124,6 +135,28 @@ TEST_F(LogFilesTest, TheTailSpansFiles) {
     files->seek_tail(n);
     EXPECT_EQ(lines(read_all(&*files)), std::min<size_t>(static_cast<size_t>(n), 5003)) << n;
   }
+}
+
+TEST_F(LogFilesTest, TheTailHasTheStartOfAnInterruptedLine) {
+  std::ofstream(path_) << entry("old") << "\n"
+                       << entry("one", "P") << "\n2026-11-23T10:00:01Z stderr F careful\n"
+                       << "2026-11-23T10:00:01Z stderr P unfinished\n"
+                       << entry(" line") << "\n"
+                       << entry("last") << "\n";
+  auto tail = [&](int64_t count) {
+    auto files = LogFiles::open(path_);
+    files->seek_tail(count);
+    const LogOptions options;
+    LogFormatter formatter(options);
+    formatter.skip(files->read_before(kMaxJoinedLine));
+    std::string out;
+    formatter.add_all(read_all(&*files), &out);
+    formatter.flush(&out);
+    return out;
+  };
+  EXPECT_EQ(tail(0), "");
+  EXPECT_EQ(tail(1), "last\n");
+  EXPECT_EQ(tail(2), "one line\nlast\nunfinished");
 }
 
 TEST_F(LogFilesTest, RotationIsFollowedWithoutLoss) {

@@ -63,6 +63,7 @@ std::optional<LogEntry> parse_log_entry(std::string_view line) {
   if (out.time.empty() || (stream != "stdout" && stream != "stderr") || tags.empty())
     return std::nullopt;
   out.partial = tags[0] == 'P';
+  out.error = stream == "stderr";
   out.text = line;
   return out;
 }
@@ -84,6 +85,22 @@ std::optional<int64_t> parse_log_time(std::string_view t) {
   return (days * 86400 + hour * 3600 + minute * 60 + second - *zone) * kNsPerSecond + ns;
 }
 
+size_t LogFormatter::add_all(std::string_view entries, std::string* out) {
+  size_t begin = 0;
+  for (size_t end; (end = entries.find('\n', begin)) != std::string_view::npos; begin = end + 1)
+    add(entries.substr(begin, end - begin), out);
+  return begin;
+}
+
+void LogFormatter::skip(std::string_view entries) {
+  const LogOptions all;
+  LogFormatter earlier(all);
+  std::string unused;
+  earlier.add_all(entries, &unused);
+  held_ = std::move(earlier.held_);
+  for (Held& held : held_) held.skipped = true;
+}
+
 void LogFormatter::add(std::string_view line, std::string* out) {
   auto entry = parse_log_entry(line);
   if (!entry || full()) return;
@@ -91,11 +108,29 @@ void LogFormatter::add(std::string_view line, std::string* out) {
     auto at = parse_log_time(entry->time);
     if (at && *at < options_.since_ns) return;
   }
+  Held& held = held_[entry->error];
+  if (held.text.empty()) held.time = entry->time;
+  held.text.append(entry->text);
+  held.skipped = false;
+  if (!entry->partial || held.text.size() >= kMaxJoinedLine)
+    show(entry->error, !entry->partial, out);
+}
+
+void LogFormatter::flush(std::string* out) {
+  for (bool error : {false, true}) {
+    if (!held_[error].text.empty() && !held_[error].skipped) show(error, false, out);
+  }
+}
+
+void LogFormatter::show(bool error, bool whole, std::string* out) {
+  Held& held = held_[error];
   size_t before = out->size();
-  if (options_.timestamps && !inside_) out->append(entry->time).append(" ");
-  out->append(entry->text);
-  if (!entry->partial) *out += '\n';
-  inside_ = entry->partial;
+  if (inside_ && *inside_ != error) *out += '\n';
+  if (options_.timestamps && inside_ != error) out->append(held.time).append(" ");
+  out->append(held.text);
+  held.text.clear();
+  if (whole) *out += '\n';
+  inside_ = whole ? std::nullopt : std::optional(error);
   if (!left_) return;
   int64_t added = static_cast<int64_t>(out->size() - before);
   if (added > *left_) out->resize(before + static_cast<size_t>(*left_));

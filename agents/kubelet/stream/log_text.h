@@ -2,6 +2,7 @@
 // logs`. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,7 +12,8 @@ namespace kubus::kubelet {
 
 struct LogEntry {
   std::string_view time, text;
-  bool partial = false;  // the line continues in the next entry
+  bool partial = false;  // the line continues in the next entry of its stream
+  bool error = false;    // its stream is stderr
 };
 
 // Parses an entry; `line` has no newline. nullopt: it is malformed.
@@ -26,21 +28,39 @@ struct LogOptions {
   int64_t since_ns = 0;
 };
 
-// Turns log entries into the text that a user requested.
+// A longer line can be interrupted by one of the other stream.
+inline constexpr size_t kMaxJoinedLine = 1 << 20;
+
+// Turns log entries into the text that a user requested. The start of a line is held back until its
+// end arrives, because the other stream may write in between.
 class LogFormatter {
  public:
   explicit LogFormatter(const LogOptions& options) : options_(options) {
     if (options.limit_bytes) left_ = *options.limit_bytes;
   }
-  // Appends the text of an entry, if it is selected.
+  // Takes entries, each with its newline, and appends their selected text. Returns the number of
+  // bytes that were used.
+  size_t add_all(std::string_view entries, std::string* out);
+  // The same for one entry without its newline.
   void add(std::string_view line, std::string* out);
+  // Takes the entries before the first one to show, for the starts of lines that continue.
+  void skip(std::string_view entries);
+  // Appends what is held back.
+  void flush(std::string* out);
   // Whether the limit of bytes is reached.
   bool full() const { return left_ && *left_ <= 0; }
 
  private:
+  struct Held {
+    std::string time, text;
+    bool skipped = false;  // all of it precedes the entries to show
+  };
+  void show(bool error, bool whole, std::string* out);
+
   const LogOptions& options_;
   std::optional<int64_t> left_;
-  bool inside_ = false;  // a line that spans several entries
+  std::array<Held, 2> held_;    // of stdout and stderr
+  std::optional<bool> inside_;  // the output ends inside a line; true: one of stderr
 };
 
 // Counts lines from the end of a log whose chunks are fed backwards.
