@@ -28,6 +28,13 @@ struct Connection {
   size_t owed = 0;
 };
 
+// Whether the runtime reached the Pod, and only this connection was refused or broken off.
+bool is_end_of_one_connection(const Error& error) {
+  auto has = [&](const char* words) { return error.message.find(words) != std::string::npos; };
+  return has("error forwarding port") &&
+         (has("connection refused") || has("connection reset by peer") || has("broken pipe"));
+}
+
 class Forward : public std::enable_shared_from_this<Forward> {
  public:
   Forward(stream::StreamDialer& dialer, AskTicket ask, std::shared_ptr<WebSocket> socket)
@@ -170,7 +177,9 @@ class Forward : public std::enable_shared_from_this<Forward> {
     names_.erase(connection.data_id);
     names_.erase(connection.error_id);
     if (connection.error_id != 0) {
-      if (!end.status) session_->send(connection.error_id, end.status.error().message);
+      // kubectl ends all its forwarding after any message.
+      if (!end.status && !is_end_of_one_connection(end.status.error()))
+        session_->send(connection.error_id, end.status.error().message);
       session_->finish(connection.error_id);
     }
     finish_data(connection);

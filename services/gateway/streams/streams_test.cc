@@ -397,6 +397,28 @@ TEST_F(StreamsTest, PortsAreForwardedOverPlainSpdy) {
   e->socket->handlers.gone();
 }
 
+TEST_F(StreamsTest, ARefusedConnectionIsClosedWithoutAnError) {
+  auto e = over_spdy("/portforward", "portforward.k8s.io");
+  answer_forward(
+      dialer, [](int, const auto& done) { done(stream::Ticket{}); }, e);
+  SpdyClient client(*e->socket);
+  auto reported = [&](const std::string& cause) {
+    uint32_t error = client.open("error"), data = client.open("data");
+    run();
+    dialer.kubelets.back()->end->open();
+    dialer.kubelets.back()->end->end(
+        {Error(Code::kUnavailable, "error forwarding port 9 to pod 1a: " + cause)});
+    run();
+    client.listen();
+    EXPECT_TRUE(client.over.contains(error) && client.over.contains(data)) << cause;
+    return !client.heard[error].empty();
+  };
+  EXPECT_FALSE(reported("dial tcp4 127.0.0.1:9: connect: connection refused"));
+  EXPECT_FALSE(reported("read: connection reset by peer"));
+  EXPECT_TRUE(reported("network namespace for sandbox is closed"));
+  e->socket->handlers.gone();
+}
+
 struct ProxyTest : StreamsTest {
   const std::string prefix = "/api/v1/namespaces/n/pods/p:80/proxy";
 
