@@ -263,12 +263,16 @@ class CsiAttempt : public std::enable_shared_from_this<CsiAttempt> {
     auto group = group_for_files(source_, plugin_);
     if (use_.ready || !group) return next();
     auto result = std::make_shared<Status>();
+    auto refusal = std::make_shared<std::string>();
     t_.ports.workers.run(
         "csi",
-        [result, group = *group, path = t_.state_dir + target_] {
-          *result = give_to_group(path, group.id, group.only_if_root_differs);
+        [result, refusal, group = *group, path = t_.state_dir + target_] {
+          *result = give_to_group(path, group.id, group.only_if_root_differs, refusal.get());
         },
-        later([this, result] { next_if(*result); }));
+        later([this, result, refusal] {
+          if (!refusal->empty()) t_.ports.log.warn("fsGroup: " + *refusal);
+          next_if(*result);
+        }));
   }
 
   void set_ready() {

@@ -101,20 +101,25 @@ Status create_directory(const std::string& path, int mode) {
               : Status();
 }
 
-Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_differs) {
+Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_differs,
+                     std::string* refusal) {
   struct stat info {};
   if (::stat(dir.c_str(), &info) != 0) return errno_error(dir);
   bool right =
       static_cast<int64_t>(info.st_gid) == group && (info.st_mode & kDirectory) == kDirectory;
   if (right && only_if_root_differs) return {};
+  auto change = [&](const fs::path& path) {
+    if (!give(path, group) && refusal && refusal->empty())
+      *refusal = errno_error("can't change the group of " + path.string()).message;
+  };
   std::error_code code;
-  for (fs::recursive_directory_iterator at(dir, code), end; !code && at != end;
-       at.increment(code)) {
-    if (!give(at->path(), group))
-      return errno_error("can't change the group of " + at->path().string());
-  }
+  for (fs::recursive_directory_iterator
+           at(dir, fs::directory_options::skip_permission_denied, code),
+       end;
+       !code && at != end; at.increment(code))
+    change(at->path());
   // The root is last: its group means that everything below is done.
-  if (!give(dir, group)) return errno_error("can't change the group of " + dir);
+  change(dir);
   return {};
 }
 

@@ -16,7 +16,9 @@ Status create_inside(const std::string& root, const std::string& inside, bool fi
 
 // Gives `dir` and everything below to the group, with read and write permission, and makes new
 // files inherit the group. `only_if_root_differs`: skips all that if `dir` itself is right.
-Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_differs);
+// Files that can't be changed, as on NFS, are no error; `refusal` gets the reason for the first.
+Status give_to_group(const std::string& dir, int64_t group, bool only_if_root_differs,
+                     std::string* refusal = nullptr);
 
 // Mounts a tmpfs at `dir`, once. `bytes` 0: the kernel's default size.
 Status mount_memory(const std::string& dir, int64_t bytes);

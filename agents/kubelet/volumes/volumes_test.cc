@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <stdlib.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -211,6 +212,20 @@ TEST_F(Volumes, ExistingFilesAreGivenToTheGroup) {
   ASSERT_TRUE(give_to_group(dir_ + "/g", group, true));
   EXPECT_EQ(mode(dir_ + "/g/deep/file"), 0600);
   EXPECT_FALSE(give_to_group(dir_ + "/none", group, false));
+}
+
+TEST_F(Volumes, FilesThatCannotChangeTheirGroupAreNoError) {
+  fs::create_directories(dir_ + "/g/closed");
+  fs::permissions(dir_, fs::perms(0755));
+  fs::permissions(dir_ + "/g", fs::perms(0755));
+  fs::permissions(dir_ + "/g/closed", fs::perms(0700));
+  // As on an export with root_squash. Other users can't give files to a foreign group anyway.
+  ::setfsuid(65534);
+  std::string refusal;
+  Status status = give_to_group(dir_ + "/g", 54321, false, &refusal);
+  ::setfsuid(::geteuid());
+  EXPECT_TRUE(status);
+  EXPECT_THAT(refusal, HasSubstr("/g/closed: Operation not permitted"));
 }
 
 TEST_F(Volumes, NoSubPathLeadsOut) {
