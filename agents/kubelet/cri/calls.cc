@@ -30,7 +30,8 @@ Error error_of(const grpc::Status& status, const char* what) {
       break;
     case grpc::StatusCode::UNAVAILABLE:
     case grpc::StatusCode::CANCELLED:
-    case grpc::StatusCode::ABORTED:  // another operation is in progress
+    case grpc::StatusCode::RESOURCE_EXHAUSTED:  // the call may have taken effect
+    case grpc::StatusCode::ABORTED:             // another operation is in progress
       code = Code::kUnavailable;
       break;
     case grpc::StatusCode::INVALID_ARGUMENT:

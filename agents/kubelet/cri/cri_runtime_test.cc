@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "agents/kubelet/cri/calls.h"
 #include "agents/kubelet/cri/testing.h"
 #include "cri.grpc.pb.h"
 
@@ -67,6 +68,11 @@ TEST_F(CriRuntimeTest, WithoutCredentialsTheRuntimeUsesItsOwn) {
   const pb::PullImageRequest& request = pull({.user = "jane", .password = "secret"});
   EXPECT_EQ(request.auth().username(), "jane");
   EXPECT_EQ(request.auth().password(), "secret");
+}
+
+TEST(GrpcErrors, ExhaustedResourcesLeaveTheOutcomeOpen) {
+  EXPECT_EQ(error_of({grpc::StatusCode::RESOURCE_EXHAUSTED, "busy"}, "stage").code,
+            Code::kUnavailable);
 }
 
 }  // namespace

@@ -18,7 +18,8 @@ namespace {
 using NodeStub = csi::v1::Node::Stub;
 using RegistrationStub = pluginregistration::Registration::Stub;
 
-constexpr std::chrono::seconds kQuestionTimeout{10}, kVolumeTimeout{120};
+// Drivers may ask their cloud before they answer; Kubernetes gives each call two minutes.
+constexpr std::chrono::seconds kQuestionTimeout{10}, kDriverTimeout{120};
 
 void set_capability(const CsiRequest& from, csi::v1::VolumeCapability* to) {
   to->mutable_access_mode()->set_mode(static_cast<int32_t>(from.access));
@@ -98,7 +99,7 @@ class GrpcCsiPlugins final : public CsiPlugins {
 
   void get_node_info(const std::string& endpoint, Done<CsiNodeInfo> done) override {
     send(
-        endpoint, &NodeStub::PrepareAsyncNodeGetInfo, {}, kQuestionTimeout, "NodeGetInfo",
+        endpoint, &NodeStub::PrepareAsyncNodeGetInfo, {}, kDriverTimeout, "NodeGetInfo",
         std::move(done), [](const csi::v1::NodeGetInfoResponse& r) {
           const auto& labels = r.accessible_topology().segments();
           return CsiNodeInfo{r.node_id(), r.max_volumes_per_node(), {labels.begin(), labels.end()}};
@@ -106,14 +107,14 @@ class GrpcCsiPlugins final : public CsiPlugins {
   }
 
   void get_capabilities(const std::string& endpoint, Done<CsiCapabilities> done) override {
-    send(endpoint, &NodeStub::PrepareAsyncNodeGetCapabilities, {}, kQuestionTimeout,
+    send(endpoint, &NodeStub::PrepareAsyncNodeGetCapabilities, {}, kDriverTimeout,
          "NodeGetCapabilities", std::move(done), capabilities_in);
   }
 
   void call(const std::string& endpoint, CsiCall which, const CsiRequest& r,
             Done<void> done) override {
     auto run = [&](auto prepare, const auto& message, const char* what) {
-      send(endpoint, prepare, message, kVolumeTimeout, what, std::move(done),
+      send(endpoint, prepare, message, kDriverTimeout, what, std::move(done),
            [](const csi::v1::Empty&) { return Status(); });
     };
     csi::v1::VolumeAtPath place;
