@@ -28,12 +28,14 @@ class GrpcCalls {
   ~GrpcCalls();
 
   // `prepare`: a PrepareAsync member of the stub. `finish` receives the answer or the error.
+  // Returns the context, by which the call can be cancelled while it lasts.
   template <class Stub, class Request, class Response>
-  void call(Stub& stub,
-            std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (Stub::*prepare)(
-                grpc::ClientContext*, const Request&, grpc::CompletionQueue*),
-            const Request& request, std::chrono::seconds timeout, const char* what,
-            std::function<void(Result<Response*>)> finish) {
+  std::weak_ptr<grpc::ClientContext> call(
+      Stub& stub,
+      std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> (Stub::*prepare)(
+          grpc::ClientContext*, const Request&, grpc::CompletionQueue*),
+      const Request& request, std::chrono::seconds timeout, const char* what,
+      std::function<void(Result<Response*>)> finish) {
     auto pending = std::make_shared<Typed<Response>>();
     outstanding_.insert(pending);
     pending->what = what;
@@ -43,6 +45,7 @@ class GrpcCalls {
     pending->reader = (stub.*prepare)(&pending->context, request, &queue_);
     pending->reader->StartCall();
     pending->reader->Finish(&pending->response, &pending->status, pending.get());
+    return std::shared_ptr<grpc::ClientContext>(pending, &pending->context);
   }
 
  private:

@@ -219,13 +219,20 @@ class CriRuntime final : public Runtime {
           });
   }
 
-  void pull_image(const std::string& image, const Credentials& c, Done<std::string> done) override {
+  std::function<void()> pull_image(const std::string& image, const Credentials& c,
+                                   Done<std::string> done) override {
     pb::PullImageRequest request;
     request.mutable_image()->set_image(image);
     // An empty AuthConfig would override the credentials of the runtime's own configuration.
     if (!c.empty()) cri::fill(c, request.mutable_auth());
-    unary(&ImageStub::PrepareAsyncPullImage, request, kPull, "pull", std::move(done),
-          [](const pb::PullImageResponse& r) { return r.image_ref(); });
+    auto call = calls_.call<ImageStub, pb::PullImageRequest, pb::PullImageResponse>(
+        *images_, &ImageStub::PrepareAsyncPullImage, request, kPull, "pull",
+        [done = std::move(done)](Result<pb::PullImageResponse*> r) {
+          r ? done((*r)->image_ref()) : done(r.error());
+        });
+    return [call] {
+      if (auto context = call.lock()) context->TryCancel();
+    };
   }
 
   void list_images(Done<std::vector<Image>> done) override {

@@ -19,8 +19,10 @@ namespace pb = ::runtime::v1;
 
 class Images final : public pb::ImageService::Service {
  public:
-  grpc::Status PullImage(grpc::ServerContext*, const pb::PullImageRequest* request,
+  grpc::Status PullImage(grpc::ServerContext* context, const pb::PullImageRequest* request,
                          pb::PullImageResponse* response) override {
+    while (request->image().image() == "silent" && !context->IsCancelled())
+      std::this_thread::yield();
     last = *request;
     response->set_image_ref("sha256:1");
     return grpc::Status::OK;
@@ -68,6 +70,16 @@ TEST_F(CriRuntimeTest, WithoutCredentialsTheRuntimeUsesItsOwn) {
   const pb::PullImageRequest& request = pull({.user = "jane", .password = "secret"});
   EXPECT_EQ(request.auth().username(), "jane");
   EXPECT_EQ(request.auth().password(), "secret");
+}
+
+TEST_F(CriRuntimeTest, APullCanBeCancelled) {
+  std::optional<Result<std::string>> pulled;
+  auto cancel = runtime_->pull_image("silent", {}, [&](Result<std::string> r) { pulled = r; });
+  cancel();
+  while (!pulled) queue_.run_one();
+  ASSERT_FALSE(*pulled);
+  EXPECT_EQ(pulled->error().code, Code::kUnavailable);
+  cancel();
 }
 
 TEST(GrpcErrors, ExhaustedResourcesLeaveTheOutcomeOpen) {

@@ -225,8 +225,9 @@ class Runtime {
 
   // nullopt: the image isn't present.
   virtual void image_status(const std::string& image, Done<std::optional<Image>> done) = 0;
-  virtual void pull_image(const std::string& image, const Credentials& credentials,
-                          Done<std::string> done) = 0;
+  // Returns a function that ends the pull early, with an error; it does nothing afterwards.
+  virtual std::function<void()> pull_image(const std::string& image, const Credentials& credentials,
+                                           Done<std::string> done) = 0;
   virtual void list_images(Done<std::vector<Image>> done) = 0;
   virtual void remove_image(const std::string& image, Done<void> done) = 0;
   // Returns a directory in the file system that holds the images.

@@ -425,7 +425,15 @@ void FakeRuntime::image_status(const std::string& image, Done<std::optional<Imag
   });
 }
 
-void FakeRuntime::pull_image(const std::string& image, const Credentials&, Done<std::string> done) {
+std::function<void()> FakeRuntime::pull_image(const std::string& image, const Credentials&,
+                                              Done<std::string> done) {
+  if (silent_images_.erase(image) > 0) {
+    return [this, waiting = std::make_shared<Done<std::string>>(std::move(done))] {
+      if (!*waiting) return;
+      answer<std::string>("pull", std::exchange(*waiting, nullptr),
+                          [] { return Error(Code::kUnavailable, "pull: cancelled"); });
+    };
+  }
   answer<std::string>(
       "pull", std::move(done),
       [&]() -> Result<std::string> {
@@ -437,6 +445,7 @@ void FakeRuntime::pull_image(const std::string& image, const Credentials&, Done<
         return image;
       },
       times_.pull);
+  return [] {};
 }
 
 void FakeRuntime::list_images(Done<std::vector<Image>> done) {
@@ -456,7 +465,7 @@ void FakeRuntime::remove_image(const std::string& image, Done<void> done) {
 }
 
 void FakeRuntime::image_directory(Done<std::string> done) {
-  answer<std::string>("image directory", std::move(done), [] { return std::string("/"); });
+  answer<std::string>("image directory", std::move(done), [this] { return image_directory_; });
 }
 
 }  // namespace kubus::kubelet

@@ -55,6 +55,9 @@ class FakeRuntime final : public Runtime {
   // Sets the memory that a container uses.
   void use_memory(const std::string& container, uint64_t bytes) { memory_[container] = bytes; }
   void add_to_registry(const std::string& name) { registry_.insert(name); }
+  // The next pull of that image hangs until it is cancelled.
+  void hang_pull_of(const std::string& name) { silent_images_.insert(name); }
+  void set_image_directory(const std::string& path) { image_directory_ = path; }
   // Ends the newest run of that container. `reason` null: the usual one for the exit code.
   void end(const std::string& container, int exit_code, const char* reason = nullptr);
   // Breaks all sandboxes and ends their containers.
@@ -126,7 +129,8 @@ class FakeRuntime final : public Runtime {
                  Done<std::unique_ptr<stream::Stream>> done) override;
   void usage(const Labels& labels, Done<std::vector<Usage>> done) override;
   void image_status(const std::string& image, Done<std::optional<Image>> done) override;
-  void pull_image(const std::string& image, const Credentials&, Done<std::string> done) override;
+  std::function<void()> pull_image(const std::string& image, const Credentials& credentials,
+                                   Done<std::string> done) override;
   void list_images(Done<std::vector<Image>> done) override;
   void remove_image(const std::string& image, Done<void> done) override;
   void image_directory(Done<std::string> done) override;
@@ -152,7 +156,8 @@ class FakeRuntime final : public Runtime {
   std::map<std::string, SandboxConfig> sandbox_configs_;
   std::map<std::string, ContainerStatus> containers_;
   std::map<std::string, ContainerConfig> configs_;
-  std::set<std::string> images_, registry_;
+  std::set<std::string> images_, registry_, silent_images_;
+  std::string image_directory_ = "/";
   std::map<std::string, uint64_t> pulled_, memory_;
   std::map<std::string, Error> failures_;
   std::vector<std::string> done_;

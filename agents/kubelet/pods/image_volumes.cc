@@ -53,24 +53,20 @@ void PodSupply::unpack_images(const Object& pod, Supplies supplies,
 
 void PodSupply::find_image(const Object& pod, const std::string& image, const std::string& policy,
                            std::function<void(Result<Image>)> done) {
-  using Found = Result<std::optional<Image>>;
-  auto answer = [image, done](const Found& found) {
-    if (!found) return done(found.error());
-    if (*found) return done(**found);
-    done(Error(Code::kNotFound,
-               "image \"" + image + "\" is not present; import it with `kubus image import`"));
+  auto fetch = [this, pod, image, policy, done] {
+    if (policy != "Never") return pull(pod, "", image, done);
+    find_import(image, [this, pod, image, done](bool imported) {
+      if (imported) return pull(pod, "", image, done);
+      done(Error(Code::kNotFound,
+                 "image \"" + image + "\" is not present; import it with `kubus image import`"));
+    });
   };
-  auto pulled = [this, done, answer](const Result<std::string>& name) {
-    name ? runtime_.image_status(*name, held(answer)) : done(name.error());
-  };
-  runtime_.image_status(image, held([this, pod, image, policy, answer, pulled](const Found& found) {
-                          if (!found || (*found && (policy != "Always" || is_imported(**found))))
-                            return answer(found);
-                          if (policy != "Never") return pull(pod, image, pulled);
-                          find_import(image,
-                                      [this, pod, image, found, answer, pulled](bool imported) {
-                                        imported ? pull(pod, image, pulled) : answer(found);
-                                      });
+  runtime_.image_status(image,
+                        held([policy, fetch, done](const Result<std::optional<Image>>& found) {
+                          if (!found) return done(found.error());
+                          if (!*found || (policy == "Always" && !is_imported(**found)))
+                            return fetch();
+                          done(**found);
                         }));
 }
 

@@ -14,6 +14,7 @@
 #include "agents/kubelet/volumes/read_only.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/os/files.h"
 
 namespace kubus::kubelet {
@@ -160,19 +161,34 @@ void PodWorkers::ensure_image(const std::string& uid, const std::string& contain
   std::string policy = c && c->image_pull_policy() ? c->image_pull_policy()->str() : "";
   if (auto name = parse_image(image); !name)
     return settle(uid, container, name.error(), "InvalidImageName");
-  runtime_.image_status(image,
-                        held([this, uid, container, policy](Result<std::optional<Image>> found) {
-                          on_image(uid, container, policy, false, std::move(found));
-                        }));
+  runtime_.image_status(
+      image, held([this, uid, container, image, policy](Result<std::optional<Image>> found) {
+        on_image(uid, container, image, policy, std::move(found));
+      }));
+}
+
+bool PodWorkers::needs_image(const std::string& uid, const std::string& container,
+                             const std::string& image) {
+  const Worker* worker = find(uid);
+  if (!worker || !worker->pod || worker->memory.ending_since > 0) return false;
+  const auto* c = container_of(*worker->pod, container);
+  return !c || text_of(c->image()) == image;
+}
+
+void PodWorkers::use_image(const std::string& uid, const std::string& container,
+                           const Image& image) {
+  workers_[uid].images[container] = image;
+  memory_of(uid, container).image_id = image.id;
+  settle(uid, container, {}, "");
 }
 
 void PodWorkers::pull(const std::string& uid, const std::string& container,
                       const std::string& image) {
-  Worker* worker = find(uid);
-  if (!worker || !worker->pod) return settle(uid, container, {}, "");
+  if (!needs_image(uid, container, image)) return settle(uid, container, {}, "");
   record(uid, container, false, "Pulling", "Pulling image \"" + image + "\"");
   bus::Instant began = ports_.clock.now();
-  auto on_pulled = [this, uid, container, image, began](const Result<std::string>& pulled) {
+  auto on_pulled = [this, uid, container, image, began](const Result<Image>& pulled) {
+    if (!needs_image(uid, container, image)) return settle(uid, container, {}, "");
     if (!pulled) {
       bool again = memory_of(uid, container).failures > 0;
       bool malformed = pulled.error().code == Code::kInvalid;
@@ -182,35 +198,21 @@ void PodWorkers::pull(const std::string& uid, const std::string& container,
                               : "ErrImagePull");
     }
     record_pulled(uid, container, image, ports_.clock.now() - began);
-    runtime_.image_status(*pulled, held([this, uid, container](Result<std::optional<Image>> r) {
-      on_image(uid, container, "", true, std::move(r));
-    }));
+    use_image(uid, container, *pulled);
   };
-  supply_.pull(*worker->pod, image, held(on_pulled));
+  supply_.pull(*workers_[uid].pod, container, image, held(on_pulled));
 }
 
 void PodWorkers::on_image(const std::string& uid, const std::string& container,
-                          const std::string& policy, bool pulled,
+                          const std::string& image, const std::string& policy,
                           Result<std::optional<Image>> found) {
-  Worker* worker = find(uid);
-  if (!worker || !worker->pod) return settle(uid, container, {}, "");
+  if (!needs_image(uid, container, image)) return settle(uid, container, {}, "");
   if (!found) return settle(uid, container, found.error(), "ImageInspectError");
-  const auto* c = container_of(*worker->pod, container);
-  std::string image = c && c->image() ? c->image()->str() : "";
-  bool may_be_old = policy == "Always" && !pulled && *found && !is_imported(**found);
-  if (*found && !may_be_old) {
-    worker->images[container] = **found;
-    memory_of(uid, container).image_id = (*found)->id;
-    if (!pulled)
-      record(uid, container, false, "Pulled",
-             "Container image \"" + image + "\" already present on machine");
-    return settle(uid, container, {}, "");
+  if (*found && (policy != "Always" || is_imported(**found))) {
+    record(uid, container, false, "Pulled",
+           "Container image \"" + image + "\" already present on machine");
+    return use_image(uid, container, **found);
   }
-  if (pulled)
-    return settle(
-        uid, container,
-        Error(Code::kNotFound, "image \"" + image + "\" is not present after it was pulled"),
-        "ErrImagePull");
   if (policy != "Never") return pull(uid, container, image);
   supply_.find_import(
       image, held([this, uid, container, image](bool imported) {

@@ -73,13 +73,14 @@ Environment read_links(const std::string& path) {
 }  // namespace
 
 PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-                     CsiVolumes* csi, Identity identity, FactsOf facts_of)
+                     CsiVolumes* csi, Identity identity, FactsOf facts_of, NeedsImage needs_image)
     : ports_(ports),
       runtime_(runtime),
       known_(known),
       csi_(csi),
       identity_(std::move(identity)),
       facts_of_(std::move(facts_of)),
+      needs_image_(std::move(needs_image)),
       references_(ports, client, known),
       mounts_(ports, references_, csi, identity_.state_dir),
       tokens_(ports, client),
@@ -218,35 +219,49 @@ void PodSupply::find_handler(const Object& pod, std::function<void(Result<std::s
 
 // ---- images ----
 
-void PodSupply::pull(const Object& pod, const std::string& image,
-                     std::function<void(Result<std::string>)> done) {
-  auto name = parse_image(image);
-  if (!name) return done(name.error());
+void PodSupply::read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done) {
   auto keys = pull_secrets(pod);
   std::string ns(pod.ns());
-  references_.fetch(ns, keys, held([this, ns, keys, image, name = *name, done](Status) {
-                      auto pull = std::make_shared<Pull>(Pull{image, {}, {}, 0, done});
-                      std::vector<Object> secrets;
+  references_.fetch(ns, keys, held([this, ns, keys, done = std::move(done)](const Status&) {
+                      PullSecrets out;
                       for (const RefKey& key : keys) {
                         Object secret = references_.lookup(ns)(key);
-                        if (secret) secrets.push_back(secret);
-                        if (!secret) pull->absent.push_back(key.name);
+                        secret ? out.found.push_back(secret) : out.absent.push_back(key.name);
                       }
-                      pull->credentials = credentials_for(name, secrets);
-                      try_pull(pull);
+                      done(out);
                     }));
 }
 
-void PodSupply::try_pull(std::shared_ptr<Pull> pull) {
-  Credentials with;
-  if (pull->tried < pull->credentials.size()) with = pull->credentials[pull->tried];
-  runtime_.pull_image(pull->image, with, held([this, pull](Result<std::string> pulled) {
-                        if (pulled) return pull->done(std::move(pulled));
-                        if (++pull->tried < pull->credentials.size()) return try_pull(pull);
-                        pull->done(Error(pulled.error().code,
-                                         pull_failure(pull->image, pulled.error().message,
-                                                      pull->credentials.size(), pull->absent)));
-                      }));
+void PodSupply::pull(const Object& pod, const std::string& container, const std::string& image,
+                     std::function<void(Result<Image>)> done) {
+  auto name = parse_image(image);
+  if (!name) return done(name.error());
+  auto needed = [this, uid = std::string(pod.uid()), container, image] {
+    return needs_image_(uid, container, image);
+  };
+  read_pull_secrets(pod, [this, image, name = *name, needed, done](const PullSecrets& secrets) {
+    ImagePuller::Request request{image, credentials_for(name, secrets.found), needed, {}};
+    size_t tried = request.credentials.size();
+    if (tried == 0) request.credentials.emplace_back();
+    request.done = [this, image, tried, secrets, done](const Result<std::string>& id,
+                                                       const Credentials&) {
+      if (id) return inspect_pulled(image, *id, done);
+      done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent)));
+    };
+    puller_.pull(std::move(request));
+  });
+}
+
+void PodSupply::inspect_pulled(const std::string& image, const std::string& id,
+                               std::function<void(Result<Image>)> done) {
+  runtime_.image_status(
+      id, held([image, done](const Result<std::optional<Image>>& found) {
+        if (!found) return done(found.error());
+        if (!*found)
+          return done(
+              Error(Code::kNotFound, "image \"" + image + "\" is not present after it was pulled"));
+        done(**found);
+      }));
 }
 
 // ---- volumes of Pods that run ----

@@ -9,6 +9,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/pods/configs.h"
+#include "agents/kubelet/pods/image_puller.h"
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/pods/service_links.h"
 #include "agents/kubelet/pods/tokens.h"
@@ -30,10 +31,13 @@ std::vector<std::string> names_of(const Image& image);
 class PodSupply {
  public:
   using FactsOf = std::function<PodFacts(const std::string& uid)>;
+  // Returns whether the Pod still needs the image for that container; "" : for a volume.
+  using NeedsImage = std::function<bool(const std::string& uid, const std::string& container,
+                                        const std::string& image)>;
 
   // `csi` null: the node has no CSI plugins.
   PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-            CsiVolumes* csi, Identity identity, FactsOf facts_of);
+            CsiVolumes* csi, Identity identity, FactsOf facts_of, NeedsImage needs_image);
   void start();
 
   // Gets everything that the container refers to, its Pod's volumes and the variables of Services
@@ -46,10 +50,10 @@ class PodSupply {
   // Returns the handler of the Pod's RuntimeClass; "": the runtime's default. Calls back at once or
   // later.
   void find_handler(const Object& pod, std::function<void(Result<std::string>)> done);
-  // Pulls an image with the Pod's pull secrets. Returns the runtime's name of the image; kInvalid:
-  // `image` is malformed.
-  void pull(const Object& pod, const std::string& image,
-            std::function<void(Result<std::string>)> done);
+  // Pulls an image with the Pod's pull secrets, as long as the container ("" : a volume) needs it.
+  // kInvalid: `image` is malformed.
+  void pull(const Object& pod, const std::string& container, const std::string& image,
+            std::function<void(Result<Image>)> done);
 
   // Calls back with whether the image was imported on any node: then it can be pulled from there.
   void find_import(const std::string& image, std::function<void(bool)> done);
@@ -78,12 +82,9 @@ class PodSupply {
     std::string trouble;   // why the volumes can't be updated; logged once
     bool stale = false, busy = false;
   };
-  struct Pull {
-    std::string image;
-    std::vector<Credentials> credentials;
+  struct PullSecrets {
+    std::vector<Object> found;
     std::vector<std::string> absent;
-    size_t tried = 0;
-    std::function<void(Result<std::string>)> done;
   };
 
   std::string links_file(const std::string& uid) const;
@@ -103,7 +104,9 @@ class PodSupply {
   void on_refresh_timeout();
   void refresh_soon();
   void refresh(const std::string& uid);
-  void try_pull(std::shared_ptr<Pull> pull);
+  void read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done);
+  void inspect_pulled(const std::string& image, const std::string& id,
+                      std::function<void(Result<Image>)> done);
   void read_now(const RefKey& key, std::function<void(Result<Object>)> done);
   template <class F>
   auto held(F f) {
@@ -118,6 +121,8 @@ class PodSupply {
   CsiVolumes* csi_;
   Identity identity_;
   FactsOf facts_of_;
+  NeedsImage needs_image_;
+  ImagePuller puller_{ports_.clock, runtime_};
   ReferenceCache references_;
   PersistentMounts mounts_;
   TokenCache tokens_;

@@ -79,8 +79,10 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
                .changed = [this](const Prober::Key& key) { mark(key.uid); }}),
       runtime_view_(ports, edges.runtime, identity_.labels(),
                     [this](const std::string& uid) { on_runtime_change(uid); }),
-      supply_(ports, edges.runtime, edges.client, edges.known, edges.csi, identity_,
-              [this](const std::string& uid) { return facts_of(uid); }) {}
+      supply_(
+          ports, edges.runtime, edges.client, edges.known, edges.csi, identity_,
+          [this](const std::string& uid) { return facts_of(uid); },
+          [this](const auto&... which) { return needs_image(which...); }) {}
 
 void PodWorkers::start(bus::Duration patience, bus::Duration list_every) {
   patience_timer_ = ports_.clock.after(patience, [this] {

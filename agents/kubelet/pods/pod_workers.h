@@ -139,8 +139,10 @@ class PodWorkers {
   void stop_sandbox(const std::string& uid, const Action& action);
   void remove_sandbox(const std::string& uid, const Action& action);
   void ensure_image(const std::string& uid, const std::string& container);
-  void on_image(const std::string& uid, const std::string& container, const std::string& policy,
-                bool pulled, Result<std::optional<Image>> found);
+  bool needs_image(const std::string& uid, const std::string& container, const std::string& image);
+  void on_image(const std::string& uid, const std::string& container, const std::string& image,
+                const std::string& policy, Result<std::optional<Image>> found);
+  void use_image(const std::string& uid, const std::string& container, const Image& image);
   void pull(const std::string& uid, const std::string& container, const std::string& image);
   void resolve(const std::string& uid, const std::string& container);
   void on_resolved(const std::string& uid, const std::string& container, Result<Supplies> supplies);
