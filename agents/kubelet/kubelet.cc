@@ -36,6 +36,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.secrets_in_memory = o.secrets_in_memory;
   out.runtime_socket = o.runtime_socket;
   out.log_root = o.log_root;
+  out.images = o.images;
   return out;
 }
 

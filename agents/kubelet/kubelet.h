@@ -42,6 +42,7 @@ struct KubeletOptions {
   bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs; needs root
   std::string key_file;            // encrypts the copies of Secrets and tokens; "" : in state_dir
   std::shared_ptr<CsiPlugins> csi_plugins = {};  // null: none
+  ImageOptions images = {};
 };
 
 class WebAccess;

@@ -47,6 +47,22 @@ void declare_reclaim_options(kubus::Options* options) {
                 "2m");
 }
 
+void declare_image_options(kubus::Options* options) {
+  options->list("registry-mirror", "REGISTRY=URL",
+                "A mirror that the runtime uses, so that it gets its own credentials");
+}
+
+Result<ImageOptions> read_image_options(const OptionValues& given) {
+  ImageOptions out{given.list("registry-mirror")};
+  for (const std::string& mirror : out.mirrors) {
+    if (mirror.find("=http://") == std::string::npos &&
+        mirror.find("=https://") == std::string::npos)
+      return Error(Code::kBadRequest,
+                   "--registry-mirror takes REGISTRY=URL, not \"" + mirror + "\"");
+  }
+  return out;
+}
+
 Result<bus::Duration> duration_in(const OptionValues& given, const char* name) {
   auto out = parse_duration(given.text(name));
   if (out) return *out;
@@ -126,6 +142,7 @@ void declare_options(kubus::Options* options) {
                 "(default: kubelet.key beside the credentials)",
                 "");
   declare_reclaim_options(options);
+  declare_image_options(options);
   options
       ->number("container-log-max-files", "N", "Log files to keep for each run of a container", 5)
       .range(2, INT32_MAX);
@@ -160,6 +177,9 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   auto reclaim = read_reclaim_options(given);
   if (!reclaim) return reclaim.error();
   out.kubelet.reclaim = *std::move(reclaim);
+  auto images = read_image_options(given);
+  if (!images) return images.error();
+  out.kubelet.images = *std::move(images);
   auto logs = read_log_limits(given);
   if (!logs) return logs.error();
   out.kubelet.logs = *logs;

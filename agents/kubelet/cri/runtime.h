@@ -140,6 +140,7 @@ struct Image {
 // Empty: the runtime uses the credentials of its own configuration.
 struct Credentials {
   std::string user, password, server, identity_token, registry_token;
+  std::string secret;  // identifies the pull secret that holds them; "" : the node's own
   bool empty() const {
     return user.empty() && password.empty() && identity_token.empty() && registry_token.empty();
   }

@@ -14,6 +14,10 @@
 
 namespace kubus::kubelet {
 
+struct ImageOptions {
+  std::vector<std::string> mirrors;  // of the runtime, as "REGISTRY=URL"; REGISTRY can be "*"
+};
+
 struct Identity {
   std::string cluster, node, address;
   std::string state_dir;  // "" : no files on disk, neither volumes nor logs
@@ -26,6 +30,7 @@ struct Identity {
   bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs
   std::string runtime_socket = {};
   std::string log_root = {};  // see PublicLogs
+  ImageOptions images = {};
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

@@ -1,5 +1,6 @@
 #include "agents/kubelet/pods/images.h"
 
+#include <fmt/format.h>
 #include <fnmatch.h>
 
 #include <algorithm>
@@ -78,16 +79,57 @@ Credentials read_entry(const json::object& entry) {
   return out;
 }
 
+// `whole`: the entries are below "auths".
+json::object entries_in(const std::string& text, bool whole) {
+  boost::system::error_code code;
+  json::value v = json::parse(text, code);
+  if (code || !v.is_object()) return {};
+  if (!whole) return std::move(v.as_object());
+  return object_in(v, "auths");
+}
+
 json::object entries_of(const Object& secret) {
   auto contents = contents_of(secret);
   bool whole = contents.count(".dockerconfigjson") > 0;
   auto at = contents.find(whole ? ".dockerconfigjson" : ".dockercfg");
-  if (at == contents.end()) return {};
-  boost::system::error_code code;
-  json::value v = json::parse(at->second, code);
-  if (code || !v.is_object()) return {};
-  if (!whole) return std::move(v.as_object());
-  return object_in(v, "auths");
+  return at == contents.end() ? json::object() : entries_in(at->second, whole);
+}
+
+// The entries of each source, with the value for Credentials::secret.
+using Logins = std::vector<std::pair<std::string, json::object>>;
+
+std::vector<Credentials> matching_logins(const ImageName& image, const Logins& logins) {
+  std::vector<std::pair<std::string, Credentials>> found;
+  for (const auto& [secret, entries] : logins) {
+    for (const auto& [key, entry] : entries) {
+      std::string plain = plain_key(key);
+      if (!entry.is_object() || !matches(plain, image)) continue;
+      found.emplace_back(plain, read_entry(entry.as_object())).second.secret = secret;
+    }
+  }
+  std::stable_sort(found.begin(), found.end(),
+                   [](const auto& a, const auto& b) { return a.first.size() > b.first.size(); });
+  std::vector<Credentials> out;
+  for (auto& [key, credentials] : found) out.push_back(std::move(credentials));
+  return out;
+}
+
+// Returns the names that the image has on the mirrors of its registry.
+std::vector<ImageName> names_on_mirrors(const ImageName& image,
+                                        const std::vector<std::string>& mirrors) {
+  std::vector<ImageName> out;
+  for (const std::string& registry : {image.registry, std::string("*")}) {
+    for (const std::string& mirror : mirrors) {
+      if (!mirror.starts_with(registry + "=")) continue;
+      std::string place = plain_key(std::string_view(mirror).substr(registry.size() + 1));
+      if (size_t api = place.find("/v2/"); api != std::string::npos) place.erase(api, 3);
+      place += "/" + image.repository;
+      size_t slash = place.find('/');
+      out.push_back({place.substr(0, slash), place.substr(slash + 1), image.tag, image.digest});
+    }
+    if (!out.empty()) break;
+  }
+  return out;
 }
 
 bool says(const std::string& words, std::initializer_list<const char*> any) {
@@ -100,29 +142,48 @@ bool says(const std::string& words, std::initializer_list<const char*> any) {
 
 std::vector<Credentials> credentials_for(const ImageName& image,
                                          const std::vector<Object>& secrets) {
-  std::vector<std::pair<std::string, Credentials>> found;
-  for (const Object& secret : secrets) {
-    for (const auto& [key, entry] : entries_of(secret)) {
-      std::string plain = plain_key(key);
-      if (!entry.is_object() || !matches(plain, image)) continue;
-      found.emplace_back(plain, read_entry(entry.as_object()));
-    }
-  }
-  std::stable_sort(found.begin(), found.end(),
-                   [](const auto& a, const auto& b) { return a.first.size() > b.first.size(); });
+  Logins logins;
+  for (const Object& secret : secrets)
+    logins.emplace_back(fmt::format("{}/{}/{}", secret.ns(), secret.name(), secret.uid()),
+                        entries_of(secret));
+  return matching_logins(image, logins);
+}
+
+std::vector<Credentials> credentials_to_try(const ImageName& image,
+                                            const std::vector<Object>& secrets,
+                                            const std::string& node_file,
+                                            const std::vector<std::string>& mirrors) {
+  Logins of_node;
+  of_node.emplace_back("", entries_in(node_file, true));
   std::vector<Credentials> out;
-  for (auto& [key, credentials] : found) out.push_back(std::move(credentials));
+  auto add_for = [&](const std::string& registry, std::vector<Credentials> found) {
+    for (Credentials& c : found) {
+      c.server = "https://" + (registry == kDockerHub ? "registry-1.docker.io" : registry);
+      if (!c.empty()) out.push_back(std::move(c));
+    }
+  };
+  for (const ImageName& name : names_on_mirrors(image, mirrors)) {
+    add_for(name.registry, credentials_for(name, secrets));
+    add_for(name.registry, matching_logins(name, of_node));
+  }
+  std::vector<Credentials> of_pod = credentials_for(image, secrets);
+  out.insert(out.end(), of_pod.begin(), of_pod.end());
+  add_for(image.registry, matching_logins(image, of_node));
+  if (of_pod.empty()) out.emplace_back();
   return out;
 }
 
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
-                         const std::vector<std::string>& absent) {
+                         const std::vector<std::string>& absent, bool has_secrets) {
   std::string out = "image \"" + image + "\" can't be pulled: " + words;
   if (says(words, {"401", "403", "unauthorized", "authorization", "insufficient_scope", "denied",
                    "no basic auth"})) {
-    out += tried == 0 ? "; the registry requires credentials: add a Secret of type "
-                        "kubernetes.io/dockerconfigjson to imagePullSecrets"
-                      : "; the registry rejected the credentials of the pull secrets";
+    out += tried > 0 ? "; the registry rejected the credentials of the pull secrets or of the node"
+           : has_secrets
+               ? "; the registry requires credentials, and none of the Pod's pull secrets "
+                 "names this registry or its mirror"
+               : "; the registry requires credentials: add a Secret of type "
+                 "kubernetes.io/dockerconfigjson to imagePullSecrets";
   } else if (says(words, {"not found"})) {
     out += "; check its name and tag";
   } else if (says(words, {"dial tcp", "refused", "no such host", "timeout"})) {

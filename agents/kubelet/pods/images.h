@@ -25,9 +25,19 @@ inline bool is_imported(const Image& image) {
 std::vector<Credentials> credentials_for(const ImageName& image,
                                          const std::vector<Object>& secrets);
 
+// Returns the credentials to try in a pull, in order: those for the registry's `mirrors`, then
+// those for the registry; each time the Pod's before the node's. `node_file` is in the format of
+// Docker's config.json. The Pod's credentials for the registry go to any host, all others only to
+// their own. Unless the Pod has such, the last entry is empty.
+std::vector<Credentials> credentials_to_try(const ImageName& image,
+                                            const std::vector<Object>& secrets,
+                                            const std::string& node_file,
+                                            const std::vector<std::string>& mirrors);
+
 // Returns a message with cause and remedy of a failed pull. `words`: the runtime's message;
-// `tried`: the number of credentials that were tried; `absent`: pull secrets that don't exist.
+// `tried`: the number of credentials that were tried; `absent`: pull secrets that don't exist;
+// `has_secrets`: some do.
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
-                         const std::vector<std::string>& absent);
+                         const std::vector<std::string>& absent, bool has_secrets = false);
 
 }  // namespace kubus::kubelet

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "agents/kubelet/testing.h"
+#include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -74,7 +75,30 @@ TEST(Images, MalformedSecretsAreSkipped) {
         credentials_for(*parse_image("r.io/web"), {secret(".dockerconfigjson", text)}).empty());
 }
 
+TEST(Images, MirrorsGetTheirOwnCredentialsFirst) {
+  std::string of_pod = R"({"auths":{"docker.io":{"username":"pod-hub"},
+      "m.io/hub":{"username":"pod-mirror"},"m.io/other":{"username":"no"}}})";
+  std::vector<Object> secrets{secret(".dockerconfigjson", codec::base64(as_bytes(of_pod)))};
+  auto order = [&](const char* image, const std::string& of_node) {
+    std::vector<std::string> out;
+    for (const Credentials& c :
+         credentials_to_try(*parse_image(image), secrets, of_node,
+                            {"docker.io=https://m.io/v2/hub", "*=http://all:5000"}))
+      out.push_back(c.user + " " + c.server);
+    return out;
+  };
+  std::string of_node =
+      R"({"auths":{"m.io":{"username":"node-mirror"},"all:5000":{"username":"node-all"},
+      "https://index.docker.io/v1/":{"username":"node-hub"}}})";
+  EXPECT_THAT(order("web", of_node),
+              testing::ElementsAre("pod-mirror https://m.io", "node-mirror https://m.io",
+                                   "pod-hub ", "node-hub https://registry-1.docker.io"));
+  EXPECT_THAT(order("r.io/web", of_node), testing::ElementsAre("node-all https://all:5000", " "));
+  EXPECT_THAT(order("r.io/web", "no JSON"), testing::ElementsAre(" "));
+}
+
 TEST(Images, FailuresNameTheRemedy) {
+  EXPECT_THAT(pull_failure("i", "401 Unauthorized", 0, {}, true), HasSubstr("none of the Pod's"));
   EXPECT_THAT(pull_failure("i", "401 Unauthorized", 0, {}), HasSubstr("imagePullSecrets"));
   EXPECT_THAT(pull_failure("i", "401 Unauthorized", 1, {}), HasSubstr("rejected the credentials"));
   EXPECT_THAT(pull_failure("i", "x: not found", 0, {}), HasSubstr("name and tag"));

@@ -1,5 +1,6 @@
 #include "agents/kubelet/pods/pod_supply.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -232,6 +233,13 @@ void PodSupply::read_pull_secrets(const Object& pod, std::function<void(const Pu
                     }));
 }
 
+std::vector<Credentials> PodSupply::credentials_of(const ImageName& image,
+                                                   const PullSecrets& secrets) const {
+  std::string of_node =
+      identity_.on_disk() ? read_or_empty(identity_.state_dir + "/config.json") : "";
+  return credentials_to_try(image, secrets.found, of_node, identity_.images.mirrors);
+}
+
 void PodSupply::pull(const Object& pod, const std::string& container, const std::string& image,
                      std::function<void(Result<Image>)> done) {
   auto name = parse_image(image);
@@ -240,13 +248,14 @@ void PodSupply::pull(const Object& pod, const std::string& container, const std:
     return needs_image_(uid, container, image);
   };
   read_pull_secrets(pod, [this, image, name = *name, needed, done](const PullSecrets& secrets) {
-    ImagePuller::Request request{image, credentials_for(name, secrets.found), needed, {}};
-    size_t tried = request.credentials.size();
-    if (tried == 0) request.credentials.emplace_back();
+    ImagePuller::Request request{image, credentials_of(name, secrets), needed, {}};
+    auto tried =
+        static_cast<size_t>(std::ranges::count(request.credentials, false, &Credentials::empty));
     request.done = [this, image, tried, secrets, done](const Result<std::string>& id,
                                                        const Credentials&) {
       if (id) return inspect_pulled(image, *id, done);
-      done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent)));
+      done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent,
+                                               !secrets.found.empty())));
     };
     puller_.pull(std::move(request));
   });

@@ -15,6 +15,7 @@
 #include "agents/kubelet/pods/tokens.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
 #include "bus/ports/ports.h"
+#include "services/common/image/name.h"
 
 namespace kubus::kubelet {
 
@@ -105,6 +106,8 @@ class PodSupply {
   void refresh_soon();
   void refresh(const std::string& uid);
   void read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done);
+  std::vector<Credentials> credentials_of(const agents::ImageName& image,
+                                          const PullSecrets& secrets) const;
   void inspect_pulled(const std::string& image, const std::string& id,
                       std::function<void(Result<Image>)> done);
   void read_now(const RefKey& key, std::function<void(Result<Object>)> done);

@@ -174,6 +174,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
+  for (const std::string& mirror : c.registry_mirrors)
+    kubelet.insert(kubelet.end(), {"--registry-mirror", mirror});
   add_kubelet_args(c, &kubelet);
   if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
     kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
