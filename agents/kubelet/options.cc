@@ -50,10 +50,13 @@ void declare_reclaim_options(kubus::Options* options) {
 void declare_image_options(kubus::Options* options) {
   options->list("registry-mirror", "REGISTRY=URL",
                 "A mirror that the runtime uses, so that it gets its own credentials");
+  options->flag("share-private-images",
+                "Let all Pods use the images on this node, also those that were pulled with "
+                "another Pod's secret");
 }
 
 Result<ImageOptions> read_image_options(const OptionValues& given) {
-  ImageOptions out{given.list("registry-mirror")};
+  ImageOptions out{given.list("registry-mirror"), given.flag("share-private-images")};
   for (const std::string& mirror : out.mirrors) {
     if (mirror.find("=http://") == std::string::npos &&
         mirror.find("=https://") == std::string::npos)

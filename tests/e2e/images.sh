@@ -77,6 +77,8 @@ pod waits "127.0.0.1:$closed/private/web:1" Always '"imagePullSecrets":[{"name":
 eventually 20 'the pull secret \"later\" doesn' kubus get pod waits -o json
 secret later "$(login jane secret)"
 eventually 60 Running kubus get pod waits
+pod borrower "127.0.0.1:$closed/private/web:1" IfNotPresent
+eventually 20 "the registry requires credentials" kubus get pod borrower -o json
 secret old "$(login nobody x)"
 kubus apply -f - >/dev/null <<<"{\"apiVersion\":\"v1\",\"kind\":\"Secret\",\"metadata\":{\"name\":\"cfg\"},\"type\":\"kubernetes.io/dockercfg\",\"data\":{\".dockercfg\":\"$(printf '{"http://127.0.0.1:%s":{"username":"jane","password":"secret"}}' "$closed" | base64 -w 0)\"}}"
 kubus apply -f - >/dev/null <<<'{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"puller","namespace":"default"},"imagePullSecrets":[{"name":"old"},{"name":"cfg"}]}'

@@ -425,7 +425,8 @@ void FakeRuntime::image_status(const std::string& image, Done<std::optional<Imag
   });
 }
 
-std::function<void()> FakeRuntime::pull_image(const std::string& image, const Credentials&,
+std::function<void()> FakeRuntime::pull_image(const std::string& image,
+                                              const Credentials& credentials,
                                               Done<std::string> done) {
   if (silent_images_.erase(image) > 0) {
     return [this, waiting = std::make_shared<Done<std::string>>(std::move(done))] {
@@ -439,6 +440,8 @@ std::function<void()> FakeRuntime::pull_image(const std::string& image, const Cr
       [&]() -> Result<std::string> {
         if (!any_image_ && !registry_.count(image))
           return Error(Code::kNotFound, "no such image: " + image);
+        if (!password_.empty() && credentials.password != password_)
+          return Error(Code::kInternal, "401 Unauthorized");
         images_.insert(image);
         pulled_.emplace(image, 1);
         note("pull " + image);

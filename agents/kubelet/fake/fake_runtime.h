@@ -55,6 +55,8 @@ class FakeRuntime final : public Runtime {
   // Sets the memory that a container uses.
   void use_memory(const std::string& container, uint64_t bytes) { memory_[container] = bytes; }
   void add_to_registry(const std::string& name) { registry_.insert(name); }
+  // Makes the registry accept only this password.
+  void require_password(const std::string& password) { password_ = password; }
   // The next pull of that image hangs until it is cancelled.
   void hang_pull_of(const std::string& name) { silent_images_.insert(name); }
   void set_image_directory(const std::string& path) { image_directory_ = path; }
@@ -157,7 +159,7 @@ class FakeRuntime final : public Runtime {
   std::map<std::string, ContainerStatus> containers_;
   std::map<std::string, ContainerConfig> configs_;
   std::set<std::string> images_, registry_, silent_images_;
-  std::string image_directory_ = "/";
+  std::string image_directory_ = "/", password_;
   std::map<std::string, uint64_t> pulled_, memory_;
   std::map<std::string, Error> failures_;
   std::vector<std::string> done_;

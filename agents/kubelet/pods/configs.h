@@ -16,6 +16,7 @@ namespace kubus::kubelet {
 
 struct ImageOptions {
   std::vector<std::string> mirrors;  // of the runtime, as "REGISTRY=URL"; REGISTRY can be "*"
+  bool share_private = false;  // all Pods may use the images that one has pulled with a secret
 };
 
 struct Identity {

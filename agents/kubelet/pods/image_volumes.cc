@@ -2,7 +2,6 @@
 // copy of the image's files: it doesn't depend on the image any more, and survives a reboot.
 #include <filesystem>
 
-#include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/pod_supply.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
@@ -53,21 +52,13 @@ void PodSupply::unpack_images(const Object& pod, Supplies supplies,
 
 void PodSupply::find_image(const Object& pod, const std::string& image, const std::string& policy,
                            std::function<void(Result<Image>)> done) {
-  auto fetch = [this, pod, image, policy, done] {
+  find_present(pod, image, policy, [this, pod, image, policy, done](const Result<Present>& found) {
+    if (!found) return done(found.error());
+    if (found->image) return done(*found->image);
     if (policy != "Never") return pull(pod, "", image, done);
-    find_import(image, [this, pod, image, done](bool imported) {
-      if (imported) return pull(pod, "", image, done);
-      done(Error(Code::kNotFound,
-                 "image \"" + image + "\" is not present; import it with `kubus image import`"));
-    });
-  };
-  runtime_.image_status(image,
-                        held([policy, fetch, done](const Result<std::optional<Image>>& found) {
-                          if (!found) return done(found.error());
-                          if (!*found || (policy == "Always" && !is_imported(**found)))
-                            return fetch();
-                          done(**found);
-                        }));
+    find_import(image, [this, pod, image, error = never_pulled(image, *found), done](
+                           bool imported) { imported ? pull(pod, "", image, done) : done(error); });
+  });
 }
 
 void PodSupply::unpack(const Image& image, const std::string& dir,

@@ -161,10 +161,10 @@ void PodWorkers::ensure_image(const std::string& uid, const std::string& contain
   std::string policy = c && c->image_pull_policy() ? c->image_pull_policy()->str() : "";
   if (auto name = parse_image(image); !name)
     return settle(uid, container, name.error(), "InvalidImageName");
-  runtime_.image_status(
-      image, held([this, uid, container, image, policy](Result<std::optional<Image>> found) {
-        on_image(uid, container, image, policy, std::move(found));
-      }));
+  supply_.find_present(*worker.pod, image, policy,
+                       held([this, uid, container, image, policy](const auto& found) {
+                         on_image(uid, container, image, policy, found);
+                       }));
 }
 
 bool PodWorkers::needs_image(const std::string& uid, const std::string& container,
@@ -205,24 +205,20 @@ void PodWorkers::pull(const std::string& uid, const std::string& container,
 
 void PodWorkers::on_image(const std::string& uid, const std::string& container,
                           const std::string& image, const std::string& policy,
-                          Result<std::optional<Image>> found) {
+                          const Result<PodSupply::Present>& found) {
   if (!needs_image(uid, container, image)) return settle(uid, container, {}, "");
   if (!found) return settle(uid, container, found.error(), "ImageInspectError");
-  if (*found && (policy != "Always" || is_imported(**found))) {
+  if (found->image) {
     record(uid, container, false, "Pulled",
            "Container image \"" + image + "\" already present on machine");
-    return use_image(uid, container, **found);
+    return use_image(uid, container, *found->image);
   }
   if (policy != "Never") return pull(uid, container, image);
-  supply_.find_import(
-      image, held([this, uid, container, image](bool imported) {
-        if (imported) return pull(uid, container, image);
-        settle(uid, container,
-               Error(Code::kNotFound, "image \"" + image +
-                                          "\" is not present and imagePullPolicy is "
-                                          "Never; import it with `kubus image import`"),
-               "ErrImageNeverPull");
-      }));
+  Error never = PodSupply::never_pulled(image, *found);
+  supply_.find_import(image, held([this, uid, container, image, never](bool imported) {
+                        imported ? pull(uid, container, image)
+                                 : settle(uid, container, never, "ErrImageNeverPull");
+                      }));
 }
 
 void PodWorkers::resolve(const std::string& uid, const std::string& container) {

@@ -240,6 +240,36 @@ std::vector<Credentials> PodSupply::credentials_of(const ImageName& image,
   return credentials_to_try(image, secrets.found, of_node, identity_.images.mirrors);
 }
 
+void PodSupply::find_present(const Object& pod, const std::string& image, const std::string& policy,
+                             std::function<void(Result<Present>)> done) {
+  auto name = parse_image(image);
+  if (!name) return done(name.error());
+  auto on_status = [this, pod, image, name = *name, policy,
+                    done](const Result<std::optional<Image>>& found) {
+    if (!found) return done(found.error());
+    if (!*found || (policy == "Always" && !is_imported(**found))) return done(Present{});
+    if (identity_.images.share_private || pull_records_.allows(image, **found, {}))
+      return done(Present{*found});
+    read_pull_secrets(
+        pod, [this, image, name, present = **found, done](const PullSecrets& secrets) {
+          bool allowed = pull_records_.allows(image, present, credentials_of(name, secrets));
+          done(allowed ? Present{present} : Present{std::nullopt, true});
+        });
+  };
+  runtime_.image_status(image, held(on_status));
+}
+
+Error PodSupply::never_pulled(const std::string& image, const Present& present) {
+  return Error(
+      Code::kNotFound,
+      "image \"" + image + "\" " +
+          (present.withheld
+               ? "was pulled with a pull secret that this Pod lacks, and imagePullPolicy is "
+                 "Never; add that Secret to imagePullSecrets"
+               : "is not present and imagePullPolicy is Never; import it with `kubus image "
+                 "import`"));
+}
+
 void PodSupply::pull(const Object& pod, const std::string& container, const std::string& image,
                      std::function<void(Result<Image>)> done) {
   auto name = parse_image(image);
@@ -252,25 +282,37 @@ void PodSupply::pull(const Object& pod, const std::string& container, const std:
     auto tried =
         static_cast<size_t>(std::ranges::count(request.credentials, false, &Credentials::empty));
     request.done = [this, image, tried, secrets, done](const Result<std::string>& id,
-                                                       const Credentials&) {
-      if (id) return inspect_pulled(image, *id, done);
+                                                       const Credentials& with) {
+      if (id) return inspect_pulled(image, *id, with, done);
       done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent,
                                                !secrets.found.empty())));
     };
-    puller_.pull(std::move(request));
+    guard_and_pull(std::move(request));
   });
 }
 
+void PodSupply::guard_and_pull(ImagePuller::Request request) {
+  if (std::ranges::none_of(request.credentials, is_from_pull_secret))
+    return puller_.pull(std::move(request));
+  runtime_.list_images(held([this, request](const Result<std::vector<Image>>& present) {
+    Status guarded =
+        present ? pull_records_.guard(request.image, *present) : Status(present.error());
+    guarded ? puller_.pull(request) : request.done(guarded.error(), {});
+  }));
+}
+
 void PodSupply::inspect_pulled(const std::string& image, const std::string& id,
-                               std::function<void(Result<Image>)> done) {
-  runtime_.image_status(
-      id, held([image, done](const Result<std::optional<Image>>& found) {
-        if (!found) return done(found.error());
-        if (!*found)
-          return done(
-              Error(Code::kNotFound, "image \"" + image + "\" is not present after it was pulled"));
-        done(**found);
-      }));
+                               const Credentials& with, std::function<void(Result<Image>)> done) {
+  auto on_status = [this, image, with, done](const Result<std::optional<Image>>& found) {
+    if (!found) return done(found.error());
+    if (!*found)
+      return done(
+          Error(Code::kNotFound, "image \"" + image + "\" is not present after it was pulled"));
+    if (Status s = pull_records_.add(image, **found, with); !s)
+      ports_.log.warn("can't record the pull of " + image + ": " + s.error().message);
+    done(**found);
+  };
+  runtime_.image_status(id, held(on_status));
 }
 
 // ---- volumes of Pods that run ----

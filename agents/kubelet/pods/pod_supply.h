@@ -10,6 +10,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/image_puller.h"
+#include "agents/kubelet/pods/pull_records.h"
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/pods/service_links.h"
 #include "agents/kubelet/pods/tokens.h"
@@ -51,6 +52,15 @@ class PodSupply {
   // Returns the handler of the Pod's RuntimeClass; "": the runtime's default. Calls back at once or
   // later.
   void find_handler(const Object& pod, std::function<void(Result<std::string>)> done);
+  struct Present {
+    std::optional<Image> image;  // nullopt: it must be pulled
+    bool withheld = false;       // the node has it, but the Pod lacks credentials that pulled it
+  };
+  // Finds an image on the node that the Pod may use without a pull, by its policy and credentials.
+  void find_present(const Object& pod, const std::string& image, const std::string& policy,
+                    std::function<void(Result<Present>)> done);
+  // Returns the error for an image that must be pulled although the policy is Never.
+  static Error never_pulled(const std::string& image, const Present& present);
   // Pulls an image with the Pod's pull secrets, as long as the container ("" : a volume) needs it.
   // kInvalid: `image` is malformed.
   void pull(const Object& pod, const std::string& container, const std::string& image,
@@ -108,7 +118,8 @@ class PodSupply {
   void read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done);
   std::vector<Credentials> credentials_of(const agents::ImageName& image,
                                           const PullSecrets& secrets) const;
-  void inspect_pulled(const std::string& image, const std::string& id,
+  void guard_and_pull(ImagePuller::Request request);
+  void inspect_pulled(const std::string& image, const std::string& id, const Credentials& with,
                       std::function<void(Result<Image>)> done);
   void read_now(const RefKey& key, std::function<void(Result<Object>)> done);
   template <class F>
@@ -126,6 +137,8 @@ class PodSupply {
   FactsOf facts_of_;
   NeedsImage needs_image_;
   ImagePuller puller_{ports_.clock, runtime_};
+  PullRecords pull_records_{ports_.clock,
+                            identity_.on_disk() ? identity_.state_dir + "/pulls" : ""};
   ReferenceCache references_;
   PersistentMounts mounts_;
   TokenCache tokens_;

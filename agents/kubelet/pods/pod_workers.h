@@ -141,7 +141,7 @@ class PodWorkers {
   void ensure_image(const std::string& uid, const std::string& container);
   bool needs_image(const std::string& uid, const std::string& container, const std::string& image);
   void on_image(const std::string& uid, const std::string& container, const std::string& image,
-                const std::string& policy, Result<std::optional<Image>> found);
+                const std::string& policy, const Result<PodSupply::Present>& found);
   void use_image(const std::string& uid, const std::string& container, const Image& image);
   void pull(const std::string& uid, const std::string& container, const std::string& image);
   void resolve(const std::string& uid, const std::string& container);
