@@ -103,10 +103,15 @@ expect kubus.local/saved:1 kubus image list
 expect imported kubus image import "$images/web.tar"
 kubus delete pod always --wait >/dev/null
 refuse "image-gc-high-threshold" kubus up --restart --kubelet-arg image-gc-high-threshold=150
-kubus up --restart --kubelet-arg image-gc-high-threshold=1 --kubelet-arg image-gc-low-threshold=0 --kubelet-arg minimum-image-ttl-duration=0s >/dev/null
+kubus up --restart --kubelet-arg image-gc-high-threshold=1 --kubelet-arg image-gc-low-threshold=0 --kubelet-arg minimum-image-ttl-duration=0s \
+  --registry-mirror "mirrored.invalid=http://127.0.0.1:$closed" >/dev/null
 tools_stored() { stored | grep -F team/tools; }
 eventually_gone 40 tools_stored
 expect "127.0.0.1:$open/web:1" stored
 expect kubus.local/web:1 stored
+
+say "a mirror gets the password of a pull secret that names it"
+pod mirrored mirrored.invalid/private/web:1 Always '"imagePullSecrets":[{"name":"later"}]'
+eventually 60 Running kubus get pod mirrored
 expect stopped kubus down --force
 say "ok"
