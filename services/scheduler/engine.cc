@@ -242,12 +242,13 @@ void Engine::refresh_demand(Candidate* c) {
 
 // Returns the node that the Pod is nominated for if it fits there, else the best one.
 std::optional<Row> Engine::find_node(const Candidate& c) {
-  if (nominations_.empty()) return planner_.place(c.demand);
+  SiblingsId siblings = siblings_id_of(c.pod);
+  if (nominations_.empty()) return planner_.place(c.demand, siblings);
   Nominations::Exclusion exclusion(nominations_, c.key);
   std::string nominated = nominations_.node_of(c.key);
   auto row = nominated.empty() ? std::nullopt : snapshot_.find(snapshot_.names().find(nominated));
   if (row && planner_.blocked_on(c.demand, *row) == kNoChange) return row;
-  return planner_.place(c.demand);
+  return planner_.place(c.demand, siblings);
 }
 
 // false: a plugin couldn't reserve what the Pod claims there.
@@ -262,6 +263,7 @@ bool Engine::assume(const Candidate& c, Row row, Decision* d, bus::Instant at) {
   Change left = nominations_.drop(d->key);
   PlacedPod pod{.load = c.demand->load,
                 .pod_group = c.group,
+                .siblings = siblings_id_of(c.pod),
                 .priority = c.demand->priority,
                 .uid = std::string(c.pod.uid())};
   Change came = snapshot_.place(d->key, d->node, std::move(pod));

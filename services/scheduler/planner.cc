@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "services/scheduler/default_spreading.h"
+
 namespace kubus::scheduler {
 namespace {
 
@@ -56,12 +58,14 @@ Planner::Planner(const Snapshot& snapshot, const Profile& profile, bus::Random& 
     : snapshot_(snapshot), profile_(profile), random_(random) {}
 Planner::~Planner() = default;
 
-std::optional<Row> Planner::place(const DemandPtr& demand) {
+std::optional<Row> Planner::place(const DemandPtr& demand, SiblingsId siblings) {
   if (auto names = only_nodes(*demand); names && names->size() == 1 && !demand->depends_on_pods()) {
     return place_by_name(demand, names->front());
   }
   View& view = updated_view(demand);
   if (!view.fits_somewhere()) return std::nullopt;
+  if (const Siblings* placed = snapshot_.siblings(siblings); placed && demand->spread.empty())
+    return spread_siblings(snapshot_, view, *placed, profile_.pod_topology_spread_weight, random_);
   uint32_t ties = view.ties();
   return view.winner(ties > 1 ? static_cast<uint32_t>(random_.below(ties)) : 0);
 }

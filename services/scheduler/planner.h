@@ -30,8 +30,9 @@ class Planner {
   ~Planner();
   Planner(const Planner&) = delete;
 
-  // nullopt: it fits nowhere.
-  std::optional<Row> place(const DemandPtr& demand);
+  // Prefers nodes and zones with few of the Pod's `siblings`, unless it has spread constraints of
+  // its own. nullopt: it fits nowhere.
+  std::optional<Row> place(const DemandPtr& demand, SiblingsId siblings = kNoSiblings);
   // Returns why place() found no node, before anything changed.
   Refusal explain(const DemandPtr& demand);
   // Returns the changes that may make the Pod fit on the node; kNoChange: it fits now.

@@ -1,4 +1,4 @@
-// Priorities, preemption and nominations in the Engine.
+// Default spreading, priorities, preemption and nominations in the Engine.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -75,6 +75,91 @@ PodText on(const std::string& node, const std::string& name, int priority, const
 }
 PodText wants(const std::string& name, int priority, const char* cpu = "1") {
   return on("", name, priority, cpu);
+}
+
+std::string zone_label(int zone) {
+  return R"("topology.kubernetes.io/zone":"z)" + std::to_string(zone) + "\"";
+}
+
+// Adds Pods like this one. Returns the number that each node gets.
+std::map<std::string, int> place_replicas(World& w, PodText p, int count) {
+  for (int i = 0; i < count; ++i) {
+    p.name = "replica" + std::to_string(w.pods.size());
+    w.pod(p);
+  }
+  std::map<std::string, int> out;
+  for (const Decision& d : w.engine.decide(1000, w.at)) ++out[d.node];
+  return out;
+}
+
+TEST(DefaultSpreading, OutweighsAnEmptierNode) {
+  auto nodes_used = [](const PodText& p) {
+    World w;
+    for (const char* n : {"a", "b", "c"}) w.node({.name = n});
+    w.pod(on("b", "b1", 0)), w.pod(on("c", "c1", 0));
+    return place_replicas(w, p, 3).size();
+  };
+  EXPECT_EQ(nodes_used({.controller = "ReplicaSet/1"}), 3u);
+  EXPECT_EQ(nodes_used({.controller = "StatefulSet/1"}), 3u);
+  EXPECT_EQ(nodes_used({.controller = "Job/1"}), 1u);
+  EXPECT_EQ(nodes_used({}), 1u);
+  EXPECT_EQ(nodes_used({.spec = R"("topologySpreadConstraints":[{"maxSkew":1,"topologyKey":"rack",)"
+                                R"("whenUnsatisfiable":"ScheduleAnyway"}])",
+                        .controller = "ReplicaSet/1"}),
+            1u)
+      << "its own constraints replace the default";
+}
+
+TEST(DefaultSpreading, UsesAllZonesOfSmallAndLargeClusters) {
+  for (int nodes : {10, 500}) {
+    World w;
+    // The first two zones have a tenth of the nodes each.
+    auto zone_of = [&](int node) { return std::min(node * 10 / nodes, 2); };
+    for (int i = 0; i < nodes; ++i)
+      w.node({.name = std::to_string(i), .labels = zone_label(zone_of(i))});
+    std::map<int, int> by_zone;
+    for (const auto& [node, pods] : place_replicas(w, {.controller = "ReplicaSet/1"}, 3))
+      by_zone[zone_of(std::stoi(node))] += pods;
+    EXPECT_EQ(by_zone.size(), 3u) << nodes;
+  }
+}
+
+TEST(DefaultSpreading, FindsThePreferredNodeOfALargeCluster) {
+  World w;
+  for (int i = 0; i < 1000; ++i) w.node({.name = std::to_string(i)});
+  w.node({.name = "fast", .labels = R"("disk":"ssd")"});
+  PodText p{.spec = R"("affinity":{"nodeAffinity":{)"
+                    R"("preferredDuringSchedulingIgnoredDuringExecution":[{"weight":1,)"
+                    R"("preference":{"matchExpressions":[{"key":"disk","operator":"Exists"}]}}]}})",
+            .controller = "ReplicaSet/1"};
+  EXPECT_EQ(place_replicas(w, p, 4)["fast"], 4);
+}
+
+TEST(DefaultSpreading, CountsFollowPodsAndNodes) {
+  World w;
+  PodText p{.node = "a", .controller = "ReplicaSet/1"};
+  SiblingsId id = siblings_id_of(testing::pod(p));
+  auto zones = [&] {
+    std::string out;
+    if (const Siblings* siblings = w.engine.snapshot().siblings(id)) {
+      for (const auto& [zone, pods] : siblings->by_zone) out += zone + ":" + std::to_string(pods);
+    }
+    return out;
+  };
+  w.pod({.node = "a"});
+  w.pod({.name = "other", .node = "a", .ns = "f", .controller = p.controller});
+  EXPECT_EQ(zones(), "");
+  w.pod(p);
+  EXPECT_EQ(zones(), ":1") << "adopted, before its Node is known";
+  w.node({.name = "a", .labels = zone_label(1)});
+  EXPECT_EQ(zones(), "z1:1");
+  w.node({.name = "a", .labels = zone_label(2)});
+  EXPECT_EQ(zones(), "z2:1");
+  w.drop_node("a");
+  EXPECT_EQ(zones(), ":1");
+  p.terminating = true;
+  w.pod(p);
+  EXPECT_EQ(w.engine.snapshot().siblings(id), nullptr);
 }
 
 TEST(Preemption, EvictsTheFewestAndLeastImportant) {

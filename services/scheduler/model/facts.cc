@@ -58,6 +58,7 @@ Facts facts_of(const Object& node, Names& names) {
   out.present = true;
   add_labels(node, names, &out);
   out.os = out.label(names.intern(kOs)).value_or(kNoName);
+  out.zone = node.label("topology.kubernetes.io/zone").value_or("");
   if (const auto* spec = node.as<core::v1::Node>()->spec()) {
     out.unschedulable = spec->unschedulable().value_or(false);
     if (spec->taints()) {

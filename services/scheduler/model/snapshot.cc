@@ -4,6 +4,8 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -39,7 +41,33 @@ ChangeSet freed_by(const Load& load) {
   return kResourcesFreed | (load.ports.empty() ? kNoChange : kPortsFreed);
 }
 
+// Adds to the entry of `key` in a map, and erases it at 0.
+template <class Map>
+void count_in_map(Map* counts, const typename Map::key_type& key, int by) {
+  auto at = counts->try_emplace(key, 0).first;
+  at->second += by;
+  if (at->second == 0) counts->erase(at);
+}
+
+// nullptr: the Pod has no controller.
+const meta::v1::OwnerReference* controller_reference(const Object& pod) {
+  for (const auto* owner : Elements(pod.meta().owner_references())) {
+    if (owner->controller().value_or(false)) return owner;
+  }
+  return nullptr;
+}
+
 }  // namespace
+
+SiblingsId siblings_id_of(const Object& pod) {
+  const auto* owner = controller_reference(pod);
+  if (!owner || pod.terminating()) return kNoSiblings;
+  std::string_view kind = text_of(owner->kind());
+  if (kind == "Job" || kind == "DaemonSet") return kNoSiblings;
+  // A collision only changes scores. The namespace keeps others from posing as siblings.
+  std::hash<std::string_view> hash;
+  return hash(text_of(owner->uid())) * 31 + hash(pod.ns());
+}
 
 void add_load(const Load& load, int sign, Capacity* capacity, ExtraUsage* extra_usage) {
   for (size_t r = 0; r < kResources; ++r) capacity->used[r] += sign * load.amounts[r];
@@ -52,6 +80,7 @@ void add_load(const Load& load, int sign, Capacity* capacity, ExtraUsage* extra_
 PlacedPod placed_pod_of(const Object& pod, Names& names, PodGroups& pod_groups) {
   PlacedPod out{.load = load_of(pod, names),
                 .pod_group = pod_groups.find_group(pod),
+                .siblings = siblings_id_of(pod),
                 .uid = std::string(pod.uid())};
   const auto* body = pod.as<core::v1::Pod>();
   if (body->spec()) out.priority = body->spec()->priority().value_or(0);
@@ -63,14 +92,14 @@ PlacedPod placed_pod_of(const Object& pod, Names& names, PodGroups& pod_groups) 
 Change Snapshot::set_node(const Object& node) {
   Facts facts = facts_of(node, names_);
   Row row = row_of(facts.name);
-  Facts& before = facts_[row];
+  const Facts& before = facts_[row];
   if (before == facts) return {row, kNoChange};
   Change change{row, difference(before, facts)};
   if (!before.present) ++nodes_;
   count_images(before, -1);
   count_images(facts, 1);
   capacity_[row].allocatable = facts.allocatable;
-  before = std::move(facts);
+  set_facts(row, std::move(facts));
   log({.row = row, .facts = true});
   return change;
 }
@@ -81,7 +110,7 @@ Change Snapshot::remove_node(std::string_view name) {
   --nodes_;
   count_images(facts_[*row], -1);
   NameId kept = facts_[*row].name;
-  facts_[*row] = Facts{.name = kept};
+  set_facts(*row, Facts{.name = kept});
   capacity_[*row].allocatable = {};
   log({.row = *row, .facts = true});
   release_if_empty(*row);
@@ -101,7 +130,7 @@ Change Snapshot::place(const std::string& key, std::string_view node, PlacedPod 
   bool same_load = placement.row == row && placement.pod.load == pod.load;
   Change change{placement.row, same_load ? kNoChange : freed_by(placement.pod.load), pod.pod_group};
   if (same_load && placement.pod.pod_group == pod.pod_group &&
-      placement.pod.nominated == pod.nominated) {
+      placement.pod.nominated == pod.nominated && placement.pod.siblings == pod.siblings) {
     count_priority(placement.pod, -1);
     placement.pod = std::move(pod);
     count_priority(placement.pod, 1);
@@ -145,6 +174,11 @@ std::optional<Row> Snapshot::find(NameId node) const {
   return at->second;
 }
 
+const Siblings* Snapshot::siblings(SiblingsId id) const {
+  auto at = siblings_.find(id);
+  return at == siblings_.end() ? nullptr : &at->second;
+}
+
 size_t Snapshot::nodes_with(NameId image) const {
   auto at = images_.find(image);
   return at == images_.end() ? 0 : at->second;
@@ -174,6 +208,7 @@ void Snapshot::add(const Placement& placement, int sign) {
   add_load(placement.pod.load, sign, &capacity_[placement.row], &extra_usage_[placement.row]);
   count_priority(placement.pod, sign);
   count_group(placement, sign);
+  count_sibling(placement, sign);
   log({.row = placement.row,
        .sign = static_cast<int8_t>(sign),
        .nominated = placement.pod.nominated,
@@ -205,9 +240,27 @@ void Snapshot::count_group(const Placement& placement, int sign) {
   if (!placement.pod.pod_group) return;
   auto& rows =
       placement.pod.nominated ? placement.pod.pod_group->nominated : placement.pod.pod_group->rows;
-  auto at = rows.try_emplace(placement.row, 0).first;
-  at->second += sign;
-  if (at->second == 0) rows.erase(at);
+  count_in_map(&rows, placement.row, sign);
+}
+
+void Snapshot::count_sibling(const Placement& placement, int sign) {
+  if (placement.pod.siblings == kNoSiblings || placement.pod.nominated) return;
+  auto at = siblings_.try_emplace(placement.pod.siblings).first;
+  count_in_map(&at->second.by_row, placement.row, sign);
+  count_in_map(&at->second.by_zone, facts_[placement.row].zone, sign);
+  if (at->second.by_row.empty()) siblings_.erase(at);
+}
+
+// The node's Pods move to its new zone.
+void Snapshot::set_facts(Row row, Facts facts) {
+  bool moves = facts.zone != facts_[row].zone;
+  if (moves) {
+    for (const Entry* pod : pods_on_[row]) count_sibling(pod->second, -1);
+  }
+  facts_[row] = std::move(facts);
+  if (moves) {
+    for (const Entry* pod : pods_on_[row]) count_sibling(pod->second, 1);
+  }
 }
 
 void Snapshot::release_if_empty(Row row) {

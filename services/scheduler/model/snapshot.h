@@ -53,6 +53,7 @@ struct Facts {
   bool present = false;  // false: Pods are bound to it, but there is no such Node
   bool unschedulable = false;
   NameId os = kNoName;
+  std::string zone;                               // "" : none
   std::vector<std::pair<NameId, NameId>> labels;  // sorted
   std::vector<Taint> taints;
   std::vector<std::pair<NameId, int64_t>> images;  // bytes of each, sorted
@@ -72,10 +73,23 @@ struct ExtraUsage {
 
 Facts facts_of(const Object& node, Names& names);
 
+// Identifies the Pods of one controller that are spread by default.
+using SiblingsId = uint64_t;
+inline constexpr SiblingsId kNoSiblings = 0;
+// kNoSiblings: the Pod terminates, has no controller, or belongs to a Job or a DaemonSet.
+SiblingsId siblings_id_of(const Object& pod);
+
+// The numbers of such Pods, without nominated ones. There are no entries with 0.
+struct Siblings {
+  std::unordered_map<Row, int32_t> by_row;
+  std::map<std::string, int32_t> by_zone;
+};
+
 // A Pod that counts on a node.
 struct PlacedPod {
   Load load;
   PodGroupPtr pod_group;  // may be null
+  SiblingsId siblings = kNoSiblings;
   int32_t priority = 0;
   int64_t since = INT64_MAX;  // its start time in unix seconds
   std::string uid;
@@ -125,6 +139,8 @@ class Snapshot {
   const std::vector<Entry*>& pods_on(Row row) const { return pods_on_[row]; }
   // Of all placed Pods, without nominated ones. INT32_MAX: there are none.
   int32_t lowest_priority() const;
+  // nullptr: none is placed.
+  const Siblings* siblings(SiblingsId id) const;
   // The number of nodes that have the image.
   size_t nodes_with(NameId image) const;
 
@@ -157,6 +173,8 @@ class Snapshot {
   void unlink(Entry* entry);
   void count_priority(const PlacedPod& pod, int sign);
   void count_group(const Placement& placement, int sign);
+  void count_sibling(const Placement& placement, int sign);
+  void set_facts(Row row, Facts facts);
   void release_if_empty(Row row);
   void count_images(const Facts& facts, int sign);
   void log(LogEntry entry);
@@ -172,6 +190,7 @@ class Snapshot {
   std::unordered_map<NameId, size_t> images_;
   std::map<int32_t, size_t> priorities_;  // with the number of Pods that have it
   PodGroups pod_groups_;
+  std::unordered_map<SiblingsId, Siblings> siblings_;
   size_t nodes_ = 0;
   std::vector<LogEntry> log_ = std::vector<LogEntry>(kLogSize);
   uint64_t position_ = 0;

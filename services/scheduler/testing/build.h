@@ -52,6 +52,7 @@ struct PodText {
   int priority = 0;
   std::string nominated;  // status.nominatedNodeName
   bool terminating = false;
+  std::string controller;  // "KIND/UID"
 };
 
 inline std::string text(const PodText& p) {
@@ -59,6 +60,10 @@ inline std::string text(const PodText& p) {
                     R"(","uid":")" + (p.uid.empty() ? p.name : p.uid) +
                     R"(","creationTimestamp":")" + p.created + R"(","labels":{)" + p.labels + "}";
   if (p.terminating) out += R"(,"deletionTimestamp":"2026-11-23T06:00:00Z")";
+  if (size_t slash = p.controller.find('/'); slash != std::string::npos) {
+    out += R"(,"ownerReferences":[{"apiVersion":"apps/v1","name":"o","controller":true,"kind":")" +
+           p.controller.substr(0, slash) + R"(","uid":")" + p.controller.substr(slash + 1) + "\"}]";
+  }
   out += R"(},"spec":{)" + p.spec + (p.spec.empty() ? "" : ",");
   if (p.priority != 0) out += R"("priority":)" + std::to_string(p.priority) + ",";
   if (!p.node.empty()) out += R"("nodeName":")" + p.node + "\",";
