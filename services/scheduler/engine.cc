@@ -265,7 +265,8 @@ bool Engine::assume(const Candidate& c, Row row, Decision* d, bus::Instant at) {
                 .pod_group = c.group,
                 .siblings = siblings_id_of(c.pod),
                 .priority = c.demand->priority,
-                .uid = std::string(c.pod.uid())};
+                .uid = std::string(c.pod.uid()),
+                .daemon = is_daemon(c.pod)};
   Change came = snapshot_.place(d->key, d->node, std::move(pod));
   assumed_[d->key] = d->pod.uid();
   queue_.placed(d->key, at);

@@ -29,11 +29,12 @@ std::optional<std::vector<NameId>> only_nodes(const Demand& demand) {
 }
 
 // Compared in this order: violations of budgets, the highest priority of a victim, the sum of
-// priorities, the number of victims, and how long the most important ones have run.
+// priorities, the number of victims, the number from DaemonSets, and how long the most important
+// ones have run.
 struct Cost {
   size_t violations = 0;
   int64_t highest = INT64_MIN, sum = 0;
-  size_t count = 0;
+  size_t count = 0, daemons = 0;
   int64_t older = INT64_MIN;  // less: the oldest of the highest priority started later
   friend auto operator<=>(const Cost&, const Cost&) = default;
 };
@@ -46,6 +47,7 @@ Cost cost_of(const Victims& victims) {
     if (pod.priority > out.highest) started = INT64_MAX;
     out.highest = std::max<int64_t>(out.highest, pod.priority);
     if (pod.priority == out.highest) started = std::min(started, pod.since);
+    out.daemons += pod.daemon;
     out.sum += int64_t{pod.priority} + INT32_MAX + 1;
   }
   if (!victims.pods.empty()) out.older = -started;

@@ -172,6 +172,26 @@ TEST(Preemption, EvictsTheFewestAndLeastImportant) {
   EXPECT_EQ(w.engine.nominated("d/vip"), "n");
 }
 
+TEST(Preemption, SparesThePodOfADaemonSetAmongEqualVictims) {
+  auto decision = [](const char* daemon_node, int daemon_priority, uint64_t seed) {
+    World w(seed);
+    bool together = daemon_node == std::string_view("a");
+    w.node({.name = "a", .cpu = together ? "2" : "1"});
+    if (!together) w.node({.name = daemon_node, .cpu = "1"});
+    w.pod(on("a", "movable", 2));
+    PodText daemon = on(daemon_node, "pinned", daemon_priority);
+    daemon.controller = "DaemonSet/1";
+    w.pod(daemon);
+    w.pod(wants("vip", 9));
+    return w.decide();
+  };
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    EXPECT_EQ(decision("a", 2, seed), "vip:movable,>a");
+    EXPECT_EQ(decision("b", 2, seed), "vip:movable,>a");
+    EXPECT_EQ(decision("a", 1, seed), "vip:pinned,>a") << "priorities come first";
+  }
+}
+
 TEST(Preemption, ChoosesTheCheapestNode) {
   World w;
   for (const char* n : {"a", "b", "c"}) w.node({.name = n, .cpu = "2"});

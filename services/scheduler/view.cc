@@ -22,6 +22,7 @@ int64_t normalized(ScoreKind kind, int64_t raw, int64_t max) {
 bool is_more_important(const Snapshot::Entry* a, const Snapshot::Entry* b) {
   const PlacedPod &x = a->second.pod, &y = b->second.pod;
   if (x.priority != y.priority) return x.priority > y.priority;
+  if (x.daemon != y.daemon) return x.daemon;
   return x.since != y.since ? x.since < y.since : a->first < b->first;
 }
 

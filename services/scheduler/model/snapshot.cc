@@ -69,6 +69,11 @@ SiblingsId siblings_id_of(const Object& pod) {
   return hash(text_of(owner->uid())) * 31 + hash(pod.ns());
 }
 
+bool is_daemon(const Object& pod) {
+  const auto* owner = controller_reference(pod);
+  return owner && text_of(owner->kind()) == "DaemonSet";
+}
+
 void add_load(const Load& load, int sign, Capacity* capacity, ExtraUsage* extra_usage) {
   for (size_t r = 0; r < kResources; ++r) capacity->used[r] += sign * load.amounts[r];
   capacity->scored_cpu += sign * load.scored_cpu;
@@ -81,7 +86,8 @@ PlacedPod placed_pod_of(const Object& pod, Names& names, PodGroups& pod_groups) 
   PlacedPod out{.load = load_of(pod, names),
                 .pod_group = pod_groups.find_group(pod),
                 .siblings = siblings_id_of(pod),
-                .uid = std::string(pod.uid())};
+                .uid = std::string(pod.uid()),
+                .daemon = is_daemon(pod)};
   const auto* body = pod.as<core::v1::Pod>();
   if (body->spec()) out.priority = body->spec()->priority().value_or(0);
   if (body->status()) out.since = body->status()->start_time().value_or(INT64_MAX);
