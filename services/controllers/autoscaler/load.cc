@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/quantity.h"
+#include "services/controllers/pods.h"
 
 namespace kubus::controllers::autoscaler {
 namespace {
@@ -104,7 +105,7 @@ Groups group(const Metric& metric, const std::vector<Object>& pods, const Loads&
   for (const Object& pod : pods) {
     const auto* status = pod.as<Pod>()->status();
     std::string_view phase = status ? text_of(status->phase()) : "";
-    if (pod.terminating() || phase == "Failed") continue;
+    if (!active(pod)) continue;
     if (phase == "Pending" || phase.empty()) {
       out.unready.push_back(pod.name());
       continue;
@@ -174,6 +175,7 @@ Result<Proposal> propose(const Metric& metric, int64_t current, const std::vecto
     return Error(Code::kNotFound, "no pods returned by selector while calculating replica count");
   std::map<std::string_view, int64_t> requests;
   for (const Object& pod : pods) {
+    if (!active(pod)) continue;
     auto request = request_of(pod, metric);
     if (!request) return request.error();
     requests[pod.name()] = *request;

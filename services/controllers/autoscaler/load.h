@@ -42,8 +42,8 @@ struct Proposal {
   int64_t average = 0;      // in thousandths of the unit
 };
 
-// `current`: the present number of replicas. `pods`: those of the target. An error says which
-// figures are missing.
+// `current`: the present number of replicas. `pods`: those of the target; finished and terminating
+// ones don't count. An error says which figures are missing.
 Result<Proposal> propose(const Metric& metric, int64_t current, const std::vector<Object>& pods,
                          const Loads& loads, const Tolerance& tolerance, int64_t now);
 

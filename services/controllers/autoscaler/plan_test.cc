@@ -101,6 +101,18 @@ TEST(AutoscalerLoad, CanHaveATargetForEachPod) {
   EXPECT_EQ(target.propose({"memory", "c", true, 200}, 2), 1);
 }
 
+TEST(AutoscalerLoad, IgnoresFinishedPods) {
+  for (const char* phase : {"Succeeded", "Failed"}) {
+    Target target("20 20");
+    json::value pod = json::parse(R"({"metadata":{"name":"migration","namespace":"d"},
+                                      "spec":{"containers":[{"name":"c"}]}})");
+    pod.as_object()["status"] = json::object{{"phase", phase}};
+    target.pods.push_back(stored("", "pods", pod));
+    EXPECT_EQ(target.propose({"cpu", "", true, 50}, 2), 1) << "it has no request";
+    EXPECT_EQ(target.propose({"cpu", "", false, 50}, 2), 1) << "it has no metrics";
+  }
+}
+
 TEST(AutoscalerLoad, ErrorsNameWhatIsMissing) {
   auto error = [](const Target& t, const Metric& metric) {
     auto out = propose(metric, 1, t.pods, t.loads, {}, kNow);
