@@ -6,6 +6,7 @@
 #include "services/controllers/owners.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/removal_order.h"
+#include "services/controllers/replicaset/rejections.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::replicaset {
@@ -35,7 +36,7 @@ class Planner {
     sort_pods();
     int64_t missing = wanted_ - static_cast<int64_t>(active_.size());
     if (!o_.set.terminating()) {
-      if (missing > 0) plan_.create = static_cast<int>(missing);
+      if (missing > 0) create(missing);
       if (missing < 0) remove(static_cast<size_t>(-missing));
     }
     count();
@@ -52,6 +53,13 @@ class Planner {
         ++counts_.terminating;
       }
     }
+  }
+
+  void create(int64_t missing) {
+    Rejections rejections = rejections_among(o_.pods, now_);
+    plan_.create = static_cast<int>(std::max<int64_t>(0, missing - rejections.waiting));
+    plan_.retry_in = rejections.retry_in;
+    plan_.remove = std::move(rejections.outdated);
   }
 
   void remove(size_t count) {

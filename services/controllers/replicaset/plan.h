@@ -26,7 +26,7 @@ struct Plan {
   std::string status_patch;         // "" : the status is current
   bool urgent = false;              // others wait for what the patch reports
   bus::Duration status_wait{};      // else: how long the patch waits for later changes
-  std::optional<int64_t> retry_in;  // seconds until a Pod becomes available without an event
+  std::optional<int64_t> retry_in;  // seconds until a Pod becomes available or may be replaced
 };
 
 Plan plan(const Observed& observed, int64_t now);

@@ -211,6 +211,52 @@ TEST(ReplicaSets, ReplaceFinishedAndDeletedPods) {
   EXPECT_EQ(w.all("pods").size(), 4u) << "what failed is left to look at";
 }
 
+// Fails every active Pod as a kubelet does. `admitted`: after its containers were created.
+void fail_active_pods(Workloads& w, bool admitted) {
+  for (const Object& pod : w.all("pods")) {
+    if (!active(pod)) continue;
+    w.edit("pods", std::string(pod.name()), [&](json::object& o) {
+      json::object status{{"phase", "Failed"}, {"reason", "OutOfcpu"}};
+      if (admitted) status["containerStatuses"] = json::array{json::object{{"name", "c"}}};
+      o["status"] = std::move(status);
+    });
+  }
+}
+
+TEST(ReplicaSets, BackOffWhileNodesRejectTheirPods) {
+  Workloads w;
+  w.kubelet_works = false;
+  w.replica_set(2);
+  auto reject_for = [&](seconds time, milliseconds step) {
+    for (auto steps = time / step; steps > 0; --steps) {
+      w.run(step);
+      fail_active_pods(w, false);
+    }
+  };
+  reject_for(seconds(30), milliseconds(100));
+  EXPECT_GE(pod_creations(w), 2 * 4u);
+  EXPECT_LE(pod_creations(w), 2 * 6u);
+  reject_for(seconds(2400), seconds(5));
+  EXPECT_GE(pod_creations(w), 2 * 13u);
+  EXPECT_LE(pod_creations(w), 2 * 18u);
+  EXPECT_LE(w.all("pods").size(), 2 * 11u);
+  w.kubelet_works = true;
+  w.run(seconds(310));
+  EXPECT_EQ(w.pods(true), 2u);
+}
+
+TEST(ReplicaSets, ReplaceAdmittedPodsAtOnce) {
+  Workloads w;
+  w.kubelet_works = false;
+  w.replica_set(1);
+  w.run();
+  for (int i = 0; i < 8; ++i) {
+    fail_active_pods(w, true);
+    w.run(seconds(1));
+    ASSERT_EQ(w.pods(), 1u) << i;
+  }
+}
+
 TEST(ReplicaSets, CreateNothingWhileTerminating) {
   Workloads w;
   w.put("replicasets",
