@@ -76,11 +76,18 @@ void Binder::on_answer(const Batch& batch, const Result<kit::Answer>& answer) {
     Status status = answer ? kit::status_of(answer->outcome(i)) : Status(answer.error());
     if (status) {
       done_(d, Outcome::kBound);
-    } else if (outcome_unknown(status.error().code)) {
-      look_up_later(d);
+      continue;
+    }
+    const Error& error = status.error();
+    Decision failed = d;
+    // The others are races with another writer, or failures of the entire request.
+    if (answer && error.code != Code::kConflict && error.code != Code::kNotFound)
+      failed.message = error.message;
+    if (outcome_unknown(error.code)) {
+      look_up_later(failed);
     } else {
-      ports_.log.debug("binding of " + d.key + ": " + status.error().message);
-      done_(d, Outcome::kFailed);
+      ports_.log.debug("binding of " + d.key + ": " + error.message);
+      done_(failed, Outcome::kFailed);
     }
   }
 }

@@ -26,7 +26,8 @@ class Binder {
   ~Binder();
   Binder(const Binder&) = delete;
 
-  // Binds each Pod to its node. Calls `done` once for each, later.
+  // Binds each Pod to its node. Calls `done` once for each, later. If the store refused a binding,
+  // as for a webhook, the decision's `message` has the reason.
   void bind(std::vector<Decision> decisions, const kit::Fence& fence);
   size_t requests() const { return requests_; }  // that wait for an answer
 

@@ -11,6 +11,7 @@
 namespace kubus::scheduler {
 
 inline constexpr std::string_view kUnschedulable = "Unschedulable";
+inline constexpr std::string_view kSchedulerError = "SchedulerError";
 inline constexpr std::string_view kSchedulingGated = "SchedulingGated";
 
 struct Verdict {

@@ -159,6 +159,12 @@ void Scheduler::on_answer(const Decision& d, Binder::Outcome outcome) {
     }
   } else {
     engine_.binding_failed(d.key, d.pod.uid(), ports_.clock.now());
+    Object pod = pods_.find(d.pod.ns(), d.pod.name());
+    // The message names no node: the next attempt may choose another one.
+    if (!d.message.empty() && needs_node(pod) && pod.uid() == d.pod.uid()) {
+      reporter_.want(pod, {std::string(kSchedulerError), "binding rejected: " + d.message, ""},
+                     cause_of(d), true);
+    }
   }
   arm();
 }

@@ -141,6 +141,13 @@ class PodReader {
   void read_unbound() {
     if (!Elements(get(spec_, &PodSpec::scheduling_gates)).empty()) return;
     const auto* refused = condition_in(status_, "PodScheduled", "False");
+    if (refused && text_of(refused->reason()) == "SchedulerError") {
+      // It fits on a node, but its binding was rejected.
+      int64_t first = refused->last_transition_time().value_or(began_);
+      if (moment_.lasted(first, kOrderSeconds))
+        report(Reason::kCannotStart, first, string_of(refused->message()));
+      return;
+    }
     if (!refused || text_of(refused->reason()) != "Unschedulable") {
       if (moment_.lasted(began_, kStartSeconds))
         report(Reason::kUnschedulable, began_,

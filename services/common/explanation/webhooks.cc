@@ -21,8 +21,10 @@ std::optional<NamedWebhook> webhook_in(Reader& reader, const diagnosis::Finding&
   constexpr std::string_view kBefore = " webhook \"";
   constexpr uint32_t kMaxConfigurations = 500;
   size_t start = finding.message.find(kBefore);
-  if (finding.reason != diagnosis::Reason::kPodsRefused || start == std::string::npos)
-    return std::nullopt;
+  // A Pod whose binding is refused exists, and can't start.
+  bool refused = finding.reason == diagnosis::Reason::kPodsRefused ||
+                 finding.reason == diagnosis::Reason::kCannotStart;
+  if (!refused || start == std::string::npos) return std::nullopt;
   std::string_view rest = std::string_view(finding.message).substr(start + kBefore.size());
   NamedWebhook out;
   out.name = rest.substr(0, rest.find('"'));
