@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <fstream>
+#include <functional>
 
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/changes.h"
@@ -9,7 +10,9 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/command/session.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/node/network_plugin.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli {
@@ -17,15 +20,21 @@ namespace {
 
 constexpr std::chrono::milliseconds kRetry{20}, kCheck{250};
 
-bool is_ready(const Object& node) {
+// Empty if the Node has no such condition yet.
+boost::json::object ready_condition_of(const Object& node) {
   auto value = codec::to_value(node.kind(), node.bytes());
-  const auto* status = value.as_object().if_contains("status");
-  const auto* conditions = status ? status->as_object().if_contains("conditions") : nullptr;
-  if (!conditions) return false;
-  for (const auto& c : conditions->as_array()) {
-    if (c.at("type") == "Ready") return c.at("status") == "True";
+  for (const auto& c : array_in(object_in(value, "status"), "conditions")) {
+    if (text_in(c, "type") == "Ready") return c.as_object();
   }
-  return false;
+  return {};
+}
+
+bool is_ready(const Object& node) {
+  return text_in(ready_condition_of(node), "status") == "True";
+}
+
+bool lacks_only_network_plugin(const Object& node) {
+  return text_in(ready_condition_of(node), "message").starts_with(kNoNetworkPlugin);
 }
 
 std::string last_line(const std::string& path) {
@@ -71,8 +80,16 @@ class Readiness {
       std::printf("  nodes      %d simulated nodes\n", config_.hollow);
     }
     if (config_.node.empty()) return {};
-    Status s = wait_for({nodes, "", config_.node}, is_ready);
-    if (s) std::printf("  node       %s is Ready\n", config_.node.c_str());
+    // The user can install a plugin only after this has returned.
+    bool needs_plugin = false;
+    Status s = wait_for({nodes, "", config_.node}, [&](const Object& node) {
+      needs_plugin = config_.network == "none" && lacks_only_network_plugin(node);
+      return needs_plugin || is_ready(node);
+    });
+    if (s) {
+      std::printf("  node       %s is %s\n", config_.node.c_str(),
+                  needs_plugin ? "NotReady until you install a network plugin" : "Ready");
+    }
     return s;
   }
 
@@ -90,7 +107,7 @@ class Readiness {
     }
   }
 
-  Status wait_for(const ObjectKey& key, bool (*good)(const Object&)) {
+  Status wait_for(const ObjectKey& key, const std::function<bool(const Object&)>& good) {
     auto over = [this] { return failure_ || clock_.now() >= deadline_; };
     while (!over()) {
       // Outlives this call if the request does.

@@ -6,6 +6,7 @@
 
 #include "bus/node_heartbeat.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/node/network_plugin.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -138,9 +139,9 @@ void NodeAgent::judge() {
   bool was = report_.ready;
   std::string why = report_.why_not;
   report_.ready = prepared_ && state_.runtime_ready && state_.network_ready;
-  report_.why_not = !prepared_           ? prepared_.error().message
-                    : waits_for_plugin() ? "no CNI plugin has written a valid configuration to " +
-                                               cni_conf_dir_ + " yet: " + state_.message
+  report_.why_not = !prepared_ ? prepared_.error().message
+                    : waits_for_plugin()
+                        ? std::string(kNoNetworkPlugin) + cni_conf_dir_ + " yet: " + state_.message
                     : state_.message.empty() ? "the runtime isn't ready"
                                              : "the runtime: " + state_.message;
   if (report_.ready) report_.why_not.clear();

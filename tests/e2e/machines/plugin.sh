@@ -18,8 +18,8 @@ export KUBUS_STATE=$work/a
 kubus() { on a "$bin/kubus" "$@"; }
 
 say "the node says what it waits for"
-kubus up --network none --wait 0 >/dev/null
-eventually 30 "no CNI plugin has written a valid configuration to /etc/cni/net.d" kubus get node a -o json
+expect "a is NotReady until you install a network plugin" kubus up --network none
+expect "no CNI plugin has written a valid configuration to /etc/cni/net.d" kubus get node a -o json
 expect NotReady kubus get nodes
 refuse "--network" kubus up --network auto
 
@@ -60,4 +60,5 @@ YAML
 eventually 60 "a      Ready" kubus get nodes
 eventually 60 Running kubus get pod web
 expect own0 on a ip route get "$(field web status.podIP)"
+expect "a is Ready" kubus up
 say "ok"
