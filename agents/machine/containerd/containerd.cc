@@ -82,6 +82,10 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
 [plugins."io.containerd.internal.v1.opt"]
   path = "@/opt"
 
+# containerd 2 would take over the machine's socket /var/run/nri/nri.sock, and start its plugins.
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true
+
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "@PAUSE"
   # A process may not lower its OOM score on machines that withhold the capability.
