@@ -3,12 +3,15 @@
 #include <sys/stat.h>
 
 #include <net/if.h>
+#include <algorithm>
 #include <filesystem>
 #include <iterator>
 #include <string_view>
 
+#include "agents/machine/containerd/drop_ins.h"
 #include "services/common/image/sha256.h"
 #include "services/common/os/files.h"
+#include "services/common/os/programs.h"
 
 namespace kubus::agents {
 namespace {
@@ -67,6 +70,41 @@ std::string cni_settings(bool network) {
          setting("conf_template", "@/network.template");
 }
 
+// A handler for each of NVIDIA's runtimes that is installed. They wrap runc, and share its state.
+std::string nvidia_handlers(const std::string& dir) {
+  constexpr const char* kText = R"(  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.@NAME]
+    runtime_type = "io.containerd.runc.v2"
+    [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.@NAME.options]
+      BinaryName = "@PROGRAM"
+      Root = "@ROOT"
+)";
+  const std::string operator_dir = "/usr/local/nvidia/toolkit/";  // of NVIDIA's GPU Operator
+  std::string out;
+  for (auto [handler, name] : {std::pair("nvidia", "nvidia-container-runtime"),
+                               std::pair("nvidia-cdi", "nvidia-container-runtime.cdi")}) {
+    std::string program = exists(operator_dir + name) ? operator_dir + name : find_program(name);
+    if (program.empty()) continue;
+    out += replaced(replaced(replaced(kText, "@NAME", handler), "@PROGRAM", program), "@ROOT",
+                    dir + "/runc");
+  }
+  return out;
+}
+
+// Returns the files *.toml of a directory, ordered by name.
+Result<std::vector<DropIn>> read_drop_ins(const std::string& dir) {
+  std::vector<DropIn> out;
+  std::error_code code;
+  for (const auto& entry : fs::directory_iterator(dir, code)) {
+    if (entry.path().extension() != ".toml") continue;
+    auto text = read_file(entry.path());
+    if (!text) return text.error();
+    out.push_back({entry.path(), *std::move(text)});
+  }
+  if (code) return Error(Code::kInternal, "can't read " + dir + ": " + code.message());
+  std::ranges::sort(out, {}, &DropIn::path);
+  return out;
+}
+
 std::string config_text(const std::string& dir, bool network) {
   constexpr const char* kText = R"(version = 2
 root = "@/root"
@@ -97,6 +135,8 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
   stream_server_address = "127.0.0.1"
   stream_server_port = "0"
   netns_mounts_under_state_dir = true
+  # Devices that a device plugin names by CDI. containerd 1.6 ignores it.
+  enable_cdi = true
   # kubus-images writes a hosts.toml here.
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = "@/registries"
@@ -115,7 +155,9 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
 )";
   std::string text = replaced(kText, "@CNI", cni_settings(network));
   return replaced(
-      replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage), "@", dir);
+             replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage),
+             "@", dir) +
+         nvidia_handlers(dir);
 }
 
 std::string mtu_setting(int mtu) {
@@ -179,15 +221,19 @@ std::vector<std::string> containerd_command(const std::string& dir) {
 
 Status prepare_containerd(const std::string& dir, bool network, int mtu) {
   std::error_code code;
-  for (const char* sub : {"/root", "/state", "/cni", "/opt", "/runc", "/crun"}) {
+  for (const char* sub : {"/root", "/state", "/cni", "/opt", "/runc", "/crun", "/config.d"}) {
     fs::create_directories(dir + sub, code);
     if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
   }
   std::string path = path_of(dir);
+  auto drop_ins = read_drop_ins(dir + "/config.d");
+  if (!drop_ins) return drop_ins.error();
+  auto config = merge_drop_ins(config_text(path, network), *drop_ins);
+  if (!config) return config.error();
   drop_network_with_other_mtu(dir, mtu);
   Status ready = network ? write_in_place(dir + "/network.template", network_template(path, mtu))
                          : link_plugins();
-  return ready ? write_in_place(dir + "/config.toml", config_text(path, network)) : ready;
+  return ready ? write_in_place(dir + "/config.toml", *config) : ready;
 }
 
 }  // namespace kubus::agents

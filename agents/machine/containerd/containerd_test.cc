@@ -7,6 +7,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "agents/machine/containerd/drop_ins.h"
 #include "agents/machine/containerd/leftovers.h"
 
 namespace kubus::agents {
@@ -35,6 +36,64 @@ TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
   EXPECT_EQ(network.find('@'), std::string::npos);
   EXPECT_NE(network.find(".PodCIDRRanges"), std::string::npos);
   std::filesystem::remove_all(dir);
+}
+
+TEST(Containerd, AddsDropInFilesAndInstalledRuntimes) {
+  std::string pattern = testing::TempDir() + "containerd-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data()), program = dir + "/nvidia-container-runtime";
+  ASSERT_TRUE(prepare_containerd(dir));
+  std::string bridge = bridge_name(dir), path = ::getenv("PATH");
+  std::ofstream(dir + "/config.d/2.toml") << "[debug]\nlevel = 'second'";
+  std::ofstream(dir + "/config.d/1.toml") << "[debug]\nlevel = 'first'";
+  std::ofstream(dir + "/config.d/3.toml.old") << "[debug]\nlevel = 'ignored'";
+  std::ofstream(program) << "#!/bin/sh\n";
+  std::filesystem::permissions(program, std::filesystem::perms::owner_all);
+  ::setenv("PATH", dir.c_str(), 1);
+  Status prepared = prepare_containerd(dir);
+  ::setenv("PATH", path.c_str(), 1);
+  ASSERT_TRUE(prepared) << prepared.error().message;
+  std::string config = read(dir + "/config.toml");
+  for (const char* part : {"[debug]\nlevel = 'second'\n", "sandbox_image = ", "\nroot = \"",
+                           "runtimes.nvidia.options]\nBinaryName = \"/"}) {
+    EXPECT_NE(config.find(part), std::string::npos) << part;
+  }
+  EXPECT_EQ(bridge_name(dir), bridge);
+  std::ofstream(dir + "/config.d/4.toml") << "[debug";
+  EXPECT_FALSE(prepare_containerd(dir));
+  EXPECT_EQ(read(dir + "/config.toml"), config);
+  std::filesystem::remove_all(dir);
+}
+
+std::string merged_with(const std::string& drop_in) {
+  auto out = merge_drop_ins("version = 2\n[p.\"a.b\"]\n  x = 1\n  y = 2\n", {{"f.toml", drop_in}});
+  return out ? *out : out.error().message;
+}
+
+TEST(DropIns, ReplaceSingleKeysInAnySpelling) {
+  for (const char* text :
+       {"[p.\"a.b\"]\nx = 3", "version = 2\r\n[ 'p' . 'a.b' ] # c\r\n\"x\"=3\r\n",
+        "# c\np.\"a.b\".x = 3 # it's three\n"}) {
+    EXPECT_EQ(merged_with(text), "version = 2\n\n[p.\"a.b\"]\nx = 3\ny = 2\n") << text;
+  }
+}
+
+TEST(DropIns, KeepValuesAsTheyAreWritten) {
+  for (std::string value : {"[\n  \"a]\", # it's ]\n  ['b'],\n]", "\"a \\\" # b\"", "'c:\\'",
+                            "\"\"", "\"\"\"\n[t]\nk = \"v\"\"\"\"", "{ a = 1, b = \"}\" }"}) {
+    EXPECT_TRUE(
+        merged_with("[q]\nk = " + value + "\nl = 1").ends_with("k = " + value + "\nl = 1\n"))
+        << value;
+  }
+}
+
+TEST(DropIns, ErrorsNameFileAndLine) {
+  EXPECT_EQ(merged_with("\n[a\nb = 1"), "f.toml:2: expected [TABLE]");
+  EXPECT_EQ(merged_with("a: 1"), "f.toml:1: expected KEY = VALUE");
+  EXPECT_EQ(merged_with("version = 3"), "f.toml:1: version can't be changed");
+  EXPECT_EQ(merged_with("[grpc]\naddress = 'x'"), "f.toml:2: grpc.address can't be changed");
+  EXPECT_TRUE(merged_with("[[a]]").starts_with("f.toml:1: arrays of tables"));
+  for (const char* text : {"a =", "a = [1,\nb = 2", "a = \"x\nb = \"", "a = \"\\", "a = 'x"})
+    EXPECT_TRUE(merged_with(text).starts_with("f.toml:1: the value is missing")) << text;
 }
 
 TEST(Containerd, NamesFitAndDiffer) {

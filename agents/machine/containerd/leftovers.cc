@@ -49,10 +49,10 @@ pid_t parent_of(pid_t pid) {
   return parent;
 }
 
-// A shim's command line has the socket of its containerd.
+// A shim's command line has the socket of its containerd. Each runtime may have its own shim.
 bool is_our_shim(pid_t pid, const std::string& socket) {
   std::string command = read_or_empty("/proc/" + std::to_string(pid) + "/cmdline");
-  return command.find("containerd-shim-runc-v2") != std::string::npos &&
+  return command.find("containerd-shim-") < command.find('\0') &&
          command.find(socket) != std::string::npos;
 }
 
