@@ -189,7 +189,9 @@ class Timeline {
 
   size_t bucket_of(Moment at, size_t buckets) const {
     int64_t width = (r_.until.time_ns - r_.since.time_ns) / static_cast<int64_t>(buckets) + 1;
-    return static_cast<size_t>((at.time_ns - r_.since.time_ns) / std::max<int64_t>(width, 1));
+    // If the clock jumped, a moment's time may be outside the window.
+    int64_t bucket = (at.time_ns - r_.since.time_ns) / std::max<int64_t>(width, 1);
+    return std::min(static_cast<size_t>(std::max<int64_t>(bucket, 0)), buckets - 1);
   }
 
   // If there are more spans than buckets, joins those that begin in the same one.

@@ -144,6 +144,8 @@ bool Player::play_front() {
     return false;
   }
   state_.position = event.revision();
+  // The cluster's clock was set back here: the following events keep their intervals.
+  if (anchor_ && event->time() < state_.time_ns) anchor_ = Anchor{clock_.now(), event->time()};
   state_.time_ns = event->time();
   ++state_.played;
   if (steps_ > 0) {

@@ -110,7 +110,8 @@ class Siblings {
     // Fails if the time is outside of the history, which then is the limit.
     auto paused =
         revision_of(source_, {.time_ns = e->time() + (forward ? kMaxPauseNs : -kMaxPauseNs)});
-    if (!paused) return end;
+    // A clock that was set back shows a time again, at a later revision.
+    if (!paused || (!forward && paused->value() > at)) return end;
     return forward ? std::min(end, paused->value()) : std::max(end, paused->value());
   }
 

@@ -223,7 +223,16 @@ class Load {
       return Error(
           Code::kExpired,
           file_ + ": that part of the history had been compacted when the file was created");
-    if (behind) return {};
+    if (behind) {
+      if (first_skipped_ == 0) first_skipped_ = revision;
+      return {};
+    }
+    if (first_skipped_ != 0) {
+      return Error(Code::kBadRequest,
+                   file_ + ": that time is passed at revision " + std::to_string(first_skipped_) +
+                       ", but the clock was set back before revision " + std::to_string(revision) +
+                       "; give a revision instead of a time");
+    }
     chain_at_end_ = chain_;
     ++out_.records;
     if (item.entry.what == archive::Entry::Secret::kDigest) ++out_.left_out;
@@ -262,6 +271,7 @@ class Load {
   archive::Unpacker unpackers_[kShards];
   Loaded out_;
   Chain chain_{}, chain_at_end_{};
+  uint64_t first_skipped_ = 0;
   bool ended_ = false;   // everything was read
   bool failed_ = false;  // after an error, nothing more is loaded
   // Used by the caller's thread.

@@ -194,6 +194,28 @@ TEST_F(RestoreTest, ATimeMeansTheLastRevisionBeforeIt) {
   EXPECT_EQ(load_archive(file_, engine.get(), {.to_time_ns = 1}).error().code, Code::kBadRequest);
 }
 
+TEST_F(RestoreTest, RestoresAHistoryWhoseClockWasSetBack) {
+  constexpr std::chrono::hours kAhead(48);
+  busy_.write_history(2);
+  w_.world.jump_wall_clock(kAhead);
+  busy_.write_round(3);
+  w_.world.jump_wall_clock(-kAhead);
+  busy_.write_round(4);
+  busy_.flush();
+  save();
+  View live = w_.store().state().committed();
+  auto engine = open_memory(std::make_shared<MemoryTables>());
+  auto ambiguous = load_archive(file_, engine.get(), {.to_time_ns = live.time_ns()});
+  ASSERT_FALSE(ambiguous);
+  EXPECT_NE(ambiguous.error().message.find("the clock was set back"), std::string::npos);
+  engine = open_memory(std::make_shared<MemoryTables>());
+  auto loaded = load_archive(file_, engine.get(), {});
+  ASSERT_TRUE(loaded) << loaded.error().message;
+  auto state = opened(std::move(engine));
+  EXPECT_EQ(state->committed().time_ns(), live.time_ns());
+  EXPECT_EQ(*state->committed().revision_at(live.time_ns()), live.revision());
+}
+
 TEST_F(RestoreTest, RestoresACompactedHistory) {
   busy_.write_history(24);
   Revision horizon(60);

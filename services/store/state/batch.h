@@ -88,7 +88,7 @@ class Transaction {
   Transaction& operator=(Transaction&&) = delete;
   ~Transaction();
 
-  // The time of every change of this batch, unix nanoseconds; never earlier than the last batch's.
+  // The clock's time at the start of this batch, unix nanoseconds.
   int64_t time_ns() const;
   // What add() will return next: the resourceVersion of the object to add.
   Revision next_revision() const;

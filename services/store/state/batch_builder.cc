@@ -4,6 +4,7 @@
 
 #include "bus/jumps.h"
 #include "schemas/lib/base/check.h"
+#include "services/store/state/clock_resets.h"
 #include "services/store/state/event_builder.h"
 #include "services/store/state/index_terms.h"
 #include "services/store/state/requests.h"
@@ -17,7 +18,7 @@ Transaction::~Transaction() {
   if (builder_ != nullptr) builder_->abandon();
 }
 int64_t Transaction::time_ns() const {
-  return builder_->open().batch->time_ns;
+  return builder_->open().clock_ns;
 }
 Revision Transaction::next_revision() const {
   return builder_->next_revision();
@@ -60,7 +61,9 @@ void BatchBuilder::begin() {
         Revision(bus::jump_target(latest.revision.value(), context_.ports.clock.wall_ns()));
   }
   batch->last = latest.revision;
-  batch->time_ns = latest.time_ns = std::max(context_.ports.clock.wall_ns(), latest.time_ns);
+  int64_t now = open_->clock_ns = context_.ports.clock.wall_ns();
+  if (now > latest.time_ns || now < latest.time_ns - kMaxClockWaitNs) latest.time_ns = now;
+  batch->time_ns = latest.time_ns;
   batch->memory = open_->arena;
   open_->batch = std::move(batch);
   context_.tables.set_open_lanes([this](std::string_view key, uint64_t limit) -> const LaneEntry* {
@@ -81,12 +84,22 @@ void BatchBuilder::abandon() {
 OpenBatch BatchBuilder::finish() {
   if (open_->batch->first != before_.revision.next())
     put(Keyspace::kMeta, kMetaJumped, context_.jump_due);
+  if (open_->batch->time_ns < before_.time_ns) record_clock_reset();
   for (const auto& [key, touched] : open_->lanes) put(Keyspace::kLanes, key, encode(touched.entry));
   context_.tables.set_open_lanes(nullptr);
   open_->batch->bytes = open_->arena->bytes();
   OpenBatch finished = *std::move(open_);
   open_.reset();
   return finished;
+}
+
+void BatchBuilder::record_clock_reset() {
+  const Batch& batch = *open_->batch;
+  put(Keyspace::kMeta, std::string(kMetaNote).append(kClockResetsNote),
+      with_clock_reset(as_text(view().note(kClockResetsNote).view()), batch.first.value()));
+  context_.ports.log.warn("the clock was set back by " +
+                          std::to_string((before_.time_ns - batch.time_ns) / std::nano::den) +
+                          " s before revision " + std::to_string(batch.first.value()));
 }
 
 Transaction::Savepoint BatchBuilder::savepoint() const {

@@ -32,6 +32,7 @@ struct ChangeNote {
 struct OpenBatch {
   std::shared_ptr<Batch> batch;
   std::shared_ptr<Arena> arena;
+  int64_t clock_ns = 0;  // at its start; the batch's time may be a few seconds later
   std::vector<ChangeNote> changes;
   std::vector<ByteView> records;  // what the chain covers
   TouchedLanes lanes;
@@ -65,6 +66,7 @@ class BatchBuilder {
     uint64_t resource = 0, ns = 0, node = 0;
     uint8_t marks = 0;
   };
+  void record_clock_reset();
   void erase(Keyspace space, std::string_view key);
   ObjectEntry move_entry(const Change& change, const std::string& key, uint64_t* previous);
   uint64_t advance(const std::string& key, const Lane& lane, int live, bool* mark);

@@ -5,6 +5,7 @@
 #include "bus/pruned.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/store/state/batch.h"
+#include "services/store/state/clock_resets.h"
 
 namespace kubus::store {
 namespace {
@@ -63,12 +64,17 @@ EventFacts facts_of(const wire::Event& event) {
 }
 
 Status Derivation::add(uint64_t revision, const Record& record, const EventFacts& event) {
-  last_time_ = std::max(last_time_, event.time_ns);
+  int64_t time_before = std::exchange(last_time_, event.time_ns);
+  bool follows = last_ >= horizon_;  // otherwise records between the two were compacted
   last_ = revision;
   if (event.pruned) pruned_[record.header.kind] = revision;
   if (revision <= horizon_) return take_below(revision, record, event);
-  if (event.time_ns < last_time_)
-    return unsound(revision, "its time is before that of the previous revision");
+  if (event.time_ns < time_before) {
+    // The store never writes a small step back.
+    if (follows && event.time_ns + kMaxClockWaitNs >= time_before)
+      return unsound(revision, "its time is before that of the previous revision");
+    clock_resets_ = with_clock_reset(clock_resets_, revision);
+  }
   Name& name = names_[record.header.oid];
   if (Status s = move_name(revision, event, record, &name); !s) return s;
   for (uint64_t cause : event.causes) {

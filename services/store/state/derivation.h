@@ -82,6 +82,8 @@ class Derivation {
   uint64_t last() const { return last_; }
   int64_t last_time_ns() const { return last_time_; }
   int64_t horizon_time_ns() const { return horizon_time_; }
+  // The value of kClockResetsNote.
+  const std::string& clock_resets() const { return clock_resets_; }
   const Names& names() const { return names_; }
   const Lanes& lanes() const { return lanes_; }
   // The last pruned revision of each kind.
@@ -102,6 +104,7 @@ class Derivation {
 
   uint64_t horizon_, last_ = 0;
   int64_t last_time_ = 0, horizon_time_ = 0;
+  std::string clock_resets_;
   Names names_;
   Lanes lanes_;
   std::map<uint16_t, uint64_t> pruned_;

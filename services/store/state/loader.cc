@@ -5,6 +5,7 @@
 #include "bus/jumps.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/secrets/seal.h"
+#include "services/store/state/clock_resets.h"
 #include "services/store/state/custom_kinds.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/event_builder.h"
@@ -217,13 +218,17 @@ Status Loader::finish(const Chain& end, const RunAll& run_all, int64_t jump_at_n
   }
   horizon_.time_ns = std::max(horizon_.time_ns, derived_.horizon_time_ns());
   uint64_t last = std::max(derived_.last(), horizon_.revision);
-  int64_t time = std::max(derived_.last_time_ns(), horizon_.time_ns);
+  int64_t time = last > horizon_.revision ? derived_.last_time_ns() : horizon_.time_ns;
   rows_.add(Keyspace::kMeta, kMetaFormat,
             {reinterpret_cast<const uint8_t*>(&format), sizeof(format)});
   rows_.add(Keyspace::kMeta, kMetaCluster, as_bytes(cluster_));
   rows_.add(Keyspace::kMeta, kMetaCompacted, as_bytes(encode(horizon_)));
   for (auto [kind, revision] : derived_.pruned())
     rows_.add(Keyspace::kMeta, pruned_key(kind), as_bytes(encode_revision(revision)));
+  if (!derived_.clock_resets().empty()) {
+    rows_.add(Keyspace::kMeta, std::string(kMetaNote).append(kClockResetsNote),
+              as_bytes(derived_.clock_resets()));
+  }
   rows_.add(Keyspace::kMeta, kMetaApplied, as_bytes(encode(Applied{last, time, chain})));
   if (Status s = flush(&rows_); !s) return s;
   return jump_at_ns_ == 0 ? Status() : request_jump(engine_, jump_at_ns_);

@@ -135,11 +135,14 @@ std::vector<View::Name> State::oldest(const schema::KindInfo& kind, int64_t befo
   uint64_t live = view.count(kind, std::nullopt), excess = live > keep ? live - keep : 0;
   std::string prefix = age_prefix(kind.number);
   const StateContext& context = parts_->context;
+  int64_t now = context.ports.clock.wall_ns();
   Merged m = context.tables.merged(Keyspace::kIndex, context.latest.number);
   m.seek_from(with_u64(prefix, from->value()));
   *from = m.at_prefix(prefix) ? Revision(read_u64(m.key(), prefix.size())) : view.revision();
   for (; m.at_prefix(prefix) && names.size() < limit; m.next()) {
-    if (names.size() >= excess && static_cast<int64_t>(read_u64(m.value(), 0)) >= before_ns) break;
+    // An object from a clock that was far ahead must not hold back the younger ones.
+    auto created = static_cast<int64_t>(read_u64(m.value(), 0));
+    if (names.size() >= excess && created >= before_ns && created - now <= now - before_ns) break;
     names.push_back(decode_object_key(as_text(m.value()).substr(8)));
   }
   return names;

@@ -105,10 +105,11 @@ TEST_F(StateTest, an_empty_transaction_completes_after_earlier_ones) {
   EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4}));
 }
 
-TEST_F(StateTest, time_never_decreases) {
+TEST_F(StateTest, time_waits_for_a_clock_that_steps_back_a_little) {
   commit({add("a", "1")});
   int64_t first = world_->clock.wall_ns();
-  world_->clock.set_wall(5);
+  world_->clock.set_wall(first - 9 * std::nano::den);
+  EXPECT_EQ(state_->begin().time_ns(), world_->clock.wall_ns()) << "objects get the clock's time";
   commit({add("b", "1")});
   settle();
   EXPECT_EQ(last_.time_ns, first);
@@ -297,6 +298,31 @@ TEST_F(StateTest, revisions_by_time) {
   EXPECT_EQ(*state_->committed().revision_at(times[4]), Revision(10));
 }
 
+TEST_F(StateTest, every_change_is_found_by_its_time_after_the_clock_was_wrong) {
+  constexpr int64_t kHour = 3600 * std::nano::den;
+  const int64_t start = world_->clock.wall_ns();
+  // The third is two days ahead, the sixth two days behind.
+  const std::vector<int64_t> hours{0, 1, 50, 3, 4, -43, 6};
+  for (int64_t hour : hours) {
+    world_->clock.set_wall(start + hour * kHour);
+    commit({add("a" + std::to_string(hour), "1")});
+    settle();
+    EXPECT_EQ(last_.time_ns, world_->clock.wall_ns());
+  }
+  auto at = [&](int64_t time) { return state_->committed().revision_at(start + time)->value(); };
+  for (int round = 0; round < 2; ++round) {
+    for (size_t i = 0; i < hours.size(); ++i) EXPECT_EQ(at(hours[i] * kHour), i + 1);
+    EXPECT_EQ(at(kHour / 2), 1u);
+    EXPECT_EQ(at(3 * kHour + kHour / 2), 4u);
+    EXPECT_EQ(at(100 * kHour), 7u);
+    reopen();
+  }
+  state_->compact_to(Revision(3));
+  apply();
+  EXPECT_EQ(at(3 * kHour), 4u);
+  EXPECT_TRUE(state_->verify().ok());
+}
+
 TEST_F(StateTest, requests_are_remembered_after_a_crash) {
   commit({add("a", "1"), add("b", "1")}, "r1");
   ASSERT_TRUE(state_->remembered("tester", "r1"));
@@ -398,6 +424,8 @@ TEST_F(StateTest, finds_the_oldest_objects_of_an_aged_kind) {
   apply();
   EXPECT_EQ(state_->oldest(maps_, 0, 4, 9, &from)[0].name, "e1");
   EXPECT_EQ(from, first.next());
+  world_->clock.set_wall(now - 120 * minute);
+  EXPECT_EQ(names(now - 180 * minute, 10), 5u) << "they are from a clock that was ahead";
 }
 
 TEST_F(StateTest, notes_are_stored_with_their_batch) {

@@ -2,9 +2,11 @@
 #include "services/store/state/view.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "services/store/state/clock_resets.h"
 #include "services/store/state/pruner.h"
 #include "services/store/state/stored.h"
 
@@ -122,25 +124,42 @@ HistoryPage View::history(const schema::KindInfo& kind, std::string_view ns, std
   return page;
 }
 
+// Searches each run of ascending times, the newest first. A run has that time if it has a change
+// shortly before: a cluster that is up renews Leases every few seconds. If no run has it, the
+// closest change is the answer, so a short time with a wrong clock hides nothing of the other runs.
 Result<Revision> View::revision_at(int64_t time_ns) const {
+  constexpr int64_t kNearNs = 60'000'000'000;
   const Jumps& jumps = context_->jumps;
+  const uint64_t horizon = jumps.position_of(compacted().value()),
+                 head = jumps.position_of(revision_.value());
   auto time_of = [&](uint64_t position) {
+    if (position <= horizon) return horizon > 0 ? context_->tables.compacted().time_ns : INT64_MIN;
     Payload e = event(Revision(jumps.revision_of(position)));
     KUBUS_CHECK(!e.empty());
     return flatbuffers::GetRoot<wire::Event>(e.data())->time();
   };
-  // The last position with this time or an earlier one is in [low, high). `low` is 0 or known to be
-  // early enough.
-  uint64_t low = jumps.position_of(compacted().value()),
-           high = jumps.position_of(revision_.value()) + 1;
-  if (low > 0 && context_->tables.compacted().time_ns > time_ns) {
-    return Error(Code::kExpired, "the history of that time has been compacted");
+  std::vector<uint64_t> starts{horizon};
+  Payload resets = note(kClockResetsNote);
+  for (size_t at = 0; at + sizeof(uint64_t) <= resets.size(); at += sizeof(uint64_t)) {
+    uint64_t revision = read_u64(resets.view(), at);
+    if (Revision(revision) > compacted() && Revision(revision) <= revision_)
+      starts.push_back(jumps.position_of(revision));
   }
-  while (high - low > 1) {
-    uint64_t middle = low + (high - low) / 2;
-    (time_of(middle) <= time_ns ? low : high) = middle;
+  std::optional<uint64_t> closest;
+  for (uint64_t end = head + 1; !starts.empty(); end = starts.back(), starts.pop_back()) {
+    // The run's last position with this time or an earlier one is in [low, high).
+    uint64_t low = starts.back(), high = end;
+    if (time_of(low) > time_ns) continue;
+    while (high - low > 1) {
+      uint64_t middle = low + (high - low) / 2;
+      (time_of(middle) <= time_ns ? low : high) = middle;
+    }
+    bool present = low == head && time_ns <= context_->ports.clock.wall_ns();
+    if (present || time_ns <= time_of(low) + kNearNs) return Revision(jumps.revision_of(low));
+    if (!closest || (*closest != head && time_of(low) > time_of(*closest))) closest = low;
   }
-  return Revision(jumps.revision_of(low));
+  if (!closest) return Error(Code::kExpired, "the history of that time has been compacted");
+  return Revision(jumps.revision_of(*closest));
 }
 
 // ---- index ----

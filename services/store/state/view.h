@@ -154,7 +154,8 @@ class View {
   // Returns the versions of a name below `before` (0: all), newest first, across deletions.
   HistoryPage history(const schema::KindInfo& kind, std::string_view ns, std::string_view name,
                       Revision before, size_t limit, size_t max_bytes = 512 * 1024) const;
-  // The last revision that was written at or before that time (unix ns). kExpired: compacted.
+  // The last revision that was written at or before that time (unix ns). If the clock showed that
+  // time more than once, the latest counts. kExpired: compacted.
   Result<Revision> revision_at(int64_t time_ns) const;
 
   // An object; `kind` is its number.

@@ -93,12 +93,17 @@ class PastReader : public User {
   // Chooses a time before the next change, so no later write can belong to it.
   void by_time(Read* read) {
     int64_t time = past().event(read->at)->time(), next = past().event(read->at.next())->time();
+    if (next < time) return;  // the clock was set back
     read->time_ns = time + static_cast<int64_t>(below(static_cast<uint64_t>(next - time)));
+    if (clocks_jumped()) return;
     read->at = past().at_time(read->time_ns);
     if (read->time_ns < past().event(past().known())->time()) return;
     read->at = Revision(past().known().value() - 1);
     read->time_ns = 0;
   }
+
+  // Then a time can belong to several revisions.
+  bool clocks_jumped() const { return stage_.cluster.world.counts().count("clock jump") != 0; }
 
   void send(const Shared& read) {
     wire::RequestT request = kit::request_for(read->verb, read->key);
@@ -126,6 +131,12 @@ class PastReader : public User {
     Revision of(outcome.revision());
     if (read->verb == wire::Verb::History)
       return judge(of, [this, read, answer] { judge_history(*read, answer); });
+    if (read->time_ns != 0 && clocks_jumped()) {
+      read->at = of;
+      judge(of, [this, read, of, time = std::exchange(read->time_ns, 0)] {
+        if (past().event(of)->time() > time) wrong(read->str() + " is later than its time");
+      });
+    }
     if (of != read->at)
       return wrong(read->str() + " returned the state at " + std::to_string(of.value()));
     if (of < read->oldest)
@@ -153,6 +164,8 @@ class PastReader : public User {
 
   void refused(const Shared& read, const Error& error) {
     bool ahead = !error.causes.empty() && error.causes[0].reason == "ResourceVersionTooLarge";
+    bool absent = error.code == Code::kNotFound || error.code == Code::kExpired;
+    if (absent && read->time_ns != 0 && clocks_jumped()) return;  // at an unknown revision
     if (error.code == Code::kNotFound)
       return judge(read->at, [this, read] { judge_absent(*read); });
     if (error.code == Code::kExpired) {
@@ -208,8 +221,7 @@ class PastReader : public User {
 
   // Doesn't apply if clocks were changed, or if the size limits the history.
   void judge_age(Revision oldest) {
-    bool by_age = stage_.cluster.spec().keep_kib == 0 &&
-                  stage_.cluster.world.counts().count("clock jump") == 0;
+    bool by_age = stage_.cluster.spec().keep_kib == 0 && !clocks_jumped();
     if (!oldest || oldest > past().known() || !by_age) return;
     int64_t age = ports_.clock.wall_ns() - past().event(oldest)->time();
     if (age < stage_.cluster.spec().keep_time.count())
