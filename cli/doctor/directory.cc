@@ -99,6 +99,11 @@ Check check_certificates(const Layout& layout, const ClusterConfig& config, int6
     int64_t end = pki::end_of(*certificate);
     first = std::min(first, end);
     out.summary = "valid until " + codec::format_time(first);
+    if (int64_t start = pki::start_of(*certificate); start > now) {
+      out.problems.push_back({layout.pki(name) + " isn't valid before " + codec::format_time(start),
+                              std::string("check this machine's clock; if it is right, ") +
+                                  (config.joined() ? "join again" : "run `kubus up --restart`")});
+    }
     if (end >= now + kSoon) continue;
     std::string when = (end < now ? " expired at " : " expires at ") + codec::format_time(end);
     out.problems.push_back({layout.pki(name) + (end == 0 ? " is malformed" : when), remedy});

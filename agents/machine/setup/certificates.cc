@@ -173,7 +173,7 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
   auto ca = key ? pki::renew_authority(kName, now, *key) : key.error();
   if (!ca) return ca.error();
   std::string file = layout.pki("front-proxy-ca.crt"), present = read_or_empty(file);
-  if (pki::is_signed_by(present, ca->certificate_pem) &&
+  if (pki::is_signed_by(present, ca->certificate_pem) && pki::start_of(present) <= now &&
       pki::end_of(present) >= now + kRenewSeconds) {
     ca->certificate_pem = present;
   } else if (Status s = write_file(file, ca->certificate_pem); !s) {
@@ -181,12 +181,35 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
   }
   auto client =
       pair(layout, *ca, "front-proxy",
-           {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays});
+           {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays},
+           nullptr, pki::start_of(read_or_empty(layout.pki("front-proxy.crt"))) > now);
   return client ? Status() : Status(client.error());
+}
+
+// Signs the certificates again that were created while the clock was ahead. Their ends stay, so
+// nothing is lost if it is the present clock that is wrong. `changed`: set if the kubeconfig has
+// one of them.
+Status backdate_certificates(const Layout& layout, int64_t now, bool* changed) {
+  constexpr std::pair<const char*, const char*> kIssuers[] = {
+      {"ca", "ca"},    {"gateway", "ca"},          {"node", "ca"},
+      {"admin", "ca"}, {"routes-ca", "routes-ca"}, {"route", "routes-ca"}};
+  for (auto [name, issuer] : kIssuers) {
+    std::string file = layout.pki(std::string(name) + ".crt"), present = read_or_empty(file);
+    if (pki::start_of(present) <= now) continue;
+    auto ca = load_pair(layout, issuer);
+    if (!ca || !pki::is_signed_by(present, ca->certificate_pem)) continue;
+    auto valid = pki::backdate(present, ca->key_pem, now);
+    if (!valid) return valid.error();
+    if (Status s = write_file(file, *valid); !s) return s;
+    *changed |= file == layout.pki("ca.crt") || file == layout.pki("admin.crt");
+  }
+  return {};
 }
 
 // `only_new`: keeps the kubeconfig if the certificate stays, with what people have changed in it.
 Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bool only_new) {
+  bool is_new = false;
+  if (Status s = backdate_certificates(layout, now, &is_new); !s) return s;
   auto ca = authority(config, layout, now);
   if (!ca) return ca.error();
   auto plane = read_control_plane(layout);
@@ -198,7 +221,6 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
   // A cluster of an earlier version whose key is elsewhere can't have one.
   auto node = node_pair(config, layout, *ca, now);
   if (!node && node.error().code != Code::kNotFound) return node.error();
-  bool is_new = false;
   auto admin = pair(
       layout, *ca, "admin",
       {.common_name = "kubus-admin", .organizations = {"system:masters"}, .now_unix_seconds = now},
@@ -231,6 +253,13 @@ std::string note_on_certificates(const Layout& layout, int64_t now) {
     int64_t end = pki::end_of(certificate);
     return (end < now ? " expired at " : " expires at ") + codec::format_time(end);
   };
+  for (const char* name : {"ca.crt", "gateway.crt", "admin.crt"}) {
+    int64_t start = pki::start_of(read_or_empty(layout.pki(name)));
+    if (start > now)
+      return "pki/" + std::string(name) + " isn't valid before " + codec::format_time(start) +
+             "; if this machine's clock is right, run `kubus up --restart`" +
+             (exists(layout.pki("ca.key")) ? "" : " with pki/ca.key in place");
+  }
   if (ca && pki::end_of(*ca) < now + kRenewSeconds)
     return "the cluster's CA" + ends(*ca) +
            "; to renew it, delete pki/ca.crt and run `kubus up --restart`";

@@ -112,6 +112,22 @@ TEST_F(Certificates, TheCaIsRenewedWithItsKey) {
   EXPECT_EQ(years_left("admin.crt", now), 10);
 }
 
+TEST_F(Certificates, FromAClockThatWasAheadBecomeValid) {
+  int64_t now = kStart - kYear / 2, end = pki::end_of(text("ca.crt"));
+  std::string first_ca = text("ca.crt"), kubeconfig = *read_file(layout_.kubeconfig());
+  EXPECT_TRUE(note_on_certificates(layout_, now).starts_with("pki/ca.crt isn't valid before"));
+  ASSERT_TRUE(renew_certificates(config_, layout_, now));
+  for (const char* name : {"ca.crt", "gateway.crt", "admin.crt", "node.crt"}) {
+    EXPECT_LE(pki::start_of(text(name)), now) << name;
+    EXPECT_TRUE(pki::is_signed_by(text(name), first_ca)) << name;
+  }
+  EXPECT_LE(pki::start_of(text("front-proxy-ca.crt")), now);
+  EXPECT_LE(pki::start_of(text("front-proxy.crt")), now);
+  EXPECT_EQ(pki::end_of(text("ca.crt")), end) << "the present clock may be the wrong one";
+  EXPECT_NE(*read_file(layout_.kubeconfig()), kubeconfig);
+  EXPECT_EQ(note_on_certificates(layout_, now), "");
+}
+
 TEST_F(Certificates, ANewCaReplacesAllCertificates) {
   remove("ca.crt"), remove("ca.key");
   ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));

@@ -68,16 +68,20 @@ void add_name(X509_NAME* name, const char* field, const std::string& value) {
                              static_cast<int>(value.size()), -1, 0);
 }
 
+void set_serial_and_start(X509* certificate, int64_t now) {
+  uint64_t serial = 0;
+  RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial);
+  ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), (serial >> 1) | 1);
+  constexpr int64_t kClockSlack = 3600;  // other machines' clocks may be behind
+  ASN1_TIME_set(X509_getm_notBefore(certificate), now - kClockSlack);
+}
+
 // A certificate with serial, validity, subject and key set; not yet signed.
 Certificate blank(const std::string& common_name, const std::vector<std::string>& organizations,
                   int64_t now, int days, EVP_PKEY* key) {
   Certificate certificate(X509_new());
   X509_set_version(certificate.get(), 2);
-  uint64_t serial = 0;
-  RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial);
-  ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate.get()), (serial >> 1) | 1);
-  constexpr int64_t kClockSlack = 3600;  // other machines' clocks may be behind
-  ASN1_TIME_set(X509_getm_notBefore(certificate.get()), now - kClockSlack);
+  set_serial_and_start(certificate.get(), now);
   ASN1_TIME_set(X509_getm_notAfter(certificate.get()), now + int64_t{days} * 86400);
   X509_NAME* name = X509_get_subject_name(certificate.get());
   for (const std::string& o : organizations) add_name(name, "O", o);
@@ -243,6 +247,23 @@ int64_t end_of(const std::string& certificate_pem) {
   return c && ASN1_TIME_to_tm(X509_get0_notAfter(c.get()), &end) == 1 ? ::timegm(&end) : 0;
 }
 
+int64_t start_of(const std::string& certificate_pem) {
+  Certificate c = parse_certificate(certificate_pem);
+  tm start{};
+  return c && ASN1_TIME_to_tm(X509_get0_notBefore(c.get()), &start) == 1 ? ::timegm(&start) : 0;
+}
+
+Result<std::string> backdate(const std::string& certificate_pem,
+                             const std::string& authority_key_pem, int64_t now) {
+  Certificate c = parse_certificate(certificate_pem);
+  Key key = parse_key(authority_key_pem);
+  if (!c || !key) return openssl_error("a certificate or the key of its CA is unreadable");
+  set_serial_and_start(c.get(), now);
+  if (X509_sign(c.get(), key.get(), EVP_sha256()) == 0)
+    return openssl_error("cannot sign a certificate again");
+  return pem_of(c.get());
+}
+
 bool names_issuer(const std::string& certificate_pem, const std::string& authority_pem) {
   Certificate c = parse_certificate(certificate_pem), ca = parse_certificate(authority_pem);
   return c && ca &&
@@ -286,9 +307,26 @@ size_t count_alternative_names(const std::string& certificate_pem) {
 Result<KeyPair> make_signing_key() {
   Key key(EVP_EC_gen("P-256"));
   if (!key) return openssl_error("cannot create a key for tokens");
+  std::string key_pem = pem_of(key.get());
+  return KeyPair{*public_key_of(key_pem), key_pem};
+}
+
+Result<std::string> public_key_of(const std::string& key_pem) {
+  Key key = parse_key(key_pem);
+  ERR_clear_error();
+  if (!key) return Error(Code::kInvalid, "not a private key in PEM format");
   Bio bio(BIO_new(BIO_s_mem()));
   PEM_write_bio_PUBKEY(bio.get(), key.get());
-  return KeyPair{text_of(bio.get()), pem_of(key.get())};
+  return text_of(bio.get());
+}
+
+std::string with_algorithm_label(const std::string& key_pem) {
+  Key key = parse_key(key_pem);
+  Bio bio(BIO_new(BIO_s_mem()));
+  bool written = key && PEM_write_bio_PrivateKey_traditional(bio.get(), key.get(), nullptr, nullptr,
+                                                             0, nullptr, nullptr) == 1;
+  ERR_clear_error();
+  return written ? text_of(bio.get()) : key_pem;
 }
 
 Result<SigningRequest> read_request(const std::string& pem) {

@@ -34,6 +34,11 @@ Result<KeyPair> renew_authority(const std::string& common_name, int64_t now_unix
 Result<std::string> derive_key(const std::string& secret, const std::string& purpose);
 // Returns when the certificate ends, in unix seconds; 0: it is malformed.
 int64_t end_of(const std::string& certificate_pem);
+// Returns when the certificate becomes valid, in unix seconds; 0: it is malformed.
+int64_t start_of(const std::string& certificate_pem);
+// Returns the certificate with a validity that starts by now. Its key, names and end stay.
+Result<std::string> backdate(const std::string& certificate_pem,
+                             const std::string& authority_key_pem, int64_t now_unix_seconds);
 // Whether the certificate names the authority as its issuer, and whether the authority's key signed
 // it.
 bool names_issuer(const std::string& certificate_pem, const std::string& authority_pem);
@@ -45,6 +50,11 @@ std::string common_name_of(const std::string& certificate_pem);
 size_t count_alternative_names(const std::string& certificate_pem);
 // A P-256 key that signs tokens. certificate_pem is its public key.
 Result<KeyPair> make_signing_key();
+// Returns the public key of a private one, both PEM. kInvalid: it is malformed.
+Result<std::string> public_key_of(const std::string& key_pem);
+// Returns the key with a label that names its algorithm, such as "EC PRIVATE KEY", or unchanged if
+// it has no such form.
+std::string with_algorithm_label(const std::string& key_pem);
 // kInternal if OpenSSL fails, for example with a malformed CA or address.
 Result<KeyPair> issue(const KeyPair& authority, const CertificateRequest& request);
 
