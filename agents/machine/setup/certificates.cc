@@ -89,8 +89,16 @@ Result<std::string> first_address(const std::string& cidr) {
   return ip::text_of(range->v4.first + 1);
 }
 
+// The public key follows the private one. If either is missing, both are new.
 Status prepare_signing_key(const Layout& layout) {
-  if (exists(layout.pki("sa.pub"))) return {};
+  if (exists(layout.pki("sa.pub")) && exists(layout.pki("sa.key"))) {
+    auto key = read_file(layout.pki("sa.key"));
+    if (!key) return key.error();
+    auto wanted = pki::public_key_of(*key);
+    if (!wanted) return Error(Code::kInvalid, layout.pki("sa.key") + ": " + wanted.error().message);
+    if (read_or_empty(layout.pki("sa.pub")) == *wanted) return {};
+    return write_file(layout.pki("sa.pub"), *wanted);
+  }
   auto made = pki::make_signing_key();
   if (!made) return made.error();
   if (Status s = write_file(layout.pki("sa.key"), made->key_pem, kSecretMode); !s) return s;

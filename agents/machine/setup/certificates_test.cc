@@ -61,6 +61,21 @@ TEST_F(Certificates, TheFrontProxyHasOneAuthorityOnAllMachines) {
   EXPECT_TRUE(pki::is_signed_by(text("front-proxy.crt"), text("front-proxy-ca.crt")));
 }
 
+TEST_F(Certificates, ThePublicKeyOfTokensFollowsThePrivateOne) {
+  pki::KeyPair other = *pki::make_signing_key();
+  ASSERT_TRUE(write_file(layout_.pki("sa.key"), other.key_pem));
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_EQ(text("sa.pub"), other.certificate_pem);
+  remove("sa.key");
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
+  EXPECT_NE(text("sa.pub"), other.certificate_pem);
+  EXPECT_EQ(text("sa.pub"), *pki::public_key_of(text("sa.key")));
+  ASSERT_TRUE(write_file(layout_.pki("sa.key"), "no key"));
+  Status refused = prepare_certificates(config_, layout_, kStart);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().message.ends_with("sa.key: not a private key in PEM format"));
+}
+
 TEST_F(Certificates, HaveTheLongestNameOfANode) {
   config_.node = std::string(253, 'n');
   ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
