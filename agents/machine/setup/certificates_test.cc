@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
 #include "services/common/pki/pki.h"
@@ -74,6 +75,13 @@ TEST_F(Certificates, ThePublicKeyOfTokensFollowsThePrivateOne) {
   Status refused = prepare_certificates(config_, layout_, kStart);
   ASSERT_FALSE(refused);
   EXPECT_TRUE(refused.error().message.ends_with("sa.key: not a private key in PEM format"));
+}
+
+TEST_F(Certificates, TheKeyInTheKubeconfigNamesItsAlgorithm) {
+  std::string key = pki::with_algorithm_label(text("admin.key"));
+  EXPECT_TRUE(key.starts_with("-----BEGIN EC PRIVATE KEY-----"));
+  EXPECT_EQ(*pki::public_key_of(key), *pki::public_key_of(text("admin.key")));
+  EXPECT_NE(read_file(layout_.kubeconfig())->find(codec::base64(as_bytes(key))), std::string::npos);
 }
 
 TEST_F(Certificates, HaveTheLongestNameOfANode) {
