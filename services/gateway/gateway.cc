@@ -110,7 +110,14 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
     return answer_error(
         *exchange, Error(Code::kForbidden, "another site may not use your client certificate"));
   }
-  if (!r.peer.user.empty()) return handle_authenticated(std::move(exchange));
+  // A connection can outlast the certificate of its handshake.
+  if (r.peer.expires != 0 && r.peer.expires < ports_.clock.wall_seconds()) {
+    exchange->set_peer({});
+    return reject_unauthenticated(
+        *exchange, Error(Code::kUnauthorized, "Unauthorized: the client certificate has expired"));
+  }
+  if (!r.peer.user.empty())
+    return handle_authenticated(tokens_.guard_certificate(std::move(exchange)));
   auto bearer = bearer_of(r);
   if (!bearer) return reject_unauthenticated(*exchange, bearer.error());
   if (bearer->empty()) {
@@ -125,10 +132,10 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
       handle_authenticated(*std::move(guarded));
     });
   }
-  tokens_.authenticate(*bearer, [this, exchange](Result<Peer> peer) {
+  tokens_.authenticate(*bearer, [this, exchange, token = *bearer](Result<Peer> peer) {
     if (!peer) return reject_unauthenticated(*exchange, peer.error());
     exchange->set_peer(*std::move(peer));
-    handle_authenticated(exchange);
+    handle_authenticated(tokens_.guard(token, exchange));
   });
 }
 
@@ -328,16 +335,7 @@ void Gateway::serve_remote_cli(Exchange& exchange) {
     return answer_error(exchange, Error(Code::kBadRequest, "this path is a WebSocket for `kubus`"));
   wire::RequestT identity;
   set_identity(r, &identity);
-  // The connections of Users end with their tokens. Other tokens expire or lose their accounts.
-  RemoteClients::Recheck recheck;
-  if (auto bearer = bearer_of(r); bearer && !bearer->empty() && token::person_of(*bearer).empty()) {
-    recheck = [this, token = *bearer](const std::function<void(bool)>& done) {
-      tokens_.authenticate(token, [done](const Result<Peer>& peer) {
-        done(peer || peer.error().code != Code::kUnauthorized);
-      });
-    };
-  }
-  remote_clients_.serve(exchange.upgrade(remote::kProtocol), identity, std::move(recheck));
+  remote_clients_.serve(exchange.upgrade(remote::kProtocol), identity);
 }
 
 // The store decides who can get URLs that are no resources.

@@ -38,6 +38,8 @@ Peer peer_of(SSL* ssl) {
     if (nid == NID_commonName) peer.user = entry_text(entry);
     if (nid == NID_organizationName) peer.groups.push_back(entry_text(entry));
   }
+  if (tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
+    peer.expires = ::timegm(&end);
   return peer;
 }
 

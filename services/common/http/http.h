@@ -32,6 +32,7 @@ struct Peer {
   std::vector<std::string> groups;
   std::string uid = {};
   std::map<std::string, std::vector<std::string>> extra = {};
+  int64_t expires = 0;  // the certificate's end, in unix seconds; 0 without one
 };
 
 struct HttpRequest {

@@ -5,7 +5,7 @@
 namespace kubus::gateway {
 namespace {
 
-constexpr bus::Duration kTrusted = std::chrono::seconds(10);
+constexpr bus::Duration kTrusted = std::chrono::seconds(8), kSweepEvery = std::chrono::seconds(1);
 constexpr size_t kMaxKnown = 4096;
 
 Error refused(const std::string& why) {
@@ -113,6 +113,44 @@ void Tokens::keep(const std::string& bearer, const Known& known) {
   if (known_.size() >= kMaxKnown) known_.clear();
   Known& kept = known_[bearer] = known;
   kept.checked = ports_.clock.now();
+}
+
+std::shared_ptr<Exchange> Tokens::guard(const std::string& bearer,
+                                        std::shared_ptr<Exchange> exchange) {
+  sweep_later();
+  return of_tokens_.guard(bearer, std::move(exchange));
+}
+
+std::shared_ptr<Exchange> Tokens::guard_certificate(std::shared_ptr<Exchange> exchange) {
+  int64_t end = exchange->request().peer.expires;
+  if (end == 0) return exchange;
+  sweep_later();
+  return of_certificates_.guard(std::to_string(end), std::move(exchange));
+}
+
+void Tokens::sweep_later() {
+  if (!sweep_) sweep_ = ports_.clock.after(kSweepEvery, [this] { sweep(); });
+}
+
+void Tokens::sweep() {
+  sweep_.reset();
+  bus::Instant now = ports_.clock.now();
+  std::erase_if(next_check_, [now](const auto& entry) { return entry.second <= now; });
+  std::vector<std::string> ends = of_certificates_.keys(), bearers = of_tokens_.keys();
+  if (!ends.empty() || !bearers.empty() || !next_check_.empty()) sweep_later();
+  for (const std::string& end : ends) {
+    if (std::stoll(end) < ports_.clock.wall_seconds()) of_certificates_.end(end);
+  }
+  for (const std::string& bearer : bearers) {
+    if (!next_check_.emplace(bearer, now + kTrusted).second) continue;
+    known_.erase(bearer);
+    authenticate(bearer, [this, bearer](const Result<Peer>& peer) {
+      if (peer || peer.error().code != Code::kUnauthorized) return;
+      next_check_.erase(
+          bearer);  // a request that was authenticated meanwhile ends in the next sweep
+      of_tokens_.end(bearer);
+    });
+  }
 }
 
 }  // namespace kubus::gateway

@@ -1,7 +1,7 @@
 // Authenticates bearer tokens. For those of service accounts it checks the signature, the expiry,
-// and that the account and its Pod or Secret still exist; the store is asked at most every ten
-// seconds per token. Those with which machines join are compared with their Secrets. Loop thread
-// only.
+// and that the account and its Pod or Secret still exist; the store's answer is trusted for eight
+// seconds. Those with which machines join are compared with their Secrets. Also ends the open
+// requests of tokens and certificates that have ended. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,7 @@
 #include "schemas/lib/token/account.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/token.h"
-#include "services/gateway/http/http.h"
+#include "services/gateway/auth/guards.h"
 
 namespace kubus::gateway {
 
@@ -28,6 +28,11 @@ class Tokens {
   // Calls `done` once, now or later. kUnauthorized: the token is invalid; kUnavailable, kTimeout:
   // the store didn't answer.
   void authenticate(const std::string& bearer, Done done);
+  // Return an exchange to use in place of the given, authenticated one, which must not be kept. It
+  // ends within ten seconds after the token or the client's certificate does: see Guards. While the
+  // store doesn't answer, only expiry ends it.
+  std::shared_ptr<Exchange> guard(const std::string& bearer, std::shared_ptr<Exchange> exchange);
+  std::shared_ptr<Exchange> guard_certificate(std::shared_ptr<Exchange> exchange);
   const token::Verifier* key() const { return key_.get(); }
 
  private:
@@ -43,11 +48,17 @@ class Tokens {
   void check_pod(const std::string& bearer, std::shared_ptr<Known> known, Done done);
   void check_secret(const std::string& bearer, std::shared_ptr<Known> known, Done done);
   void keep(const std::string& bearer, const Known& known);
+  void sweep_later();
+  void sweep();
 
   bus::Ports ports_;
   kit::Client& client_;
   std::unique_ptr<token::Verifier> key_;
-  std::map<std::string, Known> known_;  // by token
+  std::map<std::string, Known> known_;              // by token
+  Guards of_tokens_{ports_.clock};                  // by token
+  Guards of_certificates_{ports_.clock};            // by their end, in unix seconds
+  std::map<std::string, bus::Instant> next_check_;  // of tokens that had open requests in a sweep
+  std::unique_ptr<bus::Timer> sweep_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

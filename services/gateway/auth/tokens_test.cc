@@ -9,6 +9,7 @@
 
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/gateway/testing/exchange.h"
 
 namespace kubus::gateway {
 namespace {
@@ -105,6 +106,44 @@ TEST_F(TokensTest, ItEndsWithItsTimeWhateverIsRemembered) {
   ASSERT_TRUE(ask(bearer));
   cluster_.world.run_for(seconds(4));
   EXPECT_THAT(ask(bearer).error().message, HasSubstr("expired"));
+}
+
+TEST_F(TokensTest, OpenRequestsEndWithinTenSecondsAfterTheAccount) {
+  std::string bearer = sign(claims());
+  ASSERT_TRUE(ask(bearer));
+  auto wire = std::make_shared<FakeExchange>("GET", "/api/v1/pods?watch=1");
+  auto watch = tokens_.guard(bearer, wire);
+  auto exec = tokens_.guard(bearer, std::make_shared<FakeExchange>("GET", "/exec"))->upgrade("");
+  int gone = 0;
+  watch->start_stream(200, "application/json");
+  watch->on_gone([&] { ++gone; });
+  exec->listen({{}, {}, [&] { ++gone; }});
+  host_.set_connected(false);
+  cluster_.world.run_for(seconds(60));
+  host_.set_connected(true);
+  cluster_.world.run_for(seconds(30));
+  EXPECT_EQ(gone, 0) << "a store that doesn't answer ends nothing";
+  cluster_.erase("serviceaccounts", "shop", "sa");
+  cluster_.world.run_for(seconds(10));
+  EXPECT_EQ(gone, 2);
+  EXPECT_TRUE(wire->finished) << "a watch ends regularly";
+}
+
+TEST_F(TokensTest, OpenRequestsEndWhenTheirTokenOrCertificateExpires) {
+  json::object c = claims();
+  auto log = std::make_shared<FakeExchange>("GET", "/log?follow=1");
+  log->set_peer({.user = "ann", .expires = c.at("exp").as_int64()});
+  auto by_certificate = tokens_.guard_certificate(log);
+  auto by_token = tokens_.guard(sign(c), std::make_shared<FakeExchange>("GET", "/log?follow=1"));
+  int gone = 0;
+  by_certificate->start_stream(200, "text/plain");
+  by_certificate->on_gone([&] { ++gone; });
+  by_token->on_gone([&] { ++gone; });
+  cluster_.world.run_for(seconds(598));
+  EXPECT_EQ(gone, 0);
+  cluster_.world.run_for(seconds(12));
+  EXPECT_EQ(gone, 2);
+  EXPECT_FALSE(log->finished) << "a part of a log must not look complete";
 }
 
 TEST_F(TokensTest, OthersAudiencesIssuersAndLivesAreRefused) {

@@ -4,13 +4,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
 #include "bus/kit/client.h"
 #include "bus/kit/feed.h"
-#include "services/gateway/http/http.h"
+#include "services/gateway/auth/guards.h"
 
 namespace kubus::gateway {
 
@@ -22,17 +21,11 @@ class UserTokens {
   UserTokens(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
 
   // Calls `done` later with an exchange to use in place of the given one, which must not be kept.
-  // When the token ends, the connection is broken off, also after an upgrade, and its handler is
-  // told that the client has gone. kUnauthorized: the token is invalid; other errors are the
+  // It ends with the token: see Guards. kUnauthorized: the token is invalid; other errors are the
   // store's.
   void authenticate(const std::string& bearer, std::shared_ptr<Exchange> exchange, Done done);
 
  private:
-  class Connection;
-  class GuardedExchange;
-  class GuardedSocket;
-  using Connections = std::multimap<std::string, Connection*>;  // by user
-
   void read_user(const std::string& name, kit::Client::Done<Object> done);
   void follow(const std::string& name, Revision read_at);
   void check(const std::string& name);
@@ -40,7 +33,7 @@ class UserTokens {
 
   bus::Ports ports_;
   kit::Client& client_;
-  std::shared_ptr<Connections> open_ = std::make_shared<Connections>();
+  Guards open_{ports_.clock};        // by user, with the token's digest
   std::unique_ptr<kit::Feed> feed_;  // of Users; starts with the first valid token
   bool expired_ = false;             // the feed must be restarted
   std::unique_ptr<bus::Timer> retry_;

@@ -13,9 +13,8 @@ namespace kubus::gateway {
 class RemoteClients::Connection {
  public:
   Connection(RemoteClients* owner, std::shared_ptr<http::WebSocket> socket,
-             const wire::RequestT& identity, Recheck recheck)
+             const wire::RequestT& identity)
       : owner_(owner),
-        recheck_(std::move(recheck)),
         socket_(std::move(socket)),
         peer_{owner->ports_, owner->client_, identity,
               [this](auto type, auto number, auto body) { send(type, number, body); },
@@ -33,22 +32,12 @@ class RemoteClients::Connection {
     boost::json::object hello{{"cluster", peer_.client.options().cluster.value()},
                               {"user", user.user}};
     send(remote::FrameType::kHello, 0, boost::json::serialize(hello));
-    if (recheck_) recheck_later();
   }
   ~Connection() { ended_ = true; }
 
   bool ended() const { return ended_; }
 
  private:
-  void recheck_later() {
-    constexpr std::chrono::seconds kRecheckInterval{10};
-    recheck_timer_ = peer_.ports.clock.after(kRecheckInterval, [this] {
-      recheck_([this, alive = std::weak_ptr(alive_)](bool valid) {
-        if (!alive.expired()) valid ? recheck_later() : end();
-      });
-    });
-  }
-
   void on_part(std::string_view part) {
     bool valid = reader_.add(part, [this](const remote::Frame& frame) {
       if (!ended_ && !take(frame)) end();
@@ -116,7 +105,6 @@ class RemoteClients::Connection {
   }
 
   RemoteClients* owner_;
-  Recheck recheck_;
   std::shared_ptr<http::WebSocket> socket_;
   bool ended_ = false, paused_ = false;
   RemotePeer peer_;
@@ -125,17 +113,14 @@ class RemoteClients::Connection {
   StreamRelay streams_;
   UsageRelay usage_;
   std::map<uint32_t, LaneRelay> lanes_;
-  std::unique_ptr<bus::Timer> recheck_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 RemoteClients::RemoteClients(bus::Ports ports, kit::Client& client, stream::StreamDialer& dialer)
     : ports_(ports), client_(client), dialer_(dialer) {}
 RemoteClients::~RemoteClients() = default;
 
-void RemoteClients::serve(std::shared_ptr<http::WebSocket> socket, const wire::RequestT& identity,
-                          Recheck recheck) {
-  connections_.emplace_back(this, std::move(socket), identity, std::move(recheck));
+void RemoteClients::serve(std::shared_ptr<http::WebSocket> socket, const wire::RequestT& identity) {
+  connections_.emplace_back(this, std::move(socket), identity);
 }
 
 }  // namespace kubus::gateway

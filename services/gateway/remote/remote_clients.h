@@ -17,12 +17,9 @@ class RemoteClients {
   ~RemoteClients();
   RemoteClients(const RemoteClients&) = delete;
 
-  // Calls back with false if a client's credentials are no longer valid.
-  using Recheck = std::function<void(std::function<void(bool)>)>;
   // Serves the socket until it is gone or sends something malformed. Every request gets the user,
-  // the impersonated user and the source of `identity`. `recheck`, if set, runs every ten seconds.
-  void serve(std::shared_ptr<http::WebSocket> socket, const wire::RequestT& identity,
-             Recheck recheck = {});
+  // the impersonated user and the source of `identity`.
+  void serve(std::shared_ptr<http::WebSocket> socket, const wire::RequestT& identity);
 
  private:
   class Connection;
