@@ -12,7 +12,8 @@ namespace {
 using Kind = Action::Kind;
 
 constexpr int64_t kMinGrace = 2;  // for containers that are stopped after others
-constexpr int kRunsKept = 2;      // of each container: the current one and the one before
+constexpr int64_t kLongestDelay = 360 * kSecond;
+constexpr int kRunsKept = 2;  // of each container: the current one and the one before
 
 class Planner {
  public:
@@ -177,7 +178,7 @@ class Planner {
     if (!c.post_start) return false;
     const ContainerMemory& m = memory_.of(c.name);
     const ContainerStatus* last = observed_.latest(c.name);
-    if (!last || last->state == ContainerState::kCreated) return now_ >= m.retry_at;
+    if (!last || last->state == ContainerState::kCreated) return !waits_for(m.retry_at);
     const RunMemory* run = m.of_run(last->id);
     return runs(*last) && run && !run->hook_done && run->kill_reason.empty();
   }
@@ -193,7 +194,7 @@ class Planner {
   // True: everything that its start needs is available.
   bool fetch(const DesiredContainer& c) {
     const ContainerMemory& m = memory_.of(c.name);
-    if (now_ < m.retry_at) return wake(m.retry_at), false;
+    if (waits_for(m.retry_at)) return wake(m.retry_at), false;
     if (m.image_id.empty()) return act({.kind = Kind::kEnsureImage, .container = c.name}), false;
     if (!m.resolved) return act({.kind = Kind::kResolve, .container = c.name}), false;
     return true;
@@ -212,7 +213,7 @@ class Planner {
       if (alive) return;
       if (!memory_.stopped.count(old->id)) return act({.kind = Kind::kStopSandbox, .id = old->id});
     }
-    if (now_ < memory_.sandbox_retry_at) return wake(memory_.sandbox_retry_at);
+    if (waits_for(memory_.sandbox_retry_at)) return wake(memory_.sandbox_retry_at);
     act({.kind = Kind::kRunSandbox, .attempt = old ? old->attempt + 1 : 0});
   }
 
@@ -232,7 +233,7 @@ class Planner {
       case ContainerState::kRunning:
         return handle_running(c, *last);
       case ContainerState::kCreated:
-        if (now_ < m.retry_at) return wake(m.retry_at), false;
+        if (waits_for(m.retry_at)) return wake(m.retry_at), false;
         act({.kind = here ? Kind::kStartContainer : Kind::kRemoveContainer,
              .container = c.name,
              .id = last->id});
@@ -250,7 +251,7 @@ class Planner {
     if (!anew && !wants_restart(*pod_, c, *last)) return false;
     if (!anew && stays_completed(*pod_, c, observed_, memory_)) return false;
     int64_t due = anew ? now_ : restart_due(*last);
-    if (now_ < due) return wake(due), false;
+    if (waits_for(due)) return wake(due), false;
     start(c, sandbox, last->attempt + 1, streak_after(*last));
     return false;
   }
@@ -271,7 +272,7 @@ class Planner {
   void resize(const DesiredContainer& c, const ContainerStatus& run) {
     const ContainerMemory& m = memory_.of(c.name);
     if (resize_of(c, run, m) != Resize::kInPlace) return;
-    if (m.resized.id == run.id && now_ < m.resized.retry_at) return wake(m.resized.retry_at);
+    if (m.resized.id == run.id && waits_for(m.resized.retry_at)) return wake(m.resized.retry_at);
     act({.kind = Kind::kResizeContainer, .container = c.name, .id = run.id});
   }
 
@@ -313,7 +314,8 @@ class Planner {
     bool cleans = action.kind == Kind::kStopSandbox || action.kind == Kind::kRemoveSandbox ||
                   action.kind == Kind::kStopContainer || action.kind == Kind::kRemoveContainer;
     const Backoff& backoff = of_sandbox ? memory_.cleanup : memory_.of(action.container).cleanup;
-    if (cleans && backoff.id == action.id && now_ < backoff.retry_at) return wake(backoff.retry_at);
+    if (cleans && backoff.id == action.id && waits_for(backoff.retry_at))
+      return wake(backoff.retry_at);
     // An operation marks its container or the sandbox as busy by name, so each gets only one action
     // at a time.
     for (const Action& a : plan_.actions) {
@@ -322,6 +324,8 @@ class Planner {
     if (action.kind == Kind::kRemoveContainer && memory_.of(action.container).busy) return;
     plan_.actions.push_back(std::move(action));
   }
+  // No delay is longer than kLongestDelay: a later time is from a clock that has been set back.
+  bool waits_for(int64_t at) const { return now_ < at && at - now_ <= kLongestDelay; }
   void wake(int64_t at) { plan_.next_at = plan_.next_at ? std::min(*plan_.next_at, at) : at; }
 
   const DesiredPod* pod_;

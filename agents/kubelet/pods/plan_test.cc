@@ -327,6 +327,18 @@ TEST(Plan, ARunThatEndedWithItsSandboxIsNoCrash) {
   EXPECT_FALSE(restarts_at_once("s", 60));
 }
 
+TEST(Plan, NothingWaitsForAClockThatWasAhead) {
+  constexpr int64_t kAhead = 7200 * kSecond;
+  DesiredPod pod = pod_of({container("c")});
+  ContainerStatus c = exited("c", "1", "s", 1, 0, 3);
+  c.started_at += kAhead;
+  c.finished_at += kAhead;
+  PodMemory memory = prepared({"c"});
+  memory.containers["c"].retry_at = kNow + kAhead;
+  EXPECT_THAT(actions(plan_of(pod, seen({sandbox("s")}, {c}), memory)),
+              ElementsAre("create c s attempt=1"));
+}
+
 TEST(Plan, ALongRunResetsTheDelay) {
   DesiredPod pod = pod_of({container("c")});
   ContainerStatus c = exited("c", "1", "s", 1, 0, 9);

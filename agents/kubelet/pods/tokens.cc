@@ -17,6 +17,9 @@ namespace json = boost::json;
 
 constexpr int64_t kUsualSeconds = 3600;
 constexpr int64_t kTryAgain = 10 * kSecond;
+// Verifiers accept a token that starts up to a minute in the future.
+constexpr int64_t kMaxClockError = 30 * kSecond;
+constexpr int64_t kRenewWhileClocksDiffer = 60 * kSecond;
 
 const schema::KindInfo& request_kind() {
   return schema::builtin_kind("authentication.k8s.io", "TokenRequest");
@@ -72,7 +75,7 @@ void TokenCache::fetch(const Object& pod, const std::set<TokenKey>& keys,
   int64_t now = ports_.clock.wall_ns();
   for (const TokenKey& key : keys) {
     auto known = tokens_[uid].find(key);
-    if (known == tokens_[uid].end() || known->second.text.empty() || known->second.due <= now)
+    if (known == tokens_[uid].end() || known->second.text.empty() || due_of(known->second) <= now)
       missing.insert(key);
   }
   if (missing.empty() || !ports_.bus.connected()) return done();
@@ -98,6 +101,7 @@ void TokenCache::on_token(const std::string& uid, const TokenKey& key,
                           const Result<kit::Answer>& answer) {
   Token& token = tokens_[uid][key];
   int64_t now = ports_.clock.wall_ns();
+  token.asked = now;
   token.due = now + kTryAgain;
   Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
   const auto* bytes = status ? answer->outcome().object() : nullptr;
@@ -113,6 +117,16 @@ void TokenCache::on_token(const std::string& uid, const TokenKey& key,
   // The store grants the requested time. Its timestamp is of no use here if the clocks differ.
   token.ends = now + key.seconds * kSecond;
   token.due = now + (token.ends - now) / 5 * 4;
+  // If the store's clock is the wrong one, the token is invalid as soon as that is corrected.
+  auto granted = body->status()->expiration_timestamp();
+  if (granted && std::abs(*granted - token.ends / kSecond) > kMaxClockError / kSecond)
+    token.due = now + kRenewWhileClocksDiffer;
+}
+
+// A token from a clock that has been set back since isn't valid yet.
+int64_t TokenCache::due_of(const Token& token) const {
+  int64_t now = ports_.clock.wall_ns();
+  return now < token.asked - kMaxClockError ? now - kMaxClockError : token.due;
 }
 
 TokenLookup TokenCache::lookup(const std::string& pod_uid) const {
@@ -135,7 +149,7 @@ int64_t TokenCache::due(const std::string& pod_uid) const {
   int64_t first = 0;
   if (pod == tokens_.end()) return first;
   for (const auto& [key, token] : pod->second)
-    first = first == 0 ? token.due : std::min(first, token.due);
+    first = first == 0 ? due_of(token) : std::min(first, due_of(token));
   return first;
 }
 

@@ -1,5 +1,5 @@
 // ServiceAccount tokens for this node's Pods: requested when a Pod needs them, and again after 80 %
-// of their lifetime. Loop thread only.
+// of their lifetime, or sooner if a clock may have been wrong. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -38,8 +38,9 @@ class TokenCache {
  private:
   struct Token {
     std::string text, error;
-    int64_t due = 0, ends = 0;  // unix nanoseconds
+    int64_t asked = 0, due = 0, ends = 0;  // unix nanoseconds
   };
+  int64_t due_of(const Token& token) const;
   void ask(const Object& pod, const TokenKey& key, std::function<void()> done);
   void on_token(const std::string& uid, const TokenKey& key, const Result<kit::Answer>& answer);
 

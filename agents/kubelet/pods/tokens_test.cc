@@ -26,6 +26,7 @@ class TokenStore {
   }
   bool away = false, refuses = false;
   int asked = 0;
+  int64_t behind = 0;  // its clock, in seconds
   json::value last;
 
  private:
@@ -41,7 +42,7 @@ class TokenStore {
       outcome->failure->reason = "Forbidden";
       outcome->failure->message = "not yours";
     } else {
-      int64_t ends = ports_.clock.wall_seconds() + 900 - 7200;  // its clock is behind
+      int64_t ends = ports_.clock.wall_seconds() + 900 - behind;
       json::object status{{"token", "t" + std::to_string(++asked)},
                           {"expirationTimestamp", codec::format_time(ends)}};
       outcome->object =
@@ -104,6 +105,29 @@ TEST_F(TokensTest, AreRenewedAfterFourFifthsOfTheirLifetime) {
   world_.run_for(seconds(20));
   fetch();
   EXPECT_EQ(*token(), "t2");
+}
+
+TEST_F(TokensTest, AreRenewedWhenTheClockIsSetBack) {
+  fetch();
+  world_.jump_wall_clock(-std::chrono::hours(2));
+  EXPECT_LE(tokens_.due("u1"), host_.ports().clock.wall_ns());
+  fetch();
+  fetch();
+  EXPECT_EQ(*token(), "t2");
+}
+
+TEST_F(TokensTest, AreRenewedEachMinuteWhileTheClockOfTheStoreDiffers) {
+  store_.behind = 7200;
+  fetch();
+  world_.run_for(seconds(50));
+  fetch();
+  EXPECT_EQ(*token(), "t1");
+  store_.behind = 0;
+  for (int i = 0; i < 3; ++i) {
+    world_.run_for(seconds(61));
+    fetch();
+    EXPECT_EQ(*token(), "t2");
+  }
 }
 
 TEST_F(TokensTest, AnOldTokenIsUsedWhileTheStoreIsUnavailable) {
