@@ -20,6 +20,7 @@ int64_t FailureDelays::left(const Object& owner, std::string_view place, const O
     bool recovered = now - f.since > 2 * kMaxDelay;
     f = {std::string(pod.uid()), recovered ? 1 : f.count + 1, now};
   }
+  f.since = std::min(f.since, now);  // the clock may have been set back
   return std::max<int64_t>(0, f.since + delay_after(f.count) - now);
 }
 

@@ -58,9 +58,11 @@ int64_t furthest(const json::object& rules, const History& history, int64_t curr
 
 }  // namespace
 
-void History::drop_before(int64_t time) {
-  for (auto* entries : {&proposals, &changes})
-    std::erase_if(*entries, [&](const Entry& e) { return e.at < time; });
+void History::keep_between(int64_t from, int64_t now) {
+  for (auto* entries : {&proposals, &changes}) {
+    std::erase_if(*entries, [&](const Entry& e) { return e.at < from; });
+    for (Entry& e : *entries) e.at = std::min(e.at, now);
+  }
 }
 
 Behavior behavior_of(const json::object& spec) {

@@ -17,7 +17,8 @@ struct History {
   };
   std::vector<Entry> proposals, changes;
 
-  void drop_before(int64_t time);
+  // Drops older entries. Those from a clock that was ahead count from now.
+  void keep_between(int64_t from, int64_t now);
 };
 
 struct Bounds {

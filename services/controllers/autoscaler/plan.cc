@@ -134,7 +134,7 @@ class Planner {
                   "the HPA controller was able to get the target's current scale");
     int64_t current = o_.scale->wanted;
     if (history_.proposals.empty()) history_.proposals.push_back({now_, current});
-    history_.drop_before(now_ - kHistorySeconds);
+    history_.keep_between(now_ - kHistorySeconds, now_);
     int64_t desired = desired_from(current);
     if (desired != current) rescale(desired);
     out_.status["currentReplicas"] = o_.scale->present;

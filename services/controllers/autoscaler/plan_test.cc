@@ -127,6 +127,13 @@ TEST(AutoscalerLoad, ErrorsNameWhatIsMissing) {
   EXPECT_EQ(error(bare, {"cpu", "", true, 50}), "missing request for cpu in container c of Pod p");
 }
 
+TEST(AutoscalerLimits, WindowsDoNotWaitForAClockThatWasAhead) {
+  History history{{{kNow - 100, 9}, {kNow + 7200, 8}}, {}};
+  history.keep_between(kNow - 50, kNow);
+  ASSERT_EQ(history.proposals.size(), 1u);
+  EXPECT_EQ(history.proposals[0].at, kNow);
+}
+
 TEST(AutoscalerLimits, FollowWindowsAndPolicies) {
   struct Case {
     const char* behavior;

@@ -55,6 +55,21 @@ TEST(CronJobs, NoticeThatTheClockJumped) {
   EXPECT_EQ(jobs_created(w), 1u);
 }
 
+TEST(CronJobs, ContinueAfterTheClockWasAhead) {
+  JobWorld w;
+  cron_job(w, R"("schedule":"* * * * *")");
+  w.c.world.jump_wall_clock(std::chrono::hours(48));
+  w.run(minutes(2));
+  w.c.world.jump_wall_clock(-std::chrono::hours(48));
+  w.run(minutes(1));
+  size_t before = jobs_created(w);
+  w.run(minutes(5));
+  EXPECT_EQ(jobs_created(w), before + 5);
+  w.c.world.jump_wall_clock(-minutes(5));
+  w.run(minutes(4));
+  EXPECT_EQ(jobs_created(w), before + 5) << "a small step back repeats nothing";
+}
+
 // ---- the patterns of Sieve ----
 
 TEST(CronJobs, AStaleCacheStartsNothingTwice) {

@@ -133,14 +133,22 @@ class CronPlanner {
 
   // ---- the schedule ----
 
+  // A time far in the future is from a clock that was ahead: the schedule continues with the
+  // present minute. After a small step back it waits, so that no start is repeated.
+  int64_t unless_ahead(int64_t time) const {
+    constexpr int64_t kMaxWait = 600, kMinute = 60;
+    return time > now_ + kMaxWait ? now_ - kMinute : time;
+  }
+
   void follow_schedule() {
     if (!o_.zone) return tell(true, "UnknownTimeZone", o_.zone.error().message);
     auto schedule = cron::Schedule::parse(text_in(spec_, "schedule"));
     if (!schedule) return tell(true, "UnparseableSchedule", schedule.error().message);
     int64_t last = parse_time_text(text_in(status_, "lastScheduleTime"))
                        .value_or(o_.cron_job.meta().creation_timestamp().value_or(now_));
+    last = unless_ahead(last);
     if (auto changed = parse_time_text(o_.cron_job.annotation(cron::kChangedAt).value_or("")))
-      last = std::max(last, *changed);
+      last = std::max(last, unless_ahead(*changed));
     cron::Schedule::Missed missed = schedule->missed(last, now_, *o_.zone);
     plan_.next_start = schedule->next(missed.latest.value_or(last), *o_.zone);
     if (!missed.latest) return;

@@ -26,6 +26,11 @@ int64_t delay_after(int64_t failures) {
   return std::min(delay, kMaxDelay);
 }
 
+// A failure far in the future is from a clock that was ahead, and delays nothing.
+int64_t delay_left(int64_t failed_at, int64_t failures, int64_t now) {
+  return failed_at > now + kMaxDelay ? 0 : failed_at + delay_after(failures) - now;
+}
+
 class JobPlanner {
  public:
   JobPlanner(const Observed& o, int64_t now)
@@ -158,7 +163,7 @@ class JobPlanner {
       if (time > success) ++failures;
       failure = std::max(failure, time);
     }
-    return failure + delay_after(failures) - now_;
+    return delay_left(failure, failures, now_);
   }
 
   void create_indexes(int64_t count) {
@@ -183,7 +188,7 @@ class JobPlanner {
     if (last == tally_.last_failures.end()) return IndexFailures();
     IndexFailures out = failures_before(last->second.pod);
     ++(last->second.fails() ? out.counted : out.ignored);
-    int64_t left = end_time(last->second.pod) + delay_after(out.counted + out.ignored) - now_;
+    int64_t left = delay_left(end_time(last->second.pod), out.counted + out.ignored, now_);
     if (left <= 0) return out;
     retry_in(left);
     return std::nullopt;
