@@ -1,9 +1,11 @@
 #include "cli/objects/applying.h"
 
 #include <boost/json/serialize.hpp>
+#include <cstdio>
 
 #include "bus/kit/requests.h"
 #include "cli/objects/command_group.h"
+#include "schemas/lib/base/printable.h"
 #include "services/common/undo/exports.h"
 
 namespace kubus::cli {
@@ -29,12 +31,14 @@ Result<const char*> apply_manifest(Session& session, const Manifest& manifest,
   auto before = session.get(manifest.key);
   if (!before && before.error().code != Code::kNotFound) return before.error();
   Manifest sent = manifest;
-  auto restores = inquiry::prepare_export(session, sent.key, &sent.value);
+  std::string warning;
+  auto restores = inquiry::prepare_export(session, sent.key, &sent.value, &warning);
   if (!restores) return restores.error();
   wire::RequestT request = apply_request(sent, options);
   request.operations.front()->force |= *restores;
   auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
+  if (!warning.empty()) std::fprintf(stderr, "Warning: %s\n", printable(warning).c_str());
   const wire::Outcome& outcome = answer->outcome();
   if (outcome.created()) return "created";
   return before && before->revision().value() == outcome.revision() ? "unchanged" : "configured";

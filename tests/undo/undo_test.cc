@@ -616,7 +616,8 @@ TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {
   ObjectKey key{&kind("configmaps"), kNs, "a"};
   const json::value exported = apply("configmaps", config("a", "1")).object;
   auto reapply = [&](json::value manifest) {
-    auto force = prepare_export(admin, key, &manifest);
+    std::string warning;
+    auto force = prepare_export(admin, key, &manifest, &warning);
     return force ? apply("configmaps", manifest, "", "", *force).message() : force.error().message;
   };
   ASSERT_TRUE(w.patch("configmaps", kNs, "a", R"({"data":{"a":"2"}})"));
@@ -629,6 +630,63 @@ TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {
   EXPECT_EQ(reapply(edited), "");
   EXPECT_EQ(reapply(exported), "");
   EXPECT_EQ(value("a"), "1");
+}
+
+class ExportedClaims : public UndoWithStore {
+ protected:
+  // Creates the object as `kubus apply` does. Returns the error or the warning.
+  std::string restore(const char* resource, json::value manifest) {
+    ObjectKey key{&kind(resource), kind(resource).namespaced ? kNs : "",
+                  metadata_text(manifest, "name")};
+    std::string warning;
+    auto prepared = prepare_export(admin, key, &manifest, &warning);
+    if (!prepared) return prepared.error().message;
+    return w.create(resource, key.ns, json::serialize(manifest)).message() + warning;
+  }
+  static json::value foreign(json::value object) {
+    json::object& meta = object.at("metadata").as_object();
+    meta["uid"] = "elsewhere";
+    meta["resourceVersion"] = "7";
+    meta["creationTimestamp"] = "2001-01-01T00:00:00Z";
+    return object;
+  }
+  Got stored_claim() { return w.get("persistentvolumeclaims", kNs, "data"); }
+
+  const json::value claim = json::parse(R"({"metadata":{"name":"data","annotations":{
+      "pv.kubernetes.io/bind-completed":"yes","pv.kubernetes.io/bound-by-controller":"yes"}},
+      "spec":{"volumeName":"v","accessModes":["ReadWriteOnce"],
+      "resources":{"requests":{"storage":"1Gi"}}}})");
+  const json::value volume = json::parse(R"({"metadata":{"name":"v"},"spec":{
+      "accessModes":["ReadWriteOnce"],"capacity":{"storage":"1Gi"},"hostPath":{"path":"/v"},
+      "claimRef":{"namespace":"golden","name":"data","uid":"elsewhere"}},
+      "status":{"phase":"Bound"}})");
+};
+
+TEST_F(ExportedClaims, OfAnotherClusterKeepTheirVolume) {
+  EXPECT_EQ(restore("persistentvolumes", foreign(volume)), "");
+  EXPECT_EQ(w.get("persistentvolumes", "", "v").at("spec.claimRef"),
+            json::parse(R"({"namespace":"golden","name":"data"})"));
+  EXPECT_EQ(restore("persistentvolumeclaims", foreign(claim)), "");
+  EXPECT_EQ(stored_claim().text("spec.volumeName"), "v");
+}
+
+TEST_F(ExportedClaims, OfAnotherClusterWaitForTheirVolume) {
+  EXPECT_THAT(restore("persistentvolumeclaims", foreign(claim)), HasSubstr("stays Pending"));
+  EXPECT_EQ(stored_claim().text("spec.volumeName"), "v");
+}
+
+TEST_F(ExportedClaims, OfAnotherClusterAreRefusedIfTheirVolumeIsTaken) {
+  ASSERT_TRUE(w.create("persistentvolumes", "", json::serialize(volume)));
+  EXPECT_THAT(restore("persistentvolumeclaims", foreign(claim)), HasSubstr("another claim"));
+  EXPECT_FALSE(stored_claim());
+}
+
+TEST_F(ExportedClaims, OfThisClusterGetANewVolumeWithAWarning) {
+  const Got exported = w.create("persistentvolumeclaims", kNs, json::serialize(claim));
+  ASSERT_TRUE(w.remove("persistentvolumeclaims", kNs, "data"));
+  finish_deletion("persistentvolumeclaims", kNs, "data");
+  EXPECT_THAT(restore("persistentvolumeclaims", exported.object), HasSubstr("gets a new volume"));
+  EXPECT_FALSE(stored_claim().at("spec").as_object().contains("volumeName"));
 }
 
 TEST(CustomObjects, AnAdoptedOneDoesNotReturnWithItsOwner) {

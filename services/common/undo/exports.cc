@@ -9,6 +9,8 @@
 #include "services/common/inquiry/events.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/inquiry/points.h"
+#include "services/common/storage/kept.h"
+#include "services/common/storage/storage.h"
 #include "services/common/undo/past.h"
 #include "services/common/undo/revert.h"
 
@@ -30,19 +32,81 @@ bool is_unedited(Source& source, const ObjectKey& key, const json::value& manife
   return bytes && user_part_of(codec::to_value(*key.kind, *bytes)) == user_part_of(*stored);
 }
 
-// A new claim gets a new volume: only an undo attaches the files of a deleted one.
-void drop_binding(json::value* claim) {
+// Returns whether this cluster stored the exported version. For a version before the history's
+// start, only its age can show that it didn't.
+bool is_from_here(Source& source, const ObjectKey& key, const json::value& manifest) {
+  auto range = history_range(source);
+  Revision version = revision_in(manifest);
+  if (!range || version > range->newest) return false;
+  auto stored = past_value(source, key, std::max(version, range->oldest));
+  if (stored && metadata_text(*stored, "uid") == metadata_text(manifest, "uid")) return true;
+  if (!version || version >= range->oldest) return false;
+  auto first = current_value(source, {&schema::builtin_kind("", "namespaces"), "", "kube-system"});
+  return first &&
+         metadata_text(*first, "creationTimestamp") <= metadata_text(manifest, "creationTimestamp");
+}
+
+// Decides whether a claim that doesn't exist keeps the volume that a controller chose for it.
+// Returns false for a deleted claim of this cluster: only an undo attaches its files.
+Result<bool> keeps_volume(Source& source, const ObjectKey& key, const json::value& claim,
+                          std::string* warning) {
+  std::string name = string_in(value_in(claim, "spec"), "volumeName");
+  auto volume = current_value(source, {&schema::builtin_kind("", "persistentvolumes"), "", name});
+  if (!volume && volume.error().code != Code::kForbidden) return volume.error();
+  bool exists = volume && !volume->is_null();
+  if (exists && metadata_text(*volume, "deletionTimestamp").empty()) {
+    const json::value& holder = value_in(value_in(*volume, "spec"), "claimRef");
+    bool reserved = text_in(holder, "namespace") == key.ns && text_in(holder, "name") == key.name &&
+                    text_in(holder, "uid").empty();
+    if (holder.is_null() || reserved) return true;
+  }
+  if (is_from_here(source, key, claim)) {
+    *warning = fmt::format("{} gets a new volume, without the data of {}",
+                           typed_name(*key.kind, key.name), name);
+    return false;
+  }
+  if (exists) {
+    return Error(Code::kConflict,
+                 fmt::format("the volume {} in spec.volumeName belongs to another claim or is "
+                             "terminating; remove spec.claimRef of the volume to use its data, or "
+                             "spec.volumeName of the claim to get an empty volume",
+                             name));
+  }
+  *warning = fmt::format(
+      "{} stays Pending until its volume {} is available; for an empty volume, create the claim "
+      "without spec.volumeName",
+      typed_name(*key.kind, key.name), name);
+  return true;
+}
+
+// `now`: the claim that has the name; null if there is none.
+Status prepare_claim(Source& source, const ObjectKey& key, const json::value& now,
+                     json::value* claim, std::string* warning) {
+  std::string_view volume = text_in(value_in(*claim, "spec"), "volumeName");
   const json::value& annotations = value_in(value_in(*claim, "metadata"), "annotations");
-  if (!text_in(annotations, "pv.kubernetes.io/bound-by-controller").empty())
-    erase_members(claim, {"spec"}, {"volumeName"});
+  if (!volume.empty() && !text_in(annotations, storage::kBoundByController).empty()) {
+    Result<bool> keeps = volume == text_in(value_in(now, "spec"), "volumeName");
+    if (now.is_null()) keeps = keeps_volume(source, key, *claim, warning);
+    if (!keeps) return keeps.error();
+    if (!*keeps) erase_members(claim, {"spec"}, {"volumeName"});
+  }
   erase_members(claim, {"metadata", "annotations"},
-                {"pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
-                 "volume.kubernetes.io/selected-node", "kubus.io/restores-claim"});
+                {storage::kBindCompleted, storage::kBoundByController, storage::kSelectedNode,
+                 storage::kRestoresClaim});
+  return {};
+}
+
+// A bound volume stays reserved for its claim's name. With the uid of a claim that doesn't exist,
+// it would be released at once, and its data deleted if that is its policy.
+void prepare_volume(json::value* volume) {
+  if (text_in(value_in(*volume, "status"), "phase") == "Released") return;
+  erase_members(volume, {"spec", "claimRef"}, {"uid", "resourceVersion"});
 }
 
 }  // namespace
 
-Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* manifest) {
+Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* manifest,
+                            std::string* warning) {
   std::string uid = metadata_text(*manifest, "uid");
   if (uid.empty() || metadata_text(*manifest, "creationTimestamp").empty()) return false;
   erase_members(manifest, {"metadata"}, {"managedFields"});
@@ -59,9 +123,12 @@ Result<bool> prepare_export(Source& source, const ObjectKey& key, json::value* m
                              "metadata.resourceVersion",
                              typed_name(*key.kind, key.name)));
   }
+  std::string_view resource = key.kind->builtin_resource();
+  if (!same_object && resource == "persistentvolumeclaims") {
+    if (Status s = prepare_claim(source, key, *now, manifest, warning); !s) return s.error();
+  }
+  if (!same_object && resource == "persistentvolumes") prepare_volume(manifest);
   *manifest = same_object ? user_part_of(*manifest) : recreated(*manifest, *key.kind);
-  if (!same_object && key.kind->builtin_resource() == "persistentvolumeclaims")
-    drop_binding(manifest);
   return unedited;
 }
 
