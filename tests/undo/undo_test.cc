@@ -610,6 +610,32 @@ TEST_F(UndoWithStore, AnEditorRestoresAStatefulSetButNotItsEarlierRevisions) {
   EXPECT_TRUE(w.get("statefulsets", kNs, "one"));
 }
 
+TEST_F(UndoWithStore, ALongPlanShowsEveryStepThatWidensAccess) {
+  for (int i = 0; i < 15; ++i) ASSERT_TRUE(apply("configmaps", config(fmt::format("c{}", i), "1")));
+  const std::array sensitive{"subscriptions", "users", "rolebindings",
+                             "mutatingwebhookconfigurations"};
+  auto remove = [&](const char* resource, const std::string& name) {
+    const char* ns = kind(resource).namespaced ? kNs : "";
+    return revision_of(send(ApiWorld::request(wire::Verb::Delete, resource, ns, name), "command"));
+  };
+  for (const char* resource : sensitive) {
+    revision_of(w.create(resource, kind(resource).namespaced ? kNs : "",
+                         json::serialize(sample_of(kind(resource)))));
+  }
+  for (int i = 0; i < 15; ++i) remove("configmaps", fmt::format("c{}", i));
+  uint64_t last = 0;
+  for (const char* resource : sensitive) last = remove(resource, "one");
+  auto plan = plan_undo(admin, last);
+  ASSERT_TRUE(plan.ok()) << plan.error().message;
+  std::string text = undo_text(*plan, {});
+  EXPECT_THAT(text, HasSubstr("more objects (--all)"));
+  EXPECT_THAT(text, HasSubstr("one -n golden\n  warning: you become this Subscription's writer"));
+  EXPECT_THAT(text, HasSubstr("one -n golden\n  warning: this can grant permissions again"));
+  const json::object report = undo_json(*plan);
+  for (const json::value& step : report.at("steps").as_array())
+    EXPECT_EQ(step.as_object().contains("warning"), step.at("kind") != "ConfigMap") << step;
+}
+
 // ---- exported manifests ----
 
 TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {

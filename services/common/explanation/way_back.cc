@@ -177,6 +177,13 @@ struct Trial {
 
 std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
                          const ObjectKey& target) {
+  auto widens = std::ranges::find_if(plan.steps, [&](const UndoStep& step) {
+    return step.key != target && !inquiry::access_warning(step).empty();
+  });
+  if (widens != plan.steps.end()) {
+    return fmt::format("It can also widen access, by {}: see its plan.",
+                       name_in(widens->key, change.object.ns));
+  }
   size_t lost = 0, others = 0;
   const UndoStep* other = nullptr;
   for (const UndoStep& step : plan.steps) {

@@ -8,9 +8,11 @@
 #include <set>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "schemas/lib/token/account.h"
 #include "services/common/inquiry/event_text.h"
 #include "services/common/inquiry/people.h"
 #include "services/common/undo/undo.h"
@@ -61,9 +63,10 @@ std::string changes_text(const UndoStep& step, const UndoStyle& style) {
   std::vector<FieldChange> changes = step.changes;
   if (!style.all && changes.size() > 1)
     std::erase_if(changes, [](const FieldChange& c) { return c.path == kLastAppliedPath; });
+  bool folds = !style.all && access_warning(step).empty();
   std::string out;
   for (size_t i = 0; i < changes.size(); ++i) {
-    if (!style.all && i == kShownFields)
+    if (folds && i == kShownFields)
       return fmt::format("{}  … and {} more fields (--all)\n", out, changes.size() - i);
     out += step.key.kind->confidential
                ? fmt::format(
@@ -80,12 +83,14 @@ std::string step_text(const UndoStep& step, const UndoStyle& style) {
       fmt::format("{} {}{}{}\n", kSigns[static_cast<size_t>(step.action)], step_name(step),
                   step.note.empty() ? "" : ": ", printable(step.note));
   if (step.action == UndoStep::Action::kPatch) out += changes_text(step, style);
+  if (std::string_view warning = access_warning(step); !warning.empty())
+    out += fmt::format("  warning: {}\n", warning);
   for (const std::string& path : step.conflicts)
     out += fmt::format("  ! {} was changed since\n", printable(path));
   return out;
 }
 
-// Deletions are never folded: they are what a reader must not miss.
+// Deletions and steps with a warning are never folded: they are what a reader must not miss.
 std::string steps_text(const UndoPlan& plan, const UndoStyle& style) {
   bool writes = has_steps(plan);
   std::string out;
@@ -93,7 +98,8 @@ std::string steps_text(const UndoPlan& plan, const UndoStyle& style) {
   for (const UndoStep& step : plan.steps) {
     if (step.action == UndoStep::Action::kNothing && (step.lost || (writes && !style.all)))
       continue;
-    if (style.all || step.action == UndoStep::Action::kDelete || shown++ < kShownSteps) {
+    bool important = step.action == UndoStep::Action::kDelete || !access_warning(step).empty();
+    if (style.all || important || shown++ < kShownSteps) {
       out += step_text(step, style);
     } else {
       ++folded;
@@ -131,10 +137,49 @@ json::object step_json(const UndoStep& step) {
                    {"lost", step.lost}};
   out["changes"] = json_of(step.changes);
   out["conflicts"] = json::array(step.conflicts.begin(), step.conflicts.end());
+  if (std::string_view warning = access_warning(step); !warning.empty()) out["warning"] = warning;
   return out;
 }
 
+// Other Secrets give access to nothing that Kubus knows.
+std::string_view secret_warning(const UndoStep& step) {
+  constexpr std::string_view kRecipient = "kubus.io/recipient-chosen-by";
+  std::string_view type = text_in(step.body, "type");
+  if (type == "bootstrap.kubernetes.io/token") return "this token lets machines join again";
+  if (type == token::kSecretType) return "this Secret gets a token of its ServiceAccount";
+  if (!text_in(value_in(value_in(step.body, "metadata"), "annotations"), kRecipient).empty())
+    return "this Secret decides who receives the changes of a Subscription";
+  return "";
+}
+
 }  // namespace
+
+std::string_view access_warning(const UndoStep& step) {
+  if (step.action == UndoStep::Action::kNothing) return "";
+  std::string_view resource = step.key.kind->builtin_resource();
+  auto is = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::find(names, resource) != names.end();
+  };
+  bool creates = step.action == UndoStep::Action::kCreate;
+  bool removes = step.action == UndoStep::Action::kDelete;
+  if (is({"validatingwebhookconfigurations", "mutatingwebhookconfigurations",
+          "admissionsubscribers"}))
+    return removes ? "its checks of requests end"
+                   : "its receiver gets the matching requests, and can refuse or change them";
+  if (is({"validatingadmissionpolicies", "validatingadmissionpolicybindings",
+          "mutatingadmissionpolicies", "mutatingadmissionpolicybindings"}))
+    return "this changes which requests are admitted";
+  if (is({"networkpolicies"})) return "this changes which connections are allowed";
+  if (removes) return "";
+  if (is({"subscriptions"}) && (creates || !value_in(step.body, "spec").is_null()))
+    return "you become this Subscription's writer: it sends with your rights; check its target";
+  if (is({"users"})) return "this can give the User access again";
+  if (is({"roles", "clusterroles", "rolebindings", "clusterrolebindings"}))
+    return "this can grant permissions again";
+  if (is({"serviceaccounts"}) && creates) return "it gets the permissions of bindings that name it";
+  if (is({"apiservices"})) return "its server gets the requests for its API group";
+  return is({"secrets"}) ? secret_warning(step) : "";
+}
 
 Status check_complete(const UndoPlan& plan, const std::string& outcome) {
   std::string lost;

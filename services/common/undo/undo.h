@@ -35,6 +35,10 @@ Status execute_undo(Source& source, UndoPlan* plan);
 // Returns kConflict if a step is `lost`. The message is `outcome` and a line for each such step.
 Status check_complete(const UndoPlan& plan, const std::string& outcome);
 
+// Returns how the step can widen somebody's access; "" if it can't. Such a step must always be
+// shown.
+std::string_view access_warning(const UndoStep& step);
+
 struct UndoStyle {
   bool all = false;  // every step, field, change and consequence
   bool color = false;
@@ -46,8 +50,8 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
 // Returns {"revision", "author", "time", "revisions": […], "steps": […], "unchecked": […],
 // "conflicts": bool, "complete": bool, "undoneAt" (after an execution)}. A step is {"action":
 // "create" | "patch" | "delete" | "none", "apiVersion", "kind", "namespace", "name", "changes":
-// [{"path", "before", "after"}], "note", "lost": bool, "conflicts": [path…]}. Changes of Secrets
-// have only paths.
+// [{"path", "before", "after"}], "note", "lost": bool, "conflicts": [path…], "warning" (if any)}.
+// Changes of Secrets have only paths.
 boost::json::object undo_json(const UndoPlan& plan);
 
 }  // namespace kubus::inquiry

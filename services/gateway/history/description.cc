@@ -111,7 +111,7 @@ constexpr const char* kAnswerShapes = R"({
   "hidden": "[string]", "notes": "[string]"},
 "UndoStep": {"action": "string", "apiVersion": "string", "kind": "string", "namespace?": "string",
   "name": "string", "changes?": "[FieldChange]", "note?": "string", "lost": "boolean",
-  "conflicts?": "[string]"},
+  "conflicts?": "[string]", "warning?": "string"},
 "Undo": {"revision": "integer", "author": "string", "time": "time", "revisions": "[integer]",
   "steps": "[UndoStep]", "unchecked?": "[string]", "conflicts": "boolean", "complete": "boolean",
   "dryRun": "boolean", "undoneAt?": "integer"}

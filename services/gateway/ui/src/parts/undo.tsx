@@ -20,6 +20,8 @@ interface Step extends ObjectName {
   action: 'patch' | 'create' | 'delete' | 'none';
   changes?: FieldChange[];
   note?: string;
+  /** How the step can widen access. */
+  warning?: string;
   lost: boolean;
   conflicts?: string[];
 }
@@ -143,6 +145,11 @@ function StepOf({ step, revisions }: { step: Step; revisions: number[] }) {
           <span className="badge problem">Changed since</span> <code>{safe(conflicts.map(shortPath).join(', '))}</code>
         </p>
       )}
+      {step.warning && (
+        <p>
+          <span className="badge problem">Access</span> {safe(step.warning)}
+        </p>
+      )}
       {step.note && <p className="muted">{safe(step.note)}</p>}
     </li>
   );
@@ -191,10 +198,10 @@ function Preview({ plan, done }: { plan: Plan; done: boolean }) {
     return <Notice done>There is nothing to undo: everything is already as it was before.</Notice>;
   }
   const obstacle = done ? '' : obstacleOf(plan);
-  // What can't return and what is deleted must be seen, also in a long plan.
+  // What can't return, is deleted or widens access must be seen, also in a long plan.
   const troubled = (step: Step) => Number(step.lost || Boolean(step.conflicts?.length));
   const steps = [...plan.steps].sort((a, b) => troubled(b) - troubled(a));
-  const listed = steps.filter((step, index) => index < MAX_STEPS || deletes(step));
+  const listed = steps.filter((step, index) => index < MAX_STEPS || deletes(step) || step.warning);
   return (
     <>
       {obstacle && <Notice>{obstacle}</Notice>}
