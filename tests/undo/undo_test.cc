@@ -646,7 +646,7 @@ TEST_F(UndoWithStore, AnExportOfAnEarlierVersionCanBeApplied) {
     auto force = prepare_export(admin, key, &manifest, &warning);
     return force ? apply("configmaps", manifest, "", "", *force).message() : force.error().message;
   };
-  ASSERT_TRUE(w.patch("configmaps", kNs, "a", R"({"data":{"a":"2"}})"));
+  ASSERT_TRUE(w.patch("configmaps", kNs, "a", R"({"data":{"a":"2"}})", "", "controllers"));
   json::value edited = exported;
   edited.at("data").at("a") = "3";
   EXPECT_THAT(reapply(edited), HasSubstr("has been modified"));

@@ -6,6 +6,7 @@
 #include "services/store/custom/custom_write.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/dispatch.h"
+#include "services/store/executor/takeover.h"
 #include "services/store/executor/write.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/values.h"
@@ -56,7 +57,12 @@ Result<json::value> merge_applied(const Scope& s, const json::value& live,
                                   Draft* draft) {
   std::optional<schema::KindInfo> typed;
   if (s.custom != nullptr) typed.emplace(*s.kind).type = &s.custom->type();
-  return patch::apply(typed ? *typed : *s.kind, live, applied, who, s.op.force(), &draft->managers);
+  const schema::KindInfo& kind = typed ? *typed : *s.kind;
+  if (who.name == kCliApplyManager && s.subresource.empty()) {
+    succeed_client_side_apply(*kind.type, live, applied, who, &draft->managers);
+    if (!s.op.force()) return apply_over_own_edits(s, kind, live, applied, who, &draft->managers);
+  }
+  return patch::apply(kind, live, applied, who, s.op.force(), &draft->managers);
 }
 
 // Reports an unknown field as a custom kind's schema reports its own.

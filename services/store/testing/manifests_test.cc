@@ -6,7 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "services/store/testing/store_fixture.h"
+#include "services/store/testing/users_of_api.h"
 
 namespace kubus::store::testing {
 namespace {
@@ -135,6 +135,78 @@ TEST(Manifests, KubectlRollbacksKeepTheLastManifest) {
       manifest.at("spec").at("template").at("spec").at("containers").at(0);
   EXPECT_EQ(container.at("env").as_array().size(), 2u);
   EXPECT_TRUE(w.get("deployments", "default", "a"));
+}
+
+json::object config_with(json::object data) {
+  return {{"apiVersion", "v1"},
+          {"kind", "ConfigMap"},
+          {"metadata", {{"name", "a"}}},
+          {"data", std::move(data)}};
+}
+
+// Creates the object as `kubectl apply` does.
+Got create_client_side(StoreWorld& w, std::string_view resource, json::object manifest) {
+  json::value& annotations = manifest["metadata"].as_object()["annotations"] = json::object();
+  std::string last = json::serialize(manifest);
+  annotations.as_object()["kubectl.kubernetes.io/last-applied-configuration"] = last;
+  wire::RequestT r = StoreWorld::request(wire::Verb::Create, resource, "default", "");
+  r.operations[0]->object = w.encode(resource, manifest);
+  r.operations[0]->field_manager = "kubectl-client-side-apply";
+  return w.call(std::move(r));
+}
+
+wire::RequestT config_write(wire::Verb verb, const char* manager, json::object data) {
+  wire::RequestT r = StoreWorld::request(verb, "configmaps", "default", "a");
+  std::string text = json::serialize(config_with(std::move(data)));
+  r.operations[0]->patch.assign(text.begin(), text.end());
+  r.operations[0]->patch_type = wire::PatchType::Merge;
+  r.operations[0]->field_manager = manager;
+  return r;
+}
+
+TEST(Manifests, KubusTakesOverFromClientSideApply) {
+  StoreWorld w;
+  ASSERT_TRUE(
+      create_client_side(w, "configmaps", config_with({{"a", "1"}, {"b", "1"}, {"c", "1"}})));
+  ASSERT_TRUE(w.call(config_write(wire::Verb::Patch, "operator", {{"c", "2"}})));
+  EXPECT_EQ(w.call(config_write(wire::Verb::Apply, "other", {{"a", "3"}})).code(), Code::kConflict);
+  EXPECT_EQ(apply(w, "configmaps", config_with({{"a", "3"}, {"c", "3"}})).message(),
+            R"(Apply failed with 1 conflict: conflict with "operator" using v1: .data.c)");
+  Got got = apply(w, "configmaps", config_with({{"a", "3"}}));
+  ASSERT_TRUE(got) << got.message();
+  EXPECT_EQ(got.at("data"), json::parse(R"({"a":"3","c":"2"})"));
+  EXPECT_EQ(json::serialize(got.object).find("kubectl"), std::string::npos);
+  EXPECT_EQ(apply(w, "configmaps", config_with({{"a", "3"}})).revision(), got.revision());
+}
+
+TEST(Manifests, ATakeoverKeepsThePodTemplate) {
+  StoreWorld w;
+  json::object container{{"name", "app"}, {"image", "x"}};
+  Got before = create_client_side(w, "deployments", deployment(container));
+  Got after = apply(w, "deployments", deployment(container));
+  ASSERT_TRUE(after) << after.message();
+  EXPECT_EQ(after.at("spec"), before.at("spec"));
+  container["imagePullPolicy"] = "Never";
+  EXPECT_EQ(apply(w, "deployments", deployment(container)).message(), "");
+}
+
+TEST(Manifests, OnlyTheCallersOwnEditsAreNoConflict) {
+  ApiWorld w;
+  for (const char* user : {"ann", "bob"})
+    w.grant(user, "default", user,
+            R"({"apiGroups":[""],"resources":["configmaps"],"verbs":["*"]})");
+  ASSERT_TRUE(apply(w, "configmaps", config_with({{"a", "1"}})));
+  ASSERT_TRUE(
+      w.as("ann", config_write(wire::Verb::Patch, "kubus-remote", {{"a", "2"}, {"b", "2"}})));
+  auto applied = [] { return config_write(wire::Verb::Apply, "kubus", {{"a", "3"}}); };
+  EXPECT_EQ(w.as("bob", applied()).code(), Code::kConflict);
+  EXPECT_EQ(w.call(applied()).code(), Code::kConflict);
+  Got got = w.as("ann", applied());
+  ASSERT_TRUE(got) << got.message();
+  EXPECT_EQ(got.at("data"), json::parse(R"({"a":"3","b":"2"})"));
+  ASSERT_TRUE(w.call(config_write(wire::Verb::Patch, "", {{"a", "4"}})));
+  EXPECT_EQ(w.as("ann", applied()).code(), Code::kConflict);
+  EXPECT_EQ(w.call(applied()).message(), "");
 }
 
 TEST(Manifests, UnknownFieldsComeBeforeDuplicateOnes) {
