@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "cli/compose/node.h"
 #include "cli/compose/ports.h"
 #include "cli/compose/translate.h"
 #include "cli/compose/values.h"
@@ -472,6 +473,24 @@ TEST_F(ComposeTest, BuildBecomesOptionsOfABuilder) {
                                       context}));
   EXPECT_EQ(part_of(t.workloads[0].object, "/spec/containers/0/image"),
             R"("kubus.local/p-a:latest")");
+}
+
+TEST(ComposeText, PastedTextIsRefusedWithTheCause) {
+  auto error_of = [](const char* text) {
+    auto nodes = parse_nodes(text, "f");
+    return nodes ? "" : nodes.error().message;
+  };
+  for (auto [text, error] : std::initializer_list<std::pair<const char*, const char*>>{
+           {"services:\n\ta:\n\t\timage: i\n", "f:2: tabs can't indent"},
+           {"```yaml\nservices: {}\n```\n", "f:1: this is Markdown"},
+           {"services:\n  a:\n    image: i\n```\n", "f:4: this is Markdown"},
+           {"name:\u00a0p\nservices: {}\n", "f:1: a no-break space"},
+           {"services:\n\u00a0\u00a0a: {image: i}\n", "f:2: a no-break space"},
+           {"services:\n  a:\n    image:\u00a0i\n", "f:3: a no-break space"},
+           {"services:\n  a:\n    command:\n      -\u00a0run\n", "f:4: a no-break space"},
+           {"services: {a: 1\n", "closing } is missing"}})
+    EXPECT_THAT(error_of(text), HasSubstr(error)) << text;
+  EXPECT_EQ(error_of("a: b:\u00a0c\nd:\n  echo e:\u00a0f\ng: |\n  ```\n  \th\n"), "");
 }
 
 TEST_F(ComposeTest, NamesTheLineOfEverythingThatIsWrong) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "schemas/lib/codec/text_file.h"
+#include "schemas/lib/codec/yaml_mistakes.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -43,6 +44,14 @@ class NodeReader {
   }
 
  private:
+  // With a no-break space, indentation becomes part of a key, and a mapping or list becomes text.
+  static void refuse_pasted(const YAML::Node& node) {
+    if (!node.IsScalar() || node.Tag() != "?") return;
+    std::string_view text = node.Scalar();
+    std::string why = codec::invisible_mistake(text.substr(0, text.find(' ')));
+    if (!why.empty()) throw YAML::Exception(node.Mark(), why);
+  }
+
   void read_members(const YAML::Node& from, int depth, Node* out) {
     std::vector<Node> merged;
     std::set<std::string> keys;
@@ -50,6 +59,8 @@ class NodeReader {
       if (!member.first.IsScalar())
         throw YAML::Exception(member.first.Mark(), "a key must be a scalar");
       const std::string& key = member.first.Scalar();
+      refuse_pasted(member.first);
+      if (member.second.Mark().line > member.first.Mark().line) refuse_pasted(member.second);
       bytes_ += key.size();
       Node value = read(member.second, depth + 1);
       value.line = member.first.Mark().line + 1;
@@ -115,7 +126,9 @@ Result<std::vector<Node>> parse_nodes(std::string_view bytes, const std::string&
     }
     return out;
   } catch (const YAML::Exception& e) {
-    return Error(Code::kBadRequest, file + ":" + std::to_string(e.mark.line + 1) + ": " + e.msg);
+    codec::YamlMistake found = codec::explain_yaml_error(*text, e.mark.line, e.msg);
+    return Error(Code::kBadRequest,
+                 file + ":" + std::to_string(found.line + 1) + ": " + found.what);
   }
 }
 

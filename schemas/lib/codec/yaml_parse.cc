@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/text_file.h"
 #include "schemas/lib/codec/yaml.h"
+#include "schemas/lib/codec/yaml_mistakes.h"
 
 namespace kubus::codec {
 namespace {
@@ -320,19 +321,6 @@ std::string_view line_of(std::string_view text, int number) {
   return text.substr(0, text.find('\n'));
 }
 
-// The mistakes that an editor doesn't show; "" : none in this line.
-std::string invisible_mistake(std::string_view line) {
-  constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
-  std::string_view indentation = line.substr(0, line.find_first_not_of(" \t"));
-  if (line.starts_with("```")) return "this is Markdown, not YAML; remove the line";
-  if (indentation.find('\t') != std::string_view::npos) return "tabs can't indent YAML; use spaces";
-  line.remove_prefix(indentation.size());
-  size_t found = line.find(kNoBreakSpace);
-  bool separates = found == 0 || (found != std::string_view::npos &&
-                                  (line[found - 1] == ':' || line[found - 1] == '-'));
-  return separates ? "a no-break space is not a space in YAML; replace it" : "";
-}
-
 struct Meaning {
   std::string_view message, plain;
 };
@@ -353,16 +341,11 @@ Error at(size_t line, size_t column, const std::string& what) {
 }
 
 Error syntax_error(std::string_view text, const YAML::Exception& e) {
-  // The parser often notices a mistake one line later.
-  for (int line = e.mark.line; line >= 0 && line >= e.mark.line - 1; --line) {
-    if (std::string why = invisible_mistake(line_of(text, line)); !why.empty())
-      return Error(Code::kBadRequest, "line " + std::to_string(line + 1) + ": " + why);
-  }
-  std::string what = e.msg;
-  for (const Meaning& m : kMeanings) {
-    if (m.message == e.msg) what = m.plain;
-  }
-  return at(static_cast<size_t>(e.mark.line) + 1, static_cast<size_t>(e.mark.column) + 1, what);
+  YamlMistake found = explain_yaml_error(text, e.mark.line, e.msg);
+  if (found.invisible)
+    return Error(Code::kBadRequest, "line " + std::to_string(found.line + 1) + ": " + found.what);
+  return at(static_cast<size_t>(found.line) + 1, static_cast<size_t>(e.mark.column) + 1,
+            found.what);
 }
 
 Error syntax_error(std::string_view text, const JsonStream& json) {
@@ -373,6 +356,28 @@ Error syntax_error(std::string_view text, const JsonStream& json) {
 }
 
 }  // namespace
+
+std::string invisible_mistake(std::string_view line) {
+  constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
+  std::string_view indentation = line.substr(0, line.find_first_not_of(" \t"));
+  if (line.starts_with("```")) return "this is Markdown, not YAML; remove the line";
+  if (indentation.find('\t') != std::string_view::npos) return "tabs can't indent YAML; use spaces";
+  line.remove_prefix(indentation.size());
+  size_t found = line.find(kNoBreakSpace);
+  bool separates = found == 0 || (found != std::string_view::npos &&
+                                  (line[found - 1] == ':' || line[found - 1] == '-'));
+  return separates ? "a no-break space is not a space in YAML; replace it" : "";
+}
+
+YamlMistake explain_yaml_error(std::string_view text, int line, const std::string& message) {
+  // The parser often notices a mistake one line later.
+  for (int at = line; at >= 0 && at >= line - 1; --at) {
+    if (std::string why = invisible_mistake(line_of(text, at)); !why.empty())
+      return {at, std::move(why), true};
+  }
+  auto known = std::ranges::find(kMeanings, message, &Meaning::message);
+  return {line, known == std::end(kMeanings) ? message : std::string(known->plain), false};
+}
 
 Result<std::vector<Document>> parse_yaml(std::string_view bytes) {
   auto decoded = decode_text(bytes);
