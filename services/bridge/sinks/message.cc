@@ -141,6 +141,12 @@ Message loss_message(std::string_view cloudevent, const std::string& cluster) {
     m.sentence.words("message. Open now: ").value(m.command);
     return m;
   }
+  if (m.reason == "refused") {
+    m.sentence.words(fmt::format(
+        "The change of revision {} can't be reported: this receiver refused its message",
+        m.revision.value()));
+    return m;
+  }
   m.sentence
       .words(fmt::format("Changes after revision {} and up to {} can't be reported: ",
                          number_in(data, "after"), number_in(data, "until")))

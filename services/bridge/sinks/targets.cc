@@ -23,7 +23,7 @@ using targets::Type;
 
 constexpr size_t kMaxCloudEventBytes = 16 << 20;
 constexpr size_t kMaxChatItems = 4096, kMaxBatchItems = 100;
-constexpr int kPayloadTooLarge = 413;
+constexpr int kBadMessage = 400, kPayloadTooLarge = 413, kUnprocessable = 422;
 // Slack accepts one message a second. After kChatBurst in a row, the pause doubles.
 constexpr seconds kChatPause{1}, kMaxChatPause{30};
 constexpr int kChatBurst = 5;
@@ -36,6 +36,12 @@ struct Endpoint {
   std::string signing_key;    // decoded; "" if requests aren't signed
   bool confidential = false;  // the URL or a header is from the Secret
 };
+
+// Whether the target objects to the content, so that the same request would fail again.
+bool is_refusal(const Result<HttpAnswer>& answer) {
+  return answer && (answer->status == kBadMessage || answer->status == kPayloadTooLarge ||
+                    answer->status == kUnprocessable);
+}
 
 Error unusable(const targets::Target& target, std::string_view why) {
   return {Code::kInvalid, fmt::format("the Secret {} {}", target.secret_name, why)};
@@ -168,27 +174,55 @@ class HttpTarget : public MessageSink {
     post(items, messages, std::move(done));
   }
 
-  // `items` is empty for messages that don't come from the route.
+  // `items` is empty for messages that don't come from the route. A refused message would block all
+  // later ones, so a refused batch is halved, and a single message shortened and then skipped.
   void post(const Items& items, Messages messages, Done done) {
-    std::optional<Message> only;
-    if (messages.size() == 1) only = messages.front();
-    auto then = [this, items, only = std::move(only), count = messages.size(),
+    Messages first_half = messages.first((messages.size() + 1) / 2);
+    auto then = [this, items, half = std::vector(first_half.begin(), first_half.end()),
+                 count = messages.size(),
                  done = std::move(done)](const Result<HttpAnswer>& answer) {
-      if (only && answer && answer->status == kPayloadTooLarge)
-        return post_shortened(items, *only, done);
-      done(judge(count, answer));
+      if (!is_refusal(answer)) return done(judge(count, answer));
+      if (count == 1) return post_shortened(items, half.front(), answer, done);
+      if (answer->status == kPayloadTooLarge) return done(judge(count, answer));
+      Items part = items;
+      part.resize(std::min(part.size(), half.size()));
+      post(part, half, done);
     };
     client_->post(request_for(items, messages, kMaxCloudEventBytes), std::move(then));
   }
 
  private:
-  // Leaves out the object and the values: a message that is too large would block all later ones.
-  void post_shortened(const Items& items, Message message, Done done) {
+  // Leaves out the object and the values.
+  void post_shortened(const Items& items, Message message, const Result<HttpAnswer>& refusal,
+                      Done done) {
+    bool has_object = message.event && (target_.type == Type::kWebhook || target_.body);
+    if (message.changes.empty() && !has_object) return post_gap(message, refusal, std::move(done));
     message.changes.clear();
     if (target_.body) message.event.reset();
     client_->post(request_for(items, {&message, 1}, 0),
-                  [this, done = std::move(done)](const Result<HttpAnswer>& answer) {
-                    done(judge(1, answer));
+                  [this, message, done = std::move(done)](const Result<HttpAnswer>& answer) {
+                    is_refusal(answer) ? post_gap(message, answer, done) : done(judge(1, answer));
+                  });
+  }
+
+  // Skips the message only if the target accepts the report of the gap. So a target that refuses
+  // everything, for example for a wrong signature, loses nothing.
+  void post_gap(const Message& refused, const Result<HttpAnswer>& refusal, Done done) {
+    Delivery failed = judge(1, refusal);
+    if (refused.type == Message::Type::kTest || refused.type == Message::Type::kLost)
+      return done(std::move(failed));
+    cloudevents::Loss loss{Revision(refused.revision.value() - 1), refused.revision,
+                           context().ports.clock.wall_ns(),
+                           fmt::format("{}/{}", context().ns, context().name), "refused"};
+    Item item{loss.until, {}, cloudevents::encode(loss, cloudevents::source_of(refused.cluster))};
+    Message gap = loss_message(item.text, refused.cluster);
+    std::string skipped = fmt::format("the change of revision {} was skipped: {}",
+                                      loss.until.value(), failed.problem.error().message);
+    client_->post(request_for({std::make_shared<const Item>(std::move(item))}, {&gap, 1}, 0),
+                  [this, skipped, done = std::move(done)](const Result<HttpAnswer>& answer) {
+                    Delivery delivery = judge(1, answer);
+                    if (delivery.problem) delivery.skipped = skipped;
+                    done(std::move(delivery));
                   });
   }
 

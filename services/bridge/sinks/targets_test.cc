@@ -34,6 +34,12 @@ struct Receiver {
   std::vector<bus::Instant> times;  // of all requests
   HttpAnswer answer{200, {}, ""};
   size_t max_bytes = SIZE_MAX;
+  std::string refused_word;  // a request that contains it gets 400
+  std::string all() const {
+    std::string out;
+    for (const HttpPost& post : posts) out += post.body;
+    return out;
+  }
   json::value body(size_t i) const { return json::parse(posts.at(i).body); }
 };
 
@@ -44,6 +50,9 @@ class ReceiverClient : public HttpClient {
     receiver_.times.push_back(clock_.now());
     HttpAnswer answer = receiver_.answer;
     if (request.body.size() > receiver_.max_bytes) answer = {413, {}, ""};
+    if (!receiver_.refused_word.empty() &&
+        request.body.find(receiver_.refused_word) != std::string::npos)
+      answer = {400, {}, ""};
     if (answer.status == 200) receiver_.posts.push_back(std::move(request));
     timers_.push_back(clock_.after(milliseconds(5), [answer, done] { done(answer); }));
   }
@@ -276,6 +285,56 @@ TEST_F(TargetsTest, AMessageThatIsTooLargeIsShortened) {
     EXPECT_THAT(receiver.posts[0].body, HasSubstr("created configmap/large"));
     EXPECT_THAT(receiver.posts[1].body, HasSubstr("whole"));
   }
+}
+
+TEST_F(TargetsTest, ARefusedMessageBecomesAGapBetweenItsNeighbours) {
+  receiver.refused_word = "odd";
+  int round = 0;
+  for (const char* target :
+       {R"({"type":"OTLP","url":"http://a.example"})", kAlerts, kSlack,
+        R"({"type":"Webhook","url":"http://a.example","batch":10})",
+        R"({"type":"JSON","url":"http://a.example","template":"\"{{text}}\""})"}) {
+    start(target);
+    receiver.posts.clear();
+    auto put = [&](const char* name) {
+      return c.put("configmaps", "shop",
+                   fmt::format(R"({{"metadata":{{"name":"{}{}"}}}})", name, ++round));
+    };
+    put("first");
+    put("second");
+    Revision refused = put("odd");
+    put("last");
+    c.world.run_for(seconds(10));
+    const std::string all = receiver.all();
+    size_t at = 0;
+    for (const std::string& part : std::vector<std::string>{
+             "first", "second", fmt::format("revision {} can't be reported", refused.value()),
+             "last"})
+      ASSERT_NE(at = all.find(part, at), std::string::npos) << target << ": " << part;
+    EXPECT_EQ(route->waiting(), 0U) << target;
+    EXPECT_EQ(route->trouble(), "") << target;
+  }
+}
+
+TEST_F(TargetsTest, ARefusedValueIsLeftOut) {
+  receiver.refused_word = "odd";
+  start(R"({"type":"Webhook","url":"http://a.example"})");
+  c.put("configmaps", "shop", R"({"metadata":{"name":"m"},"data":{"k":"odd"}})");
+  c.world.run_for(seconds(1));
+  ASSERT_EQ(receiver.posts.size(), 1U);
+  EXPECT_THAT(receiver.all(), HasSubstr("created configmap/m"));
+}
+
+TEST_F(TargetsTest, ATargetThatRefusesEverythingLosesNothing) {
+  start(R"({"type":"Webhook","url":"http://a.example"})");
+  receiver.answer = {400, {}, "wrong signature"};
+  c.put("configmaps", "shop", R"({"metadata":{"name":"m"},"data":{"k":"whole"}})");
+  c.world.run_for(seconds(100));
+  EXPECT_EQ(route->trouble(), "the target answers 400: wrong signature");
+  receiver.answer = {200, {}, ""};
+  c.world.run_for(seconds(60));
+  ASSERT_EQ(receiver.posts.size(), 1U);
+  EXPECT_THAT(receiver.all(), HasSubstr("whole"));
 }
 
 TEST_F(TargetsTest, AnswersAreNotShownIfTheyCouldQuoteTheSecret) {

@@ -116,6 +116,7 @@ class Runner::Gate final : public Sink {
           runner.position_due_ = true;
           runner.sample_failure_.clear();
         }
+        if (!delivery.skipped.empty()) runner.failure_ = delivery.skipped;
         if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
         runner.report_within(kReportProgress);
         done(delivery);
