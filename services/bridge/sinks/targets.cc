@@ -29,6 +29,7 @@ constexpr seconds kChatPause{1}, kMaxChatPause{30};
 constexpr int kChatBurst = 5;
 constexpr size_t kChatBacklogBytes = 512 << 10;
 constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
+constexpr size_t kMaxResolvedAlerts = 1000;
 
 struct Endpoint {
   Url url;
@@ -317,6 +318,8 @@ class ChatTarget final : public HttpTarget {
 
 // Alertmanager keeps alerts in memory and for a limited time, so the open Problems are sent again
 // and again. That never overlaps a delivery, or it could reopen an alert that was just resolved.
+// Alertmanager ignores an end that is ahead of its own clock, so resolved alerts are repeated too,
+// for as long as the last firing one lasts.
 class AlertTarget final : public HttpTarget {
  public:
   AlertTarget(TargetContext context, targets::Target target, Endpoint endpoint,
@@ -338,6 +341,32 @@ class AlertTarget final : public HttpTarget {
   std::string trouble() const override { return trouble_; }
 
  private:
+  using AlertKey = std::tuple<std::string, std::string, std::string>;
+  struct Resolved {
+    Message message;
+    bus::Instant until;
+  };
+
+  static AlertKey alert_key(const Message& m) { return {m.kind, m.ns, m.name}; }
+
+  void send(const Items& items, Messages messages, Done done) override {
+    for (const Message& m : messages) {
+      if (m.type == Message::Type::kOpened) resolved_.erase(alert_key(m));
+      if (m.type != Message::Type::kResolved || resolved_.size() >= kMaxResolvedAlerts) continue;
+      Resolved& kept = resolved_[alert_key(m)] = {m, context().ports.clock.now() + kAlertLifetime};
+      kept.message.event.reset();
+      kept.message.changes.clear();
+    }
+    post(items, messages, std::move(done));
+  }
+
+  void add_resolved(std::vector<Message>* alerts) {
+    for (const Message& open : *alerts) resolved_.erase(alert_key(open));
+    bus::Instant now = context().ports.clock.now();
+    std::erase_if(resolved_, [&](const auto& entry) { return entry.second.until < now; });
+    for (const auto& [key, each] : resolved_) alerts->push_back(each.message);
+  }
+
   void refresh_after(bus::Duration delay) {
     timer_ = context().ports.clock.after(delay, [this] {
       refresh_due_ = true;
@@ -352,6 +381,7 @@ class AlertTarget final : public HttpTarget {
     source().read_open_problems([this](Result<std::vector<Message>> open) {
       if (!open) return end_refresh(open.error());
       open_ = *std::move(open);
+      add_resolved(&open_);
       refresh_from(0);
     });
   }
@@ -378,7 +408,8 @@ class AlertTarget final : public HttpTarget {
 
   std::function<void()> waiting_;  // starts a delivery
   bool busy_ = false, refresh_due_ = false;
-  std::vector<Message> open_;  // during a refresh
+  std::vector<Message> open_;  // during a refresh; the resolved ones follow
+  std::map<AlertKey, Resolved> resolved_;
   std::string trouble_;
   std::unique_ptr<bus::Timer> timer_;
 };

@@ -238,6 +238,31 @@ TEST_F(TargetsTest, AnAlertFiresAcrossARestartUntilItsProblemIsResolved) {
   EXPECT_FALSE(last_is_firing());
 }
 
+TEST_F(TargetsTest, AResolvedAlertIsRepeatedForAWhileUnlessItOpensAgain) {
+  start(kAlerts);
+  // Returns for each alert of the next minute whether it fires.
+  auto next_alerts = [&] {
+    receiver.posts.clear();
+    int64_t now = ports.clock.wall_ns() / 1000;
+    c.world.run_for(seconds(61));
+    std::set<bool> firing;
+    for (size_t i = 0; i < receiver.posts.size(); ++i) {
+      const json::value alerts = receiver.body(i);
+      for (const json::value& alert : alerts.as_array())
+        firing.insert(*codec::parse_micro_time(text_in(alert, "endsAt")) > now);
+    }
+    return firing;
+  };
+  put_problem("Crashing");
+  resolve_problem();
+  EXPECT_THAT(next_alerts(), ::testing::ElementsAre(false));
+  put_problem("Crashing");
+  EXPECT_THAT(next_alerts(), ::testing::ElementsAre(true));
+  resolve_problem();
+  c.world.run_for(kAlertLifetime);
+  EXPECT_THAT(next_alerts(), ::testing::IsEmpty());
+}
+
 TEST_F(TargetsTest, AlertsAreRefreshedInPartsAndAFailureIsReported) {
   constexpr size_t kOpen = 130;
   for (size_t i = 0; i < kOpen; ++i) {
