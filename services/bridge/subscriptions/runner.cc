@@ -22,8 +22,10 @@ namespace {
 namespace json = boost::json;
 
 constexpr bus::Duration kCheckEvery = std::chrono::seconds(5);
-// A restart repeats the deliveries of this period.
 constexpr bus::Duration kReportProgress = std::chrono::seconds(1);
+// Each status is a revision, so the pause between two reports of mere progress grows with the
+// number of Subscriptions, up to this. A restart repeats the deliveries of that pause.
+constexpr bus::Duration kMaxProgressPause = std::chrono::minutes(1);
 // Keeps the position of a quiet Subscription ahead of compaction.
 constexpr bus::Duration kCatchUpEvery = std::chrono::minutes(15);
 constexpr size_t kAllQueuesBytes = 32 << 20, kMinQueueBytes = 128 << 10, kMaxQueueBytes = 8 << 20;
@@ -84,6 +86,12 @@ json::array ready_condition(const json::object& before, std::string_view state,
                              {"message", error},
                              {"lastTransitionTime", since}});
   return out;
+}
+
+json::object without_progress(json::object status) {
+  for (const char* field : {"position", "lag", "lastDeliveryTime", "lastErrorTime"})
+    status.erase(field);
+  return status;
 }
 
 std::vector<uint16_t> numbers_of(const subscriptions::Filter& filter) {
@@ -360,6 +368,12 @@ void Runner::report() {
   if (!route_ && blocked_.empty()) return;  // the next check decides
   if (writing_) return report_within(kReportProgress);
   json::object next = next_status();
+  if (next != status_ && without_progress(next) == without_progress(status_)) {
+    bus::Instant now = shared_.ports.clock.now();
+    if (now < progress_from_) return report_within(progress_from_ - now);
+    progress_from_ =
+        now + std::min(kReportProgress * static_cast<int64_t>(shared_.count), kMaxProgressPause);
+  }
   position_due_ = false;
   failure_.clear();
   if (next == status_) return;

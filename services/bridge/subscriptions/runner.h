@@ -73,6 +73,7 @@ class Runner : private Positions {
   bool testing_ = false, writing_ = false;
   bool position_due_ = false;  // write the position even if nothing else changed
   bus::Instant report_at_;
+  bus::Instant progress_from_;  // until then, progress alone isn't written
   std::unique_ptr<bus::Timer> check_timer_, report_timer_, catch_up_timer_;
   TargetSink* sink_ = nullptr;  // owned by the route
   std::unique_ptr<Route> route_;

@@ -177,6 +177,33 @@ TEST_F(SubscriptionsTest, OneOnEverythingComesToRest) {
   EXPECT_EQ(status_writes(), writes);
 }
 
+TEST_F(SubscriptionsTest, ManySubscriptionsSaveTheirProgressLessOften) {
+  constexpr size_t kCount = 30, kChanges = 20;
+  subscribe(kMaps);
+  for (size_t i = 1; i < kCount; ++i) {
+    c.store.put(
+        subscriptions::kind(), "d",
+        parse(fmt::format(
+            R"({{"metadata":{{"name":"s{}"}},"spec":{{{},"target":{{"type":"Webhook"}}}}}})", i,
+            kMaps)));
+  }
+  start();
+  size_t before = status_writes();
+  Revision last;
+  for (size_t i = 0; i < kChanges; ++i) {
+    last = put(fmt::format("m{}", i));
+    c.world.run_for(seconds(1));
+  }
+  EXPECT_EQ(receiver.names.size(), kCount * kChanges);
+  c.world.run_for(seconds(kCount));
+  EXPECT_LE(status_writes() - before, 2 * kCount);
+  EXPECT_GE(std::stoull(status("position")), last.value());
+  put("another");
+  receiver.down = true;
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(status("state"), "Failing");
+}
+
 TEST_F(SubscriptionsTest, AFailingTargetComesToRest) {
   subscribe(kMaps);
   start();
