@@ -7,6 +7,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
+#include <boost/json/parse.hpp>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -204,6 +205,32 @@ TEST_F(BeastClientTest, ASubscriptionGetsNoTextFromInsideTheCluster) {
   EXPECT_EQ(answer.status, 400);
   EXPECT_EQ(answer.text, "");
   client.reset();
+}
+
+TEST_F(BeastClientTest, AlertsReachEachReplicaOfAService) {
+  Server second(loop);
+  second.answer = [](const auto&) { return ""; };
+  Network network(*ip::parse_range_list("127.0.0.1/32"));
+  network.set("services", "m", "alerts",
+              boost::json::parse(R"({"spec":{"ports":[{"name":"p","port":80}]}})"));
+  for (const Server* replica : {&server, &second}) {
+    std::string port = parse_url(replica->url("/"))->port;
+    network.set(
+        "endpointslices", "m", port,
+        boost::json::parse(R"({"metadata":{"labels":{"kubernetes.io/service-name":"alerts"}},
+                    "endpoints":[{"addresses":["127.0.0.1"]}],"ports":[{"name":"p","port":)" +
+                           port + "}]}"));
+  }
+  network.set_complete();
+  client = std::move(make_guarded_client(loop, network, "").value());
+  HttpPost request = to("/");
+  request.url = *parse_url("http://alerts.m.svc/");
+  request.to_all_endpoints = true;
+  auto answer = post(request);
+  ASSERT_TRUE(answer.ok()) << answer.error().message;
+  EXPECT_EQ(answer->status, 204);
+  EXPECT_EQ(server.connections, 1U);
+  EXPECT_EQ(second.connections, 1U);
 }
 
 TEST(NameLookup, ASlowNameDelaysNoOtherAndHasOneThread) {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/http/beast_client.h"
 #include "services/common/http/download.h"
@@ -10,6 +12,7 @@ namespace kubus::bridge {
 namespace {
 
 constexpr int kMaxRedirects = 5;
+constexpr size_t kMaxReplicas = 8;
 
 bool repeats_request(int status) {
   return status == 301 || status == 302 || status == 307 || status == 308;
@@ -60,11 +63,37 @@ class GuardedClient final : public HttpClient {
     return {};
   }
 
-  void post(HttpPost request, Done done) override { send(std::move(request), 0, std::move(done)); }
+  void post(HttpPost request, Done done) override {
+    size_t count = request.to_all_endpoints ? count_endpoints(request.url) : 1;
+    if (count == 1) return send(std::move(request), turn_, 0, std::move(done));
+    // Waits for all answers, or the next request could overtake this one.
+    struct Answers {
+      size_t pending;
+      std::optional<Result<HttpAnswer>> best;
+    };
+    auto all = std::make_shared<Answers>(Answers{count, {}});
+    for (size_t i = 0; i < count; ++i) {
+      send(request, i, 0, [all, done](Result<HttpAnswer> answer) {
+        if (!all->best || !*all->best || (answer && answer->status / 100 == 2))
+          all->best = std::move(answer);
+        if (--all->pending == 0) done(*std::move(all->best));
+      });
+    }
+  }
 
  private:
-  Result<http::ClientRequest> request_for(const HttpPost& post) const {
-    auto endpoint = network_.find_service({post.url.host, post.url.port}, turn_);
+  // Returns 1 if the URL names no Service with several endpoints.
+  size_t count_endpoints(const Url& url) const {
+    std::set<std::pair<std::string, std::string>> seen;
+    while (seen.size() < kMaxReplicas) {
+      auto found = network_.find_service({url.host, url.port}, seen.size());
+      if (!found || !*found || !seen.emplace((*found)->host, (*found)->port).second) break;
+    }
+    return std::max<size_t>(seen.size(), 1);
+  }
+
+  Result<http::ClientRequest> request_for(const HttpPost& post, size_t turn) const {
+    auto endpoint = network_.find_service({post.url.host, post.url.port}, turn);
     if (!endpoint) return endpoint.error();
     auto request = request_of(post);
     if (request && *endpoint) {
@@ -74,9 +103,9 @@ class GuardedClient final : public HttpClient {
     return request;
   }
 
-  void send(HttpPost post, int redirects, Done done) {
-    auto request = request_for(post);
-    auto then = [this, post = std::move(post), redirects,
+  void send(HttpPost post, size_t turn, int redirects, Done done) {
+    auto request = request_for(post, turn);
+    auto then = [this, post = std::move(post), turn, redirects,
                  done = std::move(done)](Result<http::ClientAnswer> got) mutable {
       if (got && was_inside_) got->body.clear();
       if (!got || got->status / 100 == 5) ++turn_;
@@ -87,7 +116,7 @@ class GuardedClient final : public HttpClient {
       if (redirects == kMaxRedirects)
         return done(Error(Code::kUnavailable, "the target redirects too often"));
       if (Status s = redirect(got->header("location"), &post); !s) return done(s.error());
-      send(std::move(post), redirects + 1, std::move(done));
+      send(std::move(post), turn, redirects + 1, std::move(done));
     };
     client_->fetch(std::move(request), kMostAnswerBytes, std::move(then));
   }

@@ -23,6 +23,8 @@ struct HttpPost {
   std::string token_file;  // "" : none; read for each request: `Authorization: Bearer …`
   std::string body;
   bus::Duration timeout = std::chrono::seconds(10);
+  // For a Service of the cluster: sends to each ready endpoint. One that accepts is a success.
+  bool to_all_endpoints = false;
 };
 
 struct HttpAnswer {

@@ -232,6 +232,8 @@ class HttpTarget : public MessageSink {
                      .headers = endpoint_.headers,
                      .token_file = {},
                      .body = body_of(items, messages, max_event_bytes)};
+    // Replicas of Alertmanager don't pass alerts on to each other.
+    request.to_all_endpoints = target_.type == Type::kAlertmanager;
     request.headers.emplace_back("Content-Type", content_type());
     sign(messages, &request);
     return request;
