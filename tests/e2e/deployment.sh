@@ -89,5 +89,5 @@ say "down removes all rules"
 table=$(sed -n '1s/^add table //p' "$KUBUS_STATE/proxy/rules.nft")
 nft list tables | grep -qx "table $table" || { say "FAILED: there is no table $table"; exit 1; }
 kubus down --force >/dev/null
-! nft list tables | grep -qx "table $table" || { say "FAILED: a table is left"; exit 1; }
+lacks "table $table" nft list tables
 say passed

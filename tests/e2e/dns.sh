@@ -101,5 +101,5 @@ eventually 20 "$pod_ip" ask db.default.svc.cluster.local
 
 say "down removes the address"
 expect stopped kubus down --force
-! ip address show | grep -qF "inet $address/" || { say "FAILED: the address is left"; exit 1; }
+lacks "inet $address/" ip address show
 say "ok"

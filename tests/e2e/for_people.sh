@@ -3,7 +3,6 @@
 source "$(dirname "$0")/lib.sh"
 shells=$(dirname "$0")/shells.py
 export PATH=$bin:$PATH
-lacks() { local out; out=$("${@:2}"); [[ $out != *"$1"* ]] || { say "FAILED: ${*:2} says \"$1\": $out"; exit 1; }; }
 
 cat >"$work/shop.yaml" <<'Y'
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}

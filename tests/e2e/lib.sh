@@ -41,6 +41,12 @@ expect() {
   out=$("$@" 2>&1) || { say "FAILED: $* ended with $?: $out"; exit 1; }
   grep -qF -- "$text" <<<"$out" || { say "FAILED: $* does not say \"$text\" but: $out"; exit 1; }
 }
+# lacks TEXT COMMAND…: the command succeeds and its standard output doesn't contain the text.
+lacks() {
+  local out
+  out=$("${@:2}") || { say "FAILED: ${*:2} ended with $?: $out"; exit 1; }
+  [[ $out != *"$1"* ]] || { say "FAILED: ${*:2} says \"$1\": $out"; exit 1; }
+}
 # equal TEXT COMMAND…: the command succeeds and prints exactly the text.
 equal() {
   local out
@@ -65,15 +71,17 @@ eventually() {
   say "FAILED: within $seconds s $* does not say \"$text\" but: $out"
   exit 1
 }
-# eventually_gone SECONDS COMMAND…: the command fails within that time.
+# eventually_gone SECONDS COMMAND…: the command fails within that time. `kubus get` and kubectl's `k get` must report that the object
+# isn't found, because they also fail if the API is dead.
 eventually_gone() {
-  local until=$((SECONDS + $1))
+  local until=$((SECONDS + $1)) out="" reason=""
   shift
+  [[ $1 != kubus && $1 != k || ${2:-} != get ]] || reason="not found"
   while ((SECONDS <= until)); do
-    "$@" >/dev/null 2>&1 || return 0
+    if ! out=$("$@" 2>&1) && [[ $out == *"$reason"* ]]; then return 0; fi
     pause 0.2
   done
-  say "FAILED: $* still succeeds"
+  say "FAILED: $* still succeeds, or fails for another reason: $out"
   exit 1
 }
 # pause SECONDS: the interval between two checks; never replaces a check.

@@ -54,7 +54,7 @@ eventually 20 "add table ip " head -n 1 "$a/proxy/rules.nft"
 table=$(sed -n '1s/^add //p' "$a/proxy/rules.nft")
 expect "$table" nft list tables
 expect stopped kubus down --force --state "$work/link"
-! nft list tables | grep -qF "$table" || { say "FAILED: a table is left"; exit 1; }
+lacks "$table" nft list tables
 
 say "an error names a port that was taken meanwhile; it can be changed"
 kubus up --no-node --state "$control" --api-port 0 --bus-port 0 >/dev/null

@@ -59,7 +59,7 @@ for i in 1 2 3 4 5 6; do
 done | kubus apply -f - >/dev/null
 for i in 1 2 3 4 5 6; do
   eventually 30 "done" kubus logs "late-$i"
-  ! kubus logs "late-$i" | grep -q reached || { say "FAILED: late-$i reached the web server"; exit 1; }
+  lacks reached kubus logs "late-$i"
 done
 
 say "rules stay while the proxy is away, and down removes them"
@@ -71,5 +71,5 @@ expect hello get client "$ip" 80
 nft delete table ip "$table"
 eventually 10 "table ip $table" nft list tables
 kubus down --force >/dev/null
-! nft list tables | grep -F "$table" || { say "FAILED: a table is left"; exit 1; }
+lacks "$table" nft list tables
 say passed

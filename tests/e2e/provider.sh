@@ -24,7 +24,7 @@ provider=$!
 eventually 30 "metal://$node" node_json
 for text in '"topology.kubernetes.io/zone": "rack-1"' '"node.kubernetes.io/instance-type": "small"'; do eventually 5 "$text" node_json; done
 eventually 5 198.51.100.7 node_json
-! node_json | grep -q uninitialized || { say "FAILED: the taint stays"; exit 1; }
+lacks uninitialized node_json
 
 say "a Service gets a load balancer"
 address=$(node_json | python3 -c "import json,sys; print([a['address'] for a in json.load(sys.stdin)['status']['addresses'] if a['type']=='InternalIP'][0])")

@@ -30,11 +30,11 @@ refuse "already exists" kubus user create shopper --may watch:pods --out "$work/
 refuse "there is no kind podz" kubus user create other --may watch:podz
 refuse "by administrators only" kubus user create other --may get:users
 refuse "spec.may" kubus apply -f - <<<$'apiVersion: kubus.io/v1\nkind: User\nmetadata:\n  name: x\nspec:\n  may: ["do:all"]'
-! kubus get users -o yaml | grep -qF "$(secret shopper)" || { say "FAILED: the store has the password"; exit 1; }
+lacks "$(secret shopper)" kubus get users -o yaml
 ! grep -rqF "$(secret shopper)" "$KUBUS_STATE/bus" "$KUBUS_STATE/logs" || { say "FAILED: the password is on disk"; exit 1; }
 hash=$(kubus get user shopper -o json | sed -n 's/.*"passwordHash": "\(.*\)".*/\1/p')
 [[ $hash == '$2b$'* ]] || { say "FAILED: no hash: $hash"; exit 1; }
-! kubus events users shopper -o json | grep -qF "$hash" || { say "FAILED: the hash rides on an event"; exit 1; }
+lacks "$hash" kubus events users shopper -o json
 
 say "the store enforces permissions"
 config a shop
@@ -88,5 +88,5 @@ eventually 2 closed cat "$work/live.txt"
 expect "Authorization Violation" nats "$work/shopper.json" x
 kill "$feed"
 expect "labeller" kubus user list
-! kubus user list | grep -q shopper || { say "FAILED: it is still listed"; exit 1; }
+lacks shopper kubus user list
 say "ok"

@@ -143,12 +143,12 @@ eventually 20 "c sees ${ip[b]}" ask b "${ip[c]}"
 
 say "a removed Node"
 kubus node remove c --force >/dev/null
-no_route() { ! on "$1" ip route | grep -qF "${ip[c]%.*}.0/24"; }
+no_route() { (lacks "${ip[c]%.*}.0/24" on "$1" ip route); }
 for host in a b; do eventually 20 "" no_route "$host"; done
 expect "b sees ${ip[a]}" ask a "${ip[b]}"
 
 say "down removes routes and interfaces"
 on b kubus down --force >/dev/null
-! on b ip route | grep -q "proto 107" || { say "FAILED: routes are left"; exit 1; }
-! on b ip link | grep -q " vx-" || { say "FAILED: an interface is left"; exit 1; }
+lacks "proto 107" on b ip route
+lacks " vx-" on b ip link
 say "ok"
