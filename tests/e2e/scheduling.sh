@@ -65,6 +65,25 @@ expect created kubus create -f - < <(pod near near 100m 'nodeSelector: {zone: b}
   '  [{topologyKey: zone, labelSelector: {matchLabels: {app: even}}}]}}')
 placed near
 
+say "a webhook that fails for bindings"
+kubus apply -f - >/dev/null <<'YAML'
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: placement}
+webhooks:
+- name: placement.example.com
+  sideEffects: None
+  admissionReviewVersions: [v1]
+  clientConfig: {service: {namespace: default, name: absent}}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods/binding]}]
+YAML
+expect created kubus create -f - < <(pod held held 1m)
+eventually 30 SchedulerError kubus get pod held -o json
+eventually 30 'binding rejected: ' kubus get events
+eventually 30 "The webhook placement.example.com of" bash -c "'$bin/kubus' why pod/held || true"
+expect deleted kubus delete validatingwebhookconfiguration placement
+expect "condition met" kubus wait pod/held --for condition=PodScheduled --timeout 60s
+
 say "preemption"
 for i in 1 2 3; do
   expect created kubus create -f - < <(pod "big-$i" big 1600m 'terminationGracePeriodSeconds: 60')
