@@ -1,12 +1,18 @@
 #!/usr/bin/env bash
-# A Pod that uses its CPU: its metrics, and an autoscaler that adds a second one. It runs with the handler of a RuntimeClass.
+# A Pod that uses its CPU: its metrics, and an autoscaler that adds a second one. It runs with a handler that a drop-in file adds to containerd.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
+mkdir -p "$KUBUS_STATE/containerd/config.d"
+cat >"$KUBUS_STATE/containerd/config.d/added.toml" <<TOML
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.added]
+  runtime_type = "io.containerd.runc.v2"
+  options.Root = "$KUBUS_STATE/containerd/runc"
+TOML
 start_node
 expect imported kubus image import "$bin/../images/web.tar"
 kubus apply -f - >/dev/null <<'YAML'
-{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: usual}, handler: runc}
+{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: usual}, handler: added}
 ---
 {apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: unknown}, handler: nothing}
 ---
