@@ -20,6 +20,12 @@ bool transient(Code code) {
          code == Code::kTooManyRequests || code == Code::kNotFound || code == Code::kAlreadyExists;
 }
 
+// Owners try to replace their objects until the deletion of the namespace reaches them too.
+bool namespace_is_terminating(const Error& error) {
+  return std::ranges::any_of(error.causes,
+                             [](const auto& c) { return c.reason == "NamespaceTerminating"; });
+}
+
 void keep_newest(std::vector<Revision>* revisions) {
   std::sort(revisions->begin(), revisions->end());
   revisions->erase(std::unique(revisions->begin(), revisions->end()), revisions->end());
@@ -368,7 +374,8 @@ void Reconciler::Impl::on_finished(Run& run) {
   if (run.error()) {
     ++stats.failures;
     const Error& error = *run.error();
-    if (!transient(error.code)) ports.log.warn(options.name + " " + key + ": " + error.message);
+    if (!transient(error.code) && !namespace_is_terminating(error))
+      ports.log.warn(options.name + " " + key + ": " + error.message);
     // A request without an answer has waited until its deadline already. If it counted as a
     // failure of the key, the backoff from an outage would delay the key after the outage's end.
     bus::Duration delay =

@@ -107,4 +107,22 @@ eventually 10 Preempted kubus get events
 expect deleted kubus delete pod "$victim" --force --grace-period 0
 placed vip
 [[ $(node_of vip) == "$nominated" ]] || { say "FAILED: vip is on $(node_of vip), not on $nominated"; exit 1; }
+
+say "controllers don't warn of Pods that a terminating namespace refuses"
+kubus apply -f - >/dev/null <<'YAML'
+{apiVersion: v1, kind: Namespace, metadata: {name: brief}}
+---
+apiVersion: apps/v1
+kind: ReplicaSet
+metadata: {name: web, namespace: brief}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {nodeSelector: {zone: none}, containers: [{name: c, image: i}]}
+YAML
+eventually 30 web- kubus get pods -n brief
+expect deleted kubus delete namespace brief
+eventually_gone 30 kubus get namespace brief
+lacks "is being deleted" cat "$KUBUS_STATE/logs/controllers.log"
 say "ok"
