@@ -221,13 +221,17 @@ def check_tree(root):
     return findings
 
 
-def check_format(root):
+def has_formatter():
     version = subprocess.run(["clang-format", "--version"], capture_output=True, text=True).stdout
-    if f"version {CLANG_FORMAT}." not in version:
-        return []
+    return f"version {CLANG_FORMAT}." in version
+
+
+def check_format(root):
     files = [str(p) for p in sources(root)]
     run = subprocess.run(["clang-format", "--dry-run", "-Werror", *files], capture_output=True, text=True, cwd=root)
     bad = sorted({line.split(":")[0] for line in run.stderr.splitlines() if "error:" in line})
+    if run.returncode != 0 and not bad:
+        return [f"clang-format ended with {run.returncode}: {run.stderr.strip()}"]
     return [f"{pathlib.Path(b).relative_to(root)}: not formatted (clang-format -i)" for b in bad]
 
 
@@ -273,11 +277,14 @@ def main():
     if sys.argv[1] == "--self-test":
         return self_test()
     root = pathlib.Path(sys.argv[1]).resolve()
-    findings = check_tree(root) + check_format(root)
+    formats = has_formatter()
+    findings = check_tree(root) + (check_format(root) if formats else [])
     for f in findings:
         print(f)
     print(f"tidy: {len(findings)} findings")
-    return 1 if findings else 0
+    if not formats:
+        print(f"skipped: checking the format needs clang-format {CLANG_FORMAT}")
+    return 1 if findings else 0 if formats else 77
 
 
 sys.exit(main())
