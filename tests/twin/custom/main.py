@@ -19,6 +19,8 @@ from tests.twin.custom.pair import Differs, Listed, Pair
 
 Trial = Callable[[Pair], None]
 
+MIN_EARLY_LIMIT = 10  # so that a few seeds can be replayed
+
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/twin/custom/run", description=__doc__)
@@ -56,7 +58,7 @@ def judge(apis: list[Api], all_trials: dict[str, Trial], out: pathlib.Path) -> i
             all_trials[name](pair)
             pair.counts["passed"] += 1
         except Listed as situation:
-            pair.counts.update(["passed", f"ended where {situation}"])
+            pair.counts.update(["ended early", f"ended where {situation}"])
         except Differs as difference:
             out.mkdir(parents=True, exist_ok=True)
             (out / f"{name}.json").write_text(json.dumps(pair.log, indent=1))
@@ -65,10 +67,15 @@ def judge(apis: list[Api], all_trials: dict[str, Trial], out: pathlib.Path) -> i
 
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         counts: collections.Counter[str] = sum(pool.map(run, all_trials), collections.Counter())
-    passed = counts.pop("passed", 0)
+    passed, ended = counts.pop("passed", 0), counts.pop("ended early", 0)
+    failed = len(all_trials) - passed - ended
     print(*(f"{count} {what}" for what, count in sorted(counts.items())), sep="\n")
-    print(f"{passed} passed, {len(all_trials) - passed} failed")
-    return 0 if passed == len(all_trials) else 1
+    print(f"{passed} passed, {ended} ended early, {failed} failed")
+    # About one in five ends early. Many more would leave most requests uncompared.
+    too_many = ended > max(MIN_EARLY_LIMIT, len(all_trials) // 3)
+    if too_many:
+        print("more than a third ended early")
+    return 1 if failed or too_many else 0
 
 
 def main() -> int:
