@@ -69,6 +69,8 @@ Result<FieldSelector> FieldSelector::parse(std::string_view text) {
   for (size_t at = 0; at < text.size();) {
     size_t end = term_end(text, at);
     if (end > at) {
+      if (out.terms_.size() == kMaxTerms)
+        return wrong(at, "a selector can have up to " + std::to_string(kMaxTerms) + " terms");
       Result<Term> term = parse_term(text.substr(at, end - at), at);
       if (!term) return std::move(term).error();
       out.terms_.push_back(*std::move(term));

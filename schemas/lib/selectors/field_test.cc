@@ -59,5 +59,13 @@ TEST(FieldSelector, PrintsWhatItParses) {
     EXPECT_EQ(FieldSelector::parse(text)->str(), text);
 }
 
+TEST(FieldSelector, HasLimitedTerms) {
+  std::string text;
+  for (size_t i = 0; i < kMaxTerms; ++i) text += "a=b,";
+  EXPECT_TRUE(FieldSelector::parse(text));
+  EXPECT_EQ(FieldSelector::parse(text + "a=b").error().message,
+            "field selector: position 4001: a selector can have up to 1000 terms");
+}
+
 }  // namespace
 }  // namespace kubus::selectors

@@ -68,6 +68,7 @@ class Parser {
   Result<std::vector<Requirement>> run() {
     std::vector<Requirement> out;
     while (!lexer_.end()) {
+      if (out.size() == kMaxTerms) return too_many(kMaxTerms, "terms");
       Requirement r{"", Op::kExists, {}};
       if (Status s = requirement(&r); !s) return std::move(s).error();
       out.push_back(std::move(r));
@@ -84,6 +85,10 @@ class Parser {
     return Error(
         Code::kBadRequest,
         "label selector: position " + std::to_string(lexer_.position()) + ": " + std::string(what));
+  }
+
+  Error too_many(size_t max, const char* what) const {
+    return wrong("a selector can have up to " + std::to_string(max) + " " + what);
   }
 
   Status requirement(Requirement* r) {
@@ -125,6 +130,7 @@ class Parser {
 
   // One value; a missing one is "".
   Status value(Requirement* r) {
+    if (++values_ > kMaxValues) return too_many(kMaxValues, "values");
     std::string_view text = lexer_.word() ? lexer_.token() : std::string_view();
     std::string bad = validation::check_label_value(text);
     // A local volume has the entire name of its node in this label.
@@ -149,6 +155,7 @@ class Parser {
   }
 
   Lexer lexer_;
+  size_t values_ = 0;  // of all terms
 };
 
 bool among(const Requirement& r, std::string_view v) {

@@ -79,5 +79,16 @@ TEST(LabelSelector, FromValue) {
   }
 }
 
+TEST(LabelSelector, HasLimitedTermsAndValues) {
+  std::string terms = "a", values = "a in (v";
+  for (size_t i = 1; i < kMaxTerms; ++i) terms += ",a";
+  for (size_t i = 1; i < kMaxValues; ++i) values += ",v";
+  EXPECT_TRUE(LabelSelector::parse(terms));
+  EXPECT_TRUE(LabelSelector::parse(values + ")"));
+  EXPECT_EQ(LabelSelector::parse(terms + ",b").error().message,
+            "label selector: position 2001: a selector can have up to 1000 terms");
+  EXPECT_TRUE(LabelSelector::parse(values + "),b=c").error().message.ends_with("10000 values"));
+}
+
 }  // namespace
 }  // namespace kubus::selectors

@@ -16,6 +16,9 @@ struct KindInfo;
 
 namespace kubus::selectors {
 
+// Limits of a selector's text. Each term is checked for each object of a list or watch.
+inline constexpr size_t kMaxTerms = 1000, kMaxValues = 10'000;
+
 // Looks a key up: nullopt if the object has none.
 using Lookup = std::function<std::optional<std::string_view>(std::string_view key)>;
 

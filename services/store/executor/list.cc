@@ -90,6 +90,7 @@ Status select_page(Scope& s, const PageLimits& limits, ListPage* page) {
   query.revision = *revision;
   query.limit = limits.objects;
   query.max_bytes = limits.bytes;
+  query.max_work = selection->max_inspected(query.max_work);
   query.live_pages = limits.live;
   query.token = std::move(token);
   if (!selection->everything())

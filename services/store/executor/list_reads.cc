@@ -128,6 +128,7 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   if ((*kind)->namespaced && !ns.empty()) job->query.ns = std::string(ns);
   job->query.limit = limited || job->text ? op.limit() : kListPage;
   job->query.max_bytes = limited ? kLimitedPage : kObjectsPage;
+  job->query.max_work = job->selection.max_inspected(job->query.max_work);
   job->query.token = token;
   if (exact) job->revision = job->query.revision = Revision(op.revision());
   if (token.empty()) return job;

@@ -1,5 +1,7 @@
 #include "services/store/executor/selection.h"
 
+#include <algorithm>
+
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/store/state/batch.h"
@@ -45,6 +47,12 @@ bool Selection::matches(const Stored& stored) const {
     text = *std::move(found);
     return text;
   });
+}
+
+size_t Selection::max_inspected(size_t usual) const {
+  constexpr size_t kFewTerms = 16, kLabelsPerField = 4;  // a field takes longer to find
+  size_t terms = labels_.requirements().size() + kLabelsPerField * fields_.terms().size();
+  return usual * kFewTerms / std::max(terms, kFewTerms);
 }
 
 std::string_view Selection::equal_to(std::string_view path) const {

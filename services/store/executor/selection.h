@@ -25,6 +25,8 @@ class Selection {
   const selectors::LabelSelector& labels() const { return labels_; }
   // Any thread.
   bool matches(const Stored& stored) const;
+  // Returns how many objects a page may inspect in the time that `usual` take with few terms.
+  size_t max_inspected(size_t usual) const;
   // The value that a field must have; "": any.
   std::string_view equal_to(std::string_view path) const;
   // Whether the objects can be found by name: one object, or the Pods of a node.

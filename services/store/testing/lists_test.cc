@@ -261,5 +261,30 @@ TEST(Lists, UnknownFormsAndVersionsAreRefused) {
   EXPECT_EQ(code(3, 3, ""), Code::kBadRequest);
 }
 
+TEST(LongSelectors, GetShortPagesThatMissNothing) {
+  constexpr size_t kObjects = 100;
+  StoreWorld w;
+  make_namespace(w);
+  for (size_t i = 0; i < kObjects; ++i) make(w, "m" + std::to_string(i));
+  std::string fields;
+  for (int i = 0; i < 1000; ++i) fields += "metadata.name!=other,";
+  for (wire::Verb verb : {wire::Verb::List, wire::Verb::DeleteCollection}) {
+    size_t objects = 0, pages = 0;
+    std::string token;
+    do {
+      wire::RequestT request = list_request(0, token);
+      request.operations[0]->verb = verb;
+      request.operations[0]->field_selector = fields;
+      Got page = w.call(std::move(request));
+      ASSERT_TRUE(page) << page.message();
+      objects += page.items.size();
+      token = page.outcome.continue_token;
+      ++pages;
+    } while (!token.empty());
+    EXPECT_EQ(objects, kObjects);
+    EXPECT_GT(pages, 1u);
+  }
+}
+
 }  // namespace
 }  // namespace kubus::store::testing
