@@ -26,6 +26,9 @@ namespace kubus::cel {
 inline constexpr uint64_t kPerCallLimit = 1'000'000;
 inline constexpr uint64_t kRequestBudget = 10'000'000;
 inline constexpr uint64_t kMatchConditionsBudget = 2'500'000;
+// Our limit of Budget::work. It takes one or two seconds, so a refusal arrives before the request's
+// deadline.
+inline constexpr uint64_t kMaxWork = 60'000'000;
 inline constexpr uint64_t kUnlimited = std::numeric_limits<uint64_t>::max();
 
 struct Environment {
@@ -44,7 +47,7 @@ struct Budget {
   uint64_t per_call = kPerCallLimit;
   // A deterministic measure of time, which also counts what has no cost in Kubernetes. A unit
   // takes 10 to 50 ns.
-  uint64_t work = 500'000'000;
+  uint64_t work = kMaxWork;
   uint64_t memory = 256 << 20;  // bytes that may be allocated, whether or not they are freed
 };
 

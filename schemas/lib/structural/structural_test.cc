@@ -258,6 +258,32 @@ TEST(Rules, AreAbandonedAfterTheirWorkAndLimitedInCost) {
   EXPECT_THAT(lines_of(errors), ElementsAre(HasSubstr("actual cost limit exceeded")));
 }
 
+TEST(Rules, CanUseMostOfKubernetesBudget) {
+  json::value schema = parsed(R"({'type':'array','maxItems':250,'items':{'type':'object',
+      'properties':{'name':{'type':'string','maxLength':8}}}})");
+  json::object rule{{"rule", "self.all(a, self.exists_one(b, a.name == b.name))"}};
+  schema.as_object()["x-kubernetes-validations"] = json::array(25, rule);
+  json::array items;
+  for (int i = 0; i < 250; ++i) items.push_back(json::object{{"name", fmt::format("n{}", i)}});
+  EXPECT_THAT(errors_of(json::serialize(schema), json::serialize(items)), IsEmpty());
+}
+
+TEST(Enums, CountTheSizeOfTheValuesThatTheyCompare) {
+  json::array row(200, 0), allowed;
+  for (int i = 0; i < 100; ++i) {
+    row.back() = i;
+    allowed.push_back(row);
+  }
+  auto schema = schema_with(fmt::format(
+      "{{'type':'array','items':{{'type':'array','items':{{'type':'integer'}},'enum':{}}}}}",
+      json::serialize(allowed)));
+  json::value object = thing(json::serialize(json::array(10, row)));
+  validation::FieldErrors errors;
+  EXPECT_FALSE(schema->validate(object, {.max_work = 100'000}, &errors));
+  EXPECT_TRUE(schema->validate(object, {}, &errors));
+  EXPECT_TRUE(errors.empty());
+}
+
 class Apply : public ::testing::Test {
  protected:
   // Returns the spec, or the message of the error.

@@ -61,6 +61,20 @@ int compare_to_bound(const json::value& number, double bound) {
   return (x > bound) - (x < bound);
 }
 
+// Returns the highest work of comparing the value with another one.
+uint64_t work_of_comparing(const json::value& value) {
+  constexpr uint64_t kBytesPerUnit = 128;
+  uint64_t work = 1;
+  if (const json::string* text = value.if_string()) work += text->size() / kBytesPerUnit;
+  if (const json::array* items = value.if_array()) {
+    for (const json::value& item : *items) work += work_of_comparing(item);
+  } else if (const json::object* members = value.if_object()) {
+    for (const auto& member : *members)
+      work += 1 + member.key().size() / 16 + work_of_comparing(member.value());
+  }
+  return work;
+}
+
 class ValueCheck {
  public:
   ValueCheck(const Path& base, Run* run) : base_(base), run_(*run), report_(&run->report) {}
@@ -89,8 +103,9 @@ class ValueCheck {
   // Calls `add` with the path of the cause and the one for its message.
   template <class Add>
   void fail(const Path& at, Add add) {
-    run_.spend(kWorkPerCause);
+    if (!run_.spend(kWorkPerCause)) return;
     std::string name = at.text();
+    run_.spend(name.size() / 8);
     add(name.empty() ? base_ : base_.child(name), name);
   }
 
@@ -111,8 +126,9 @@ class ValueCheck {
 
   // Such causes have no path of their own in Kubernetes.
   void failed_junctor(const Path& at, std::string_view what) {
-    run_.spend(kWorkPerCause);
-    report_->invalid(base_, "", fmt::format("\"{}\" must {}", at.text(), what));
+    fail(at, [&](const Path&, const std::string& name) {
+      report_->invalid(base_, "", fmt::format("\"{}\" must {}", name, what));
+    });
   }
 
   bool check_type(const Node& node, const json::value& value, const Path& at) {
@@ -135,7 +151,8 @@ class ValueCheck {
 
   void check_enum(const Node& node, const json::value& value, const Path& at) {
     const json::array& allowed = node.extras().allowed;
-    if (allowed.empty() || !run_.spend(allowed.size())) return;
+    if (allowed.empty() || run_.interrupted) return;
+    if (!run_.spend(allowed.size() * work_of_comparing(value))) return;
     if (!value.is_null() && std::find(allowed.begin(), allowed.end(), value) != allowed.end())
       return;
     run_.spend(10 * std::min<size_t>(allowed.size(), 1000));
@@ -182,12 +199,13 @@ class ValueCheck {
       good = std::abs(value.to_number<double>()) <= FLT_MAX;
     }
     if (good) return;
-    run_.spend(kWorkPerCause);
     std::string wanted =
         format.empty() ? "(default format)" : fmt::format("with format {}", format);
-    report_->invalid(base_, "",
-                     fmt::format("Checked value must be of type {} {} in {}", name_of(node.type),
-                                 wanted, at.text()));
+    fail(at, [&](const Path&, const std::string& name) {
+      report_->invalid(base_, "",
+                       fmt::format("Checked value must be of type {} {} in {}", name_of(node.type),
+                                   wanted, name));
+    });
   }
 
   void check_multiple(double factor, const json::value& value, const Path& at) {

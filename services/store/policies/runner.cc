@@ -12,7 +12,6 @@
 namespace kubus::store::policies {
 namespace {
 
-constexpr uint64_t kWorkOnWorker = 400'000'000;  // about ten seconds
 // The cost budget of one evaluation permits 28 questions.
 constexpr size_t kMaxQuestions = 256;
 
@@ -74,8 +73,9 @@ class SideSession : public std::enable_shared_from_this<SideSession> {
  private:
   void on_worker() {
     Session session(
-        *job_.review, [this](const cel::AccessQuestion& q) { return answer(q); }, kWorkOnWorker);
+        *job_.review, [this](const cel::AccessQuestion& q) { return answer(q); }, work_left_);
     job_.run(session);
+    work_left_ = session.work_left();
   }
 
   cel::AccessDecision answer(const cel::AccessQuestion& question) {
@@ -98,6 +98,7 @@ class SideSession : public std::enable_shared_from_this<SideSession> {
 
   Environment& env_;
   SessionJob job_;
+  uint64_t work_left_ = cel::kMaxWork;  // for all runs together
   std::map<cel::AccessQuestion, std::optional<cel::AccessDecision>, QuestionOrder> answers_;
 };
 

@@ -21,6 +21,7 @@ class Session {
   bool spend(uint64_t work);
   // Whether the limit was reached. All further expressions fail.
   bool interrupted() const { return interrupted_; }
+  uint64_t work_left() const { return work_; }
 
  private:
   friend class Evaluation;
