@@ -85,9 +85,17 @@ Status check_all(Context& ctx, const KindBehaviour& kind, const json::object* be
   find_errors(ctx, kind, before, object, &errors);
   if (before != nullptr && !errors.empty() && !kind.is_custom())
     drop_old_errors(ctx, kind, *before, &errors);
-  if (errors.empty()) kind.allocate(ctx, before, object, &errors);
   if (!errors.empty()) return invalid(ctx, errors, object);
-  return {};
+  kind.allocate(ctx, before, object, &errors);
+  if (errors.empty()) return {};
+  // The object of the same name may hold the address or port. Tools that restore backups skip an
+  // object that exists, and fail on any other error.
+  std::string name(text_in(object_in(object, "metadata"), "name"));
+  if (before == nullptr && ctx.lookup.get({&ctx.kind, std::string(ctx.ns), name})) {
+    return Error(Code::kAlreadyExists,
+                 ctx.kind.qualified_resource() + " \"" + name + "\" already exists");
+  }
+  return invalid(ctx, errors, object);
 }
 
 Status check_namespace(const Context& ctx) {

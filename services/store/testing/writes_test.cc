@@ -178,6 +178,20 @@ TEST(Create, GivesTheDnsServiceAnotherAddressIfItsOwnIsTaken) {
   EXPECT_NE(address, "10.96.0.10");
 }
 
+TEST(Create, ReportsAnExistingObjectBeforeWhatItHasAllocated) {
+  StoreWorld w;
+  auto service = [&](const std::string& name) {
+    return w.create("services", "default", R"({"metadata":{"name":")" + name + R"("},"spec":{
+        "type":"NodePort","clusterIP":"10.96.0.77","ports":[{"port":80,"nodePort":30080}]}})");
+  };
+  ASSERT_TRUE(service("a"));
+  EXPECT_EQ(service("a").code(), Code::kAlreadyExists);
+  EXPECT_EQ(service("b").code(), Code::kInvalid);
+  std::string node = R"({"metadata":{"name":"n"},"spec":{"podCIDR":")" +
+                     w.create_node("n").text("spec.podCIDR") + R"("}})";
+  EXPECT_EQ(w.create("nodes", "", node).code(), Code::kAlreadyExists);
+}
+
 TEST(Create, ADeletedDefaultClassStaysDeleted) {
   StoreWorld w;
   EXPECT_EQ(w.get("storageclasses", "", "local").text("provisioner"), "kubus.io/local");
