@@ -144,6 +144,18 @@ TEST_F(KubeletTest, PodsUseTheAddressOfTheClustersDns) {
   EXPECT_EQ(server(), "10.96.0.10") << "known without the bus";
 }
 
+TEST_F(KubeletTest, PodsUseTheLastAddressOfADeletedDnsService) {
+  store_.put(kind("services"), "kube-system",
+             json::parse(R"({"metadata":{"name":"kube-dns"},"spec":{"clusterIP":"10.96.0.10"}})"));
+  create("a", kWeb);
+  ASSERT_TRUE(becomes("a", "Running"));
+  store_.erase({&kind("services"), "kube-system", "kube-dns"});
+  world_.run_for(seconds(1));
+  create("b", kWeb);
+  ASSERT_TRUE(becomes("b", "Running"));
+  EXPECT_EQ(runtime_.sandbox_configs().at("b").dns->servers.at(0), "10.96.0.10");
+}
+
 TEST_F(KubeletTest, ABrokenSandboxIsReplaced) {
   create("a", kWeb);
   ASSERT_TRUE(becomes("a", "Running"));

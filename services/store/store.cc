@@ -1,5 +1,6 @@
 #include "services/store/store.h"
 
+#include <algorithm>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <utility>
@@ -98,7 +99,24 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
   heads_ = std::make_unique<Heads>(ports_, subjects_, *state_);
   maintenance_ = std::make_unique<Maintenance>(ports_, *state_, *intake_, options_.maintenance);
   definition_keeper_ = std::make_shared<DefinitionKeeper>(ports_, *state_, *intake_);
-  executor_->on_published([this](const Committed& c) { definition_keeper_->on_published(c); });
+  executor_->on_published([this](const Committed& c) { on_published(c); });
+}
+
+void Store::on_published(const Committed& committed) {
+  // Leaves time for `kubectl replace --force`, which creates the object itself.
+  constexpr bus::Duration kRestoreDelay = std::chrono::seconds(1);
+  definition_keeper_->on_published(committed);
+  if (serving_ && !restore_timer_ && std::ranges::any_of(committed.events, deletes_first_object))
+    restore_first_objects(kRestoreDelay);
+}
+
+// Repeats until nothing is missing: a quota or a full disk can refuse the request.
+void Store::restore_first_objects(bus::Duration delay) {
+  static constexpr bus::Duration kRestoreAgain = std::chrono::seconds(2);
+  restore_timer_ = ports_.clock.after(delay, [this] {
+    if (create_first_objects(true)) return restore_first_objects(kRestoreAgain);
+    restore_timer_.reset();
+  });
 }
 
 void Store::keep_audit() {
@@ -153,6 +171,8 @@ void Store::listen() {
 }
 
 void Store::silence() {
+  serving_ = false;
+  restore_timer_.reset();
   stats_subscription_.reset();
   connections_.reset();
   maintenance_->stop();
@@ -160,7 +180,7 @@ void Store::silence() {
   intake_->silence();
 }
 
-void Store::create_first_objects() {
+bool Store::create_first_objects(bool only_missing) {
   FirstObjects first{
       allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
       allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
@@ -171,8 +191,11 @@ void Store::create_first_objects() {
   first.now_unix_seconds = ports_.clock.wall_seconds();
   first.cluster_ca = options_.cluster_ca;
   first.front_proxy_ca = options_.front_proxy_ca;
-  if (auto request = first_objects(state_->latest(), first, ports_.random.uuid()))
-    intake_->push_own(*std::move(request));
+  first.only_missing = only_missing;
+  auto request = first_objects(state_->latest(), first, ports_.random.uuid());
+  if (!request) return false;
+  intake_->push_own(*std::move(request));
+  return true;
 }
 
 void Store::serve() {
@@ -181,7 +204,8 @@ void Store::serve() {
     intake_->push_own(announce_restore(state_->latest().revision(), state_->stats().lost_journal,
                                        ports_.clock.wall_seconds(), ports_.random.uuid()));
   }
-  create_first_objects();
+  serving_ = true;
+  create_first_objects(false);
   std::string id = ports_.random.uuid();
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
     intake_->push_own(std::move(request));

@@ -72,7 +72,10 @@ class Store {
   Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> state,
         std::unique_ptr<ClusterAllocator> allocator, std::unique_ptr<token::Signer> signer);
   void serve();
-  void create_first_objects();
+  // Returns whether any were missing, or needed a repair.
+  bool create_first_objects(bool only_missing);
+  void restore_first_objects(bus::Duration delay);
+  void on_published(const Committed& committed);
   void listen();
   void silence();
   void keep_audit();
@@ -96,6 +99,8 @@ class Store {
   std::unique_ptr<Maintenance> maintenance_;
   std::shared_ptr<DefinitionKeeper> definition_keeper_;
   std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
+  bool serving_ = false;
+  std::unique_ptr<bus::Timer> restore_timer_;  // set while first objects may be missing
 };
 
 }  // namespace kubus::store

@@ -183,10 +183,10 @@ void PodSupply::find_dns(bus::Instant since, std::function<void(std::string)> do
                     ObjectKey key{&schema::builtin_kind("", "services"), kDnsNamespace, kDnsName};
                     Object last = known_.find(key), service = last;
                     if (answered) service = services_.find(key.ns, key.name);
-                    if (!service) {
-                      if (last) known_.drop(key);
-                      return done("");
-                    }
+                    // The store creates a deleted Service again, and a Pod keeps its server for
+                    // life.
+                    if (!service) service = last;
+                    if (!service) return done("");
                     if (!last || last.revision() != service.revision()) known_.keep(service);
                     std::string address = service.field("spec.clusterIP").value_or("");
                     done(address == "None" ? "" : address);

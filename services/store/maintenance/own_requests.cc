@@ -159,11 +159,11 @@ void add_role_repair(const RoleRepair& repair, wire::RequestT* request) {
 }
 
 // Creates or corrects default/kubernetes of that kind.
-void ensure(const View& view, const schema::KindInfo& kind, json::object wanted,
-            wire::RequestT* request) {
+void ensure(const View& view, const FirstObjects& options, const schema::KindInfo& kind,
+            json::object wanted, wire::RequestT* request) {
   Stored known = view.find(kind, "default", kApi);
   if (!known) return add_create(kind, "default", wanted, request);
-  if (contains(codec::to_value(kind, known.bytes.view()), wanted)) return;
+  if (options.only_missing || contains(codec::to_value(kind, known.bytes.view()), wanted)) return;
   add_merge_patch(kind, "default", kApi, wanted, request);
 }
 
@@ -174,7 +174,9 @@ void ensure_service_cidr(const View& view, const FirstObjects& options, wire::Re
   json::array cidrs(options.service_ranges.begin(), options.service_ranges.end());
   json::object wanted{{"metadata", {{"name", kApi}}}, {"spec", {{"cidrs", std::move(cidrs)}}}};
   Stored known = view.find(kind, "", kApi);
-  if (known && contains(codec::to_value(kind, known.bytes.view()), wanted)) return;
+  if (known &&
+      (options.only_missing || contains(codec::to_value(kind, known.bytes.view()), wanted)))
+    return;
   if (known) add(wire::Verb::Delete, kind, "", kApi, request);
   add_create(kind, "", wanted, request);
   json::object ready{{"type", "Ready"},
@@ -210,7 +212,7 @@ void ensure_extension_authentication(const View& view, const FirstObjects& optio
                         {"requestheader-group-headers", R"(["X-Remote-Group"])"},
                         {"requestheader-extra-headers-prefix", R"(["X-Remote-Extra-"])"}}}};
   if (!known) return add_create(core("configmaps"), "kube-system", wanted, request);
-  if (!contains(now, wanted))
+  if (!options.only_missing && !contains(now, wanted))
     add_merge_patch(core("configmaps"), "kube-system", kName, wanted, request);
 }
 
@@ -247,19 +249,33 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
   const auto& gateway = schema::builtin_kind("gateway.networking.k8s.io", "gatewayclasses");
   if (options.ingress && !view.head({&gateway, "", "", ""}))
     add_create(gateway, "", gateway_class(), &request);
-  for (const RoleRepair& repair : missing_default_roles(view)) add_role_repair(repair, &request);
+  for (const RoleRepair& repair : missing_default_roles(view)) {
+    if (!options.only_missing || repair.action == RoleRepair::Action::kCreate)
+      add_role_repair(repair, &request);
+  }
   ensure_extension_authentication(view, options, &request);
   ensure_service_cidr(view, options, &request);
-  ensure(view, core("services"), api_service(options), &request);
+  ensure(view, options, core("services"), api_service(options), &request);
   if (!view.find(core("services"), "kube-system", kDns))
     add_create(core("services"), "kube-system", dns_service(options), &request);
   if (reachable(options.api_address)) {
-    ensure(view, core("endpoints"), api_endpoints(options), &request);
-    ensure(view, schema::builtin_kind("discovery.k8s.io", "endpointslices"), api_slice(options),
-           &request);
+    ensure(view, options, core("endpoints"), api_endpoints(options), &request);
+    ensure(view, options, schema::builtin_kind("discovery.k8s.io", "endpointslices"),
+           api_slice(options), &request);
   }
   if (request.operations.empty()) return std::nullopt;
   return packed(request, id);
+}
+
+bool deletes_first_object(const Published& change) {
+  if (change.type != ChangeType::kDeleted) return false;
+  std::string_view resource = change.kind->builtin_resource();
+  if (change.ns == "default") return change.name == kApi;
+  if (change.ns == "kube-system")
+    return resource == "services" || resource == "configmaps" || resource == "roles";
+  if (resource == "namespaces") return change.name == "default" || change.name.starts_with("kube-");
+  return resource == "priorityclasses" || resource == "servicecidrs" ||
+         resource == "clusterroles" || resource == "clusterrolebindings";
 }
 
 std::vector<Payload> republish_authority(const View& view, const std::string& ca,

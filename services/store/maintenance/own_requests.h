@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "schemas/lib/base/bytes.h"
+#include "services/store/state/batch.h"
 #include "services/store/state/view.h"
 
 namespace kubus::store {
@@ -21,6 +22,7 @@ struct FirstObjects {
   int64_t now_unix_seconds = 0;
   // PEM, for the ConfigMap extension-apiserver-authentication; "": it isn't published.
   std::string cluster_ca = {}, front_proxy_ca = {};
+  bool only_missing = false;  // objects that exist aren't repaired
 };
 
 // Returns a request that creates what `view` lacks of a cluster's first objects: namespaces, the
@@ -29,6 +31,8 @@ struct FirstObjects {
 // nullopt: all is there.
 std::optional<Payload> first_objects(const View& view, const FirstObjects& options,
                                      const std::string& id);
+// Returns whether the change may have deleted one of these objects.
+bool deletes_first_object(const Published& change);
 // Returns a request for each namespace that publishes another certificate of the CA than `ca`, as
 // all do after its renewal. The requests' ids begin with `id`.
 std::vector<Payload> republish_authority(const View& view, const std::string& ca,

@@ -166,6 +166,32 @@ TEST(Create, GivesEveryClusterItsFirstObjects) {
   EXPECT_EQ(w.store().state().committed().revision().value(), before);
 }
 
+TEST(FirstObjects, ReturnAfterTheirDeletion) {
+  StoreOptions options;
+  options.api_address = "192.0.2.1";
+  StoreWorld w(1, options);
+  ASSERT_TRUE(w.patch("clusterroles", "", "system:discovery", R"({"rules":[]})"));
+  uint64_t changed = w.get("clusterroles", "", "system:discovery").revision();
+  const std::vector<std::array<const char*, 3>> needed = {
+      {"services", "kube-system", "kube-dns"},
+      {"services", "default", "kubernetes"},
+      {"endpoints", "default", "kubernetes"},
+      {"endpointslices", "default", "kubernetes"},
+      {"servicecidrs", "", "kubernetes"},
+      {"priorityclasses", "", "system-node-critical"},
+      {"clusterroles", "", "view"},
+      {"clusterrolebindings", "", "system:basic-user"},
+      {"roles", "kube-system", "extension-apiserver-authentication-reader"}};
+  for (auto [resource, ns, name] : needed) {
+    ASSERT_TRUE(w.remove(resource, ns, name)) << resource;
+    EXPECT_FALSE(w.get(resource, ns, name)) << resource;
+    w.world.run_for(std::chrono::seconds(4));
+    EXPECT_TRUE(w.get(resource, ns, name)) << resource;
+  }
+  EXPECT_EQ(w.get("services", "kube-system", "kube-dns").text("spec.clusterIP"), "10.96.0.10");
+  EXPECT_EQ(w.get("clusterroles", "", "system:discovery").revision(), changed);
+}
+
 TEST(Create, GivesTheDnsServiceAnotherAddressIfItsOwnIsTaken) {
   StoreWorld w;
   ASSERT_TRUE(w.remove("services", "kube-system", "kube-dns"));
