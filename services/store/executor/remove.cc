@@ -123,6 +123,16 @@ Status check_not_restored(const Scope& s, const Draft& draft) {
   return conflict(kVolumes, draft.name, "an undo is attaching it to the claim " + key);
 }
 
+// Elections and the API's Service live in these. Without the elections, no controller would finish
+// the deletion.
+Status check_not_needed(const Draft& draft) {
+  bool needed =
+      draft.kind->builtin_resource() == "namespaces" &&
+      (draft.name == "default" || draft.name == "kube-system" || draft.name == "kube-public");
+  if (!needed) return {};
+  return kinds::forbidden(*draft.kind, draft.name, "this namespace may not be deleted");
+}
+
 RemoveOptions options_of(const wire::Operation& op) {
   RemoveOptions out;
   if (op.grace_seconds()) out.grace_seconds = *op.grace_seconds();
@@ -184,6 +194,7 @@ Status remove_object(Scope& s, Draft* draft) {
 
 Status remove_gracefully(Scope& s, Draft* draft, const RemoveOptions& options) {
   const schema::KindInfo& kind = *draft->kind;
+  if (Status st = check_not_needed(*draft); !st) return st;
   if (Status st = check_not_restored(s, *draft); !st) return st;
   draft->now = json::value(draft->old, s.memory);
   draft->manager = writer_of(s, kind).name;

@@ -192,6 +192,18 @@ TEST(FirstObjects, ReturnAfterTheirDeletion) {
   EXPECT_EQ(w.get("clusterroles", "", "system:discovery").revision(), changed);
 }
 
+TEST(FirstObjects, IncludeNamespacesThatCannotBeDeleted) {
+  StoreWorld w;
+  for (const char* name : {"default", "kube-system", "kube-public"})
+    EXPECT_EQ(w.remove("namespaces", "", name).code(), Code::kForbidden) << name;
+  ASSERT_TRUE(w.remove("namespaces", "", "kube-node-lease"));
+  Got ending = w.get("namespaces", "", "kube-node-lease");
+  ending.object.as_object()["spec"] = boost::json::object();
+  ASSERT_TRUE(w.update("namespaces", ending.object, "finalize"));
+  w.world.run_for(std::chrono::seconds(2));
+  EXPECT_EQ(w.get("namespaces", "", "kube-node-lease").text("status.phase"), "Active");
+}
+
 TEST(Create, GivesTheDnsServiceAnotherAddressIfItsOwnIsTaken) {
   StoreWorld w;
   ASSERT_TRUE(w.remove("services", "kube-system", "kube-dns"));
