@@ -4,12 +4,14 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/store/admission/catalog.h"
 #include "services/store/admission/webhook_answer.h"
 #include "services/store/errors/errors.h"
+#include "services/store/executor/scope.h"
 #include "services/store/policies/conditions.h"
 
 namespace kubus::store {
@@ -33,10 +35,43 @@ std::string webhook_url(const json::object& config) {
                      text_in(service, "path"));
 }
 
+// Namespaces and names.
+using WebhookServices = std::set<std::pair<std::string, std::string>>;
+
+std::vector<json::value> webhook_configurations(const schema::KindInfo& kind, const View& view) {
+  std::vector<json::value> out;
+  ListPage page;
+  if (!view.list({.kind = &kind, .limit = 0}, &page)) return out;
+  for (const Stored& stored : page.items) out.push_back(codec::to_value(kind, stored.bytes.view()));
+  return out;
+}
+
+const schema::KindInfo& configuration_kind(Phase phase) {
+  return schema::builtin_kind("admissionregistration.k8s.io",
+                              phase == Phase::kMutate ? "mutatingwebhookconfigurations"
+                                                      : "validatingwebhookconfigurations");
+}
+
+// Returns the Services of the webhooks of both phases.
+WebhookServices webhook_services(const View& view) {
+  WebhookServices out;
+  for (Phase phase : {Phase::kMutate, Phase::kValidate}) {
+    for (const json::value& configuration :
+         webhook_configurations(configuration_kind(phase), view)) {
+      for (const json::value& webhook : array_in(configuration, "webhooks")) {
+        const json::object& service = object_in(object_in(webhook, "clientConfig"), "service");
+        if (!service.empty()) out.emplace(text_in(service, "namespace"), text_in(service, "name"));
+      }
+    }
+  }
+  return out;
+}
+
 class Webhook final : public Reviewer {
  public:
   Webhook(Phase phase, WebhookId id, const json::object& webhook,
-          const std::shared_ptr<WebhookCalls>& calls)
+          const std::shared_ptr<WebhookCalls>& calls,
+          std::shared_ptr<const WebhookServices> services)
       : phase_(phase),
         id_(std::move(id)),
         matcher_(Matcher::of_webhook(webhook)),
@@ -47,7 +82,8 @@ class Webhook final : public Reviewer {
         timeout_(number_in(webhook, "timeoutSeconds", 10)),
         ignore_(text_in(webhook, "failurePolicy") == "Ignore"),
         reinvoked_(text_in(webhook, "reinvocationPolicy") == "IfNeeded"),
-        calls_(calls) {}
+        calls_(calls),
+        services_(std::move(services)) {}
 
   std::string name() const override { return "webhook " + in_quotes(id_.name); }
   bool reinvoked() const override { return reinvoked_; }
@@ -58,6 +94,7 @@ class Webhook final : public Reviewer {
   bool selects(const Labelled& request) const override { return matcher_.selects(request); }
 
   void review(Scope& s, std::shared_ptr<const Review> review, Done done) const override {
+    if (locates_webhook(s, *review)) return done({.skipped = true});
     conditions_.evaluate(s, review, [this, review, done = std::move(done)](Result<bool> holds) {
       if (holds && *holds) return call(review, done);
       Decision decision{.skipped = true};
@@ -73,6 +110,19 @@ class Webhook final : public Reviewer {
   }
 
  private:
+  // Whether the controllers write the endpoints of a webhook's Service. A webhook whose Pods have
+  // new addresses, as after a reboot, can't be called until then.
+  bool locates_webhook(const Scope& s, const Review& review) const {
+    const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
+    if (review.kind->builtin_resource() != "endpointslices" || s.caller.identity != nullptr ||
+        actor == nullptr || actor->name != "controllers")
+      return false;
+    const json::value& slice = review.object.is_null() ? review.old_object : review.object;
+    const json::object& labels = object_in(object_in(slice, "metadata"), "labels");
+    return services_->contains(
+        {std::string(s.ns), string_in(labels, "kubernetes.io/service-name")});
+  }
+
   // Joins texts, so that the objects aren't copied.
   std::string body_of(const Review& review, std::string_view uid) const {
     std::string request = json::serialize(review.request);
@@ -122,25 +172,23 @@ class Webhook final : public Reviewer {
   std::chrono::seconds timeout_;
   bool ignore_, reinvoked_;
   std::weak_ptr<WebhookCalls> calls_;
+  std::shared_ptr<const WebhookServices> services_;
 };
 
 }  // namespace
 
 Reviewers webhook_reviewers(Phase phase, const View& view,
                             const std::shared_ptr<WebhookCalls>& calls, std::set<WebhookId>* ids) {
-  const schema::KindInfo& kind = schema::builtin_kind(
-      "admissionregistration.k8s.io", phase == Phase::kMutate ? "mutatingwebhookconfigurations"
-                                                              : "validatingwebhookconfigurations");
+  const schema::KindInfo& kind = configuration_kind(phase);
+  auto services = std::make_shared<const WebhookServices>(webhook_services(view));
   Reviewers out;
-  ListPage page;
-  if (!view.list({.kind = &kind, .limit = 0}, &page)) return out;
-  for (const Stored& stored : page.items) {
-    json::value configuration = codec::to_value(kind, stored.bytes.view());
+  for (const json::value& configuration : webhook_configurations(kind, view)) {
     for (const json::value& webhook : array_in(configuration, "webhooks")) {
       WebhookId id{kind.resource, string_in(object_in(configuration, "metadata"), "name"),
                    string_in(webhook, "name")};
       ids->insert(id);
-      out.push_back(std::make_shared<Webhook>(phase, std::move(id), webhook.get_object(), calls));
+      out.push_back(
+          std::make_shared<Webhook>(phase, std::move(id), webhook.get_object(), calls, services));
     }
   }
   return out;

@@ -7,10 +7,13 @@
 
 #include "bus/actors.h"
 #include "schemas/bus/admission_causes.h"
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
+#include "services/common/bytestream/keys.h"
+#include "services/common/storage/storage.h"
 #include "services/store/admission/catalog.h"
 #include "services/store/admission/pass.h"
 #include "services/store/custom/custom_write.h"
@@ -24,6 +27,25 @@ using StepPtr = std::shared_ptr<ReviewStep>;
 
 constexpr std::chrono::seconds kConversionTimeout{30};
 
+// Whether a kubelet patches nothing but the annotations by which its streams and volumes are found.
+// The key is new at each start.
+bool announces_kubelet(const Scope& s, const Target& target) {
+  if (target.kind.builtin_resource() != "nodes" || !target.subresource.empty() ||
+      s.op.verb() != wire::Verb::Patch || s.op.patch_type() != wire::PatchType::Merge)
+    return false;
+  auto patch = codec::parse_json(as_text(bytes_of(s.op.patch())), nullptr);
+  if (!patch) return false;
+  const json::object& notes = object_in(object_in(*patch, "metadata"), "annotations");
+  auto is_own = [](const auto& note) {
+    std::string_view key = note.key();
+    return key == stream::kEndpointAnnotation || key == stream::kKeyAnnotation ||
+           key == storage::kVolumesDirectory;
+  };
+  json::object only;
+  make_object(only, "metadata")["annotations"] = notes;
+  return std::ranges::all_of(notes, is_own) && *patch == json::value(std::move(only));
+}
+
 // What keeps the control plane running must not depend on a webhook: its elections and heartbeats,
 // Kubus' own kinds, and the streams by which webhooks are reached.
 bool is_exempt(const Scope& s, const Target& target) {
@@ -33,6 +55,7 @@ bool is_exempt(const Scope& s, const Target& target) {
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;
+  if (actor->role == bus::Role::kKubelet && announces_kubelet(s, target)) return true;
   return target.kind.builtin_resource() == "leases" || target.operation == "CONNECT" ||
          (target.kind.group == "kubus.io" && !target.kind.custom);
 }

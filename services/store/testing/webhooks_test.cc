@@ -304,6 +304,37 @@ TEST_F(Webhooks, NeverReviewTheirConfigurationsOrTheControlPlanesLeases) {
   EXPECT_TRUE(w.remove(kValidating, "", "a"));
 }
 
+TEST_F(Webhooks, NeverReviewHowAKubeletIsReached) {
+  ASSERT_TRUE(w.create_node("n"));
+  add(kValidating, "a", "*/*", always(deny("no")));
+  auto patch = [&](std::string_view more, const char* actor = "kubelet:n") {
+    std::string text =
+        fmt::format(R"({{"metadata":{{"annotations":{{"kubus.io/stream-key":"k"{}}})", more);
+    return w.patch("nodes", "", "n", text, "", actor).message();
+  };
+  for (const char* more :
+       {R"(,"a":"b"}})", R"(},"labels":{"a":"b"}})", R"(}},"spec":{"unschedulable":true})"})
+    EXPECT_THAT(patch(more), HasSubstr("denied")) << more;
+  EXPECT_THAT(patch("}}", "admin"), HasSubstr("denied"));
+  EXPECT_EQ(patch("}}"), "");
+}
+
+TEST_F(Webhooks, NeverReviewHowTheyAreReached) {
+  add(kMutating, "b", "secrets", always(allow()),
+      R"({"clientConfig":{"service":{"namespace":"default","name":"hook"}}})");
+  add(kValidating, "a", "*/*", always(deny("no")));
+  auto slice = [&](const char* ns, const char* service, const char* actor) {
+    std::string text = fmt::format(R"({{"addressType":"IPv4","metadata":{{"generateName":"s-",)"
+                                   R"("labels":{{"kubernetes.io/service-name":"{}"}}}}}})",
+                                   service);
+    return w.create("endpointslices", ns, text, actor).message();
+  };
+  EXPECT_EQ(slice("default", "hook", "controllers"), "");
+  EXPECT_THAT(slice("default", "hook", "admin"), HasSubstr("denied"));
+  EXPECT_THAT(slice("default", "other", "controllers"), HasSubstr("denied"));
+  EXPECT_THAT(slice("kube-system", "hook", "controllers"), HasSubstr("denied"));
+}
+
 TEST_F(Webhooks, ReviewEachDeletionOfACollectionOnce) {
   ASSERT_TRUE(map());
   ASSERT_TRUE(map(R"({"name":"b"})"));
