@@ -21,19 +21,6 @@ std::vector<std::string> copied_texts(const List* list) {
   return out;
 }
 
-CustomInfo::Webhook webhook_of(const custom::v1::CustomConversion& conversion) {
-  CustomInfo::Webhook out;
-  out.url = text_of(conversion.url());
-  out.service_namespace = text_of(conversion.service_namespace());
-  out.service_name = text_of(conversion.service_name());
-  out.service_path = text_of(conversion.service_path());
-  out.service_port = conversion.service_port().value_or(out.service_port);
-  if (const auto* bundle = conversion.ca_bundle())
-    out.ca_bundle = as_text(ByteView(bundle->data(), bundle->size()));
-  out.review_versions = copied_texts(conversion.review_versions());
-  return out;
-}
-
 CustomInfo info_of(const CustomKindSpec& spec, const CustomVersion& version, Revision revision) {
   CustomInfo out;
   out.list_kind = text_of(spec.list_kind());
@@ -49,7 +36,8 @@ CustomInfo info_of(const CustomKindSpec& spec, const CustomVersion& version, Rev
                  std::string(text_of(scale->status_replicas_path())),
                  std::string(text_of(scale->label_selector_path()))};
   }
-  if (spec.conversion() != nullptr) out.conversion = webhook_of(*spec.conversion());
+  if (spec.conversion() != nullptr)
+    out.conversion = CustomInfo::Webhook{copied_texts(spec.conversion()->review_versions())};
   return out;
 }
 

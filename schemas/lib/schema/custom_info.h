@@ -16,12 +16,8 @@ struct CustomInfo {
   struct Scale {
     std::string spec_replicas, status_replicas, label_selector;
   };
-  // Has a URL or a Service.
+  // Only the definition has its address.
   struct Webhook {
-    std::string url;
-    std::string service_namespace, service_name, service_path;
-    int service_port = 443;
-    std::string ca_bundle;  // PEM
     std::vector<std::string> review_versions;
   };
 

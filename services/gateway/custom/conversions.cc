@@ -7,8 +7,10 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/gateway/webhooks/caller.h"
 
 namespace kubus::gateway {
 namespace {
@@ -123,11 +125,18 @@ void Conversions::convert(json::array objects, const schema::KindInfo& to, Done 
                                       to.kind, converted.error().message)));
   };
   if (https_ == nullptr) return finish(conversion_fault("this gateway calls no webhooks"));
-  const schema::CustomInfo::Webhook& webhook = *to.custom->conversion;
-  Result<reach::Location> location =
-      webhook.url.empty() ? reach::locate_service(webhook.service_namespace, webhook.service_name,
-                                                  webhook.service_port, webhook.service_path)
-                          : reach::locate_url(webhook.url);
+  definitions_.schemas(
+      to, [this, &to, objects = std::move(objects), finish](const auto& definition) mutable {
+        if (!definition) return finish(definition.error());
+        call((*definition)->conversion_webhook, std::move(objects), to, finish);
+      });
+}
+
+void Conversions::call(const json::value& client_config, json::array objects,
+                       const schema::KindInfo& to, const Done& finish) {
+  if (!client_config.is_object())
+    return finish(conversion_fault("the definition no longer has a webhook"));
+  Result<reach::Location> location = locate_webhook(client_config);
   if (!location) return finish(location.error());
   auto review = std::make_shared<const json::object>(
       conversion_review(to, ports_.random.uuid(), std::move(objects)));
@@ -136,8 +145,10 @@ void Conversions::convert(json::array objects, const schema::KindInfo& to, Done 
       .headers = {{"Content-Type", "application/json"}, {"Accept", "application/json"}},
       .body = json::serialize(*review),
       .timeout = kConversionTimeout};
+  Buffer authorities = codec::from_base64(text_in(client_config, "caBundle")).value_or(Buffer());
   auto call = calls_.emplace(calls_.end());
-  *call = https_->send({.to = location->to, .ca_pem = webhook.ca_bundle}, std::move(request),
+  *call = https_->send({.to = location->to, .ca_pem = std::string(as_text(authorities))},
+                       std::move(request),
                        [this, call, review, finish](const Result<reach::Answer>& answer) {
                          std::unique_ptr<reach::Call> ended = std::move(*call);
                          calls_.erase(call);

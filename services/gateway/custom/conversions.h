@@ -9,6 +9,7 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/reach/https.h"
+#include "services/gateway/custom/definitions.h"
 
 namespace kubus::gateway {
 
@@ -16,7 +17,8 @@ class Conversions {
  public:
   using Done = std::function<void(Result<boost::json::array>)>;
 
-  explicit Conversions(bus::Ports ports) : ports_(ports) {}
+  Conversions(bus::Ports ports, Definitions& definitions)
+      : ports_(ports), definitions_(definitions) {}
   // Until this is called, every conversion fails. `https` must outlive this.
   void use(reach::Https& https) { https_ = &https; }
 
@@ -26,7 +28,11 @@ class Conversions {
   void convert(boost::json::array objects, const schema::KindInfo& to, Done done);
 
  private:
+  void call(const boost::json::value& client_config, boost::json::array objects,
+            const schema::KindInfo& to, const Done& finish);
+
   bus::Ports ports_;
+  Definitions& definitions_;
   reach::Https* https_ = nullptr;
   std::list<std::unique_ptr<reach::Call>> calls_;
 };

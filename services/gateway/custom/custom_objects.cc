@@ -19,8 +19,8 @@ constexpr int kMaxConversionsOfWrite = 16;
 
 const structural::Schema* schema_in(const Definitions::Schemas& schemas,
                                     const std::string& version) {
-  auto found = schemas.find(version);
-  return found == schemas.end() ? nullptr : found->second.get();
+  auto found = schemas.by_version.find(version);
+  return found == schemas.by_version.end() ? nullptr : found->second.get();
 }
 
 // Returns the object in its own version, under the current schema.

@@ -23,7 +23,10 @@ class CustomObjects {
   using Done = std::function<void(Result<std::vector<Object>>)>;
 
   CustomObjects(bus::Ports ports, kit::Client& client)
-      : ports_(ports), client_(client), definitions_(ports, client), conversions_(ports) {}
+      : ports_(ports),
+        client_(client),
+        definitions_(ports, client),
+        conversions_(ports, definitions_) {}
 
   // Gives objects the defaults of their definition, converts them to the version of `kind` and
   // prunes them. Keeps their order. Objects of built-in kinds stay as they are. `done` may be

@@ -36,8 +36,10 @@ void Definitions::compile(const std::shared_ptr<Entry>& entry, const Object& def
     boost::json::value spec = codec::part_to_value(definition.kind(), definition.bytes(), "spec");
     for (const boost::json::value& version : array_in(spec, "versions")) {
       std::string name = string_in(spec, "group").append("/").append(text_in(version, "name"));
-      (*compiled)[name] = structural::Schema::compile(version);
+      compiled->by_version[name] = structural::Schema::compile(version);
     }
+    compiled->conversion_webhook =
+        value_in(object_in(object_in(spec, "conversion"), "webhook"), "clientConfig");
   };
   ports_.workers.run("schemas", job, [entry, compiled] {
     entry->schemas = compiled;

@@ -15,8 +15,11 @@ namespace kubus::gateway {
 
 class Definitions {
  public:
-  // By API version, such as "example.com/v1".
-  using Schemas = std::map<std::string, std::shared_ptr<const structural::Schema>>;
+  struct Schemas {
+    // By API version, such as "example.com/v1".
+    std::map<std::string, std::shared_ptr<const structural::Schema>> by_version;
+    boost::json::value conversion_webhook;  // its clientConfig; null: there is none
+  };
   using OnSchemas = std::function<void(const Result<std::shared_ptr<const Schemas>>&)>;
 
   Definitions(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}

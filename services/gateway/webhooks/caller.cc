@@ -18,14 +18,6 @@ namespace json = boost::json;
 
 constexpr size_t kResultEnvelopeBytes = 4096;
 
-Result<reach::Location> locate_webhook(const json::value& config) {
-  const json::object& service = object_in(config, "service");
-  if (service.empty()) return reach::locate_url(string_in(config, "url"));
-  return reach::locate_service(string_in(service, "namespace"), string_in(service, "name"),
-                               static_cast<int>(number_in(service, "port", 443)),
-                               text_in(service, "path"));
-}
-
 // The body of another status isn't shown: it may repeat the request, with a Secret.
 Result<std::string> review_in(Result<reach::Answer> answer) {
   if (!answer && answer.error().code == Code::kTimeout)
@@ -37,6 +29,14 @@ Result<std::string> review_in(Result<reach::Answer> answer) {
 }
 
 }  // namespace
+
+Result<reach::Location> locate_webhook(const json::value& config) {
+  const json::object& service = object_in(config, "service");
+  if (service.empty()) return reach::locate_url(string_in(config, "url"));
+  return reach::locate_service(string_in(service, "namespace"), string_in(service, "name"),
+                               static_cast<int>(number_in(service, "port", 443)),
+                               text_in(service, "path"));
+}
 
 WebhookCaller::WebhookCaller(bus::Ports ports, const bus::Subjects& subjects, reach::Https& https,
                              Convert convert)

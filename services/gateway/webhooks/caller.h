@@ -18,6 +18,9 @@ struct WebhookCall;
 
 namespace kubus::gateway {
 
+// Returns the address in a webhook's clientConfig. Errors are those of reach::locate_url().
+Result<reach::Location> locate_webhook(const boost::json::value& config);
+
 class WebhookCaller {
  public:
   // Converts custom objects to the version `to`, for webhooks that name another one than the

@@ -13,6 +13,8 @@ namespace {
 constexpr bus::Duration kSweepPause = std::chrono::milliseconds(10);
 // A request may have been refused, for example on a full disk.
 constexpr bus::Duration kSweepAgain = std::chrono::seconds(5);
+// Gateways of earlier releases need the addresses until their machines are upgraded too.
+constexpr bus::Duration kUpgradeOfMembers = std::chrono::minutes(15);
 constexpr size_t kDeletesAtOnce = 128;
 
 }  // namespace
@@ -20,11 +22,19 @@ constexpr size_t kDeletesAtOnce = 128;
 void DefinitionKeeper::start() {
   running_ = true;
   schedule(kSweepPause);
+  if (!state_.is_replicated()) return hide_webhooks();
+  hide_timer_ = ports_.clock.after(kUpgradeOfMembers, [this] { hide_webhooks(); });
+}
+
+void DefinitionKeeper::hide_webhooks() {
+  for (Payload& request : hide_conversion_webhooks(state_.latest(), ports_.random.uuid()))
+    intake_.push_own(std::move(request));
 }
 
 void DefinitionKeeper::stop() {
   running_ = due_ = false;
   timer_.reset();
+  hide_timer_.reset();
   sweeps_.clear();
 }
 

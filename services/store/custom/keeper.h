@@ -1,5 +1,6 @@
 // Deletes the objects of terminating CustomResourceDefinitions, in steps, and then removes their
-// finalizer. Loop thread only.
+// finalizer. Removes the addresses of webhooks from the CustomKinds of earlier releases. Loop
+// thread only.
 #pragma once
 
 #include <map>
@@ -32,13 +33,14 @@ class DefinitionKeeper {
 
   void schedule(bus::Duration delay);
   void tick();
+  void hide_webhooks();
   void step(const schema::KindInfo& kind, Sweep* sweep);
 
   bus::Ports ports_;
   State& state_;
   Intake& intake_;
   std::map<std::string, Sweep> sweeps_;  // by the uid of the definition
-  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Timer> timer_, hide_timer_;
   bool running_ = false, due_ = false;
 };
 

@@ -31,16 +31,9 @@ json::object light_version(const json::object& version) {
   return out;
 }
 
+// Everybody can read CustomKinds, so the webhook's address stays in the definition.
 json::object light_conversion(const json::object& webhook) {
-  const json::object& client = object_in(webhook, "clientConfig");
-  const json::object& service = object_in(client, "service");
-  return {{"url", value_in(client, "url")},
-          {"serviceNamespace", value_in(service, "namespace")},
-          {"serviceName", value_in(service, "name")},
-          {"servicePath", value_in(service, "path")},
-          {"servicePort", value_in(service, "port")},
-          {"caBundle", value_in(client, "caBundle")},
-          {"reviewVersions", value_in(webhook, "conversionReviewVersions")}};
+  return {{"reviewVersions", value_in(webhook, "conversionReviewVersions")}};
 }
 
 // Returns the spec of the definition's CustomKind, without the number.

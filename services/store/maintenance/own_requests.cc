@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/pki/pki.h"
 #include "services/store/auth/default_roles.h"
@@ -297,6 +298,28 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
     }
     query.token = page.token;
   } while (!query.token.empty());
+  return out;
+}
+
+std::vector<Payload> hide_conversion_webhooks(const View& view, const std::string& id) {
+  std::vector<Payload> out;
+  ListPage page;
+  ListQuery query{.kind = &custom_kinds(), .limit = 0, .max_bytes = SIZE_MAX, .max_work = SIZE_MAX};
+  if (!view.list(query, &page)) return out;
+  for (const Stored& stored : page.items) {
+    json::value spec = codec::part_to_value(custom_kinds(), stored.bytes.view(), "spec");
+    json::object removed;
+    for (const auto& member : object_in(spec, "conversion")) {
+      if (member.key() != "reviewVersions") removed[member.key()] = nullptr;
+    }
+    if (removed.empty()) continue;
+    json::object patch;
+    make_object(patch, "spec")["conversion"] = std::move(removed);
+    wire::RequestT request;
+    add_merge_patch(custom_kinds(), "", std::string(stored.object(custom_kinds()).name()), patch,
+                    &request);
+    out.push_back(packed(request, id + "-" + std::to_string(out.size())));
+  }
   return out;
 }
 

@@ -39,6 +39,9 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
                                          const std::string& id);
 // Returns a request that sets an annotation of the namespace kube-system; "" removes it.
 Payload annotate_cluster(const char* key, std::string_view value, const std::string& id);
+// Returns a request for each CustomKind in which an earlier release has stored the address of a
+// conversion webhook. The requests' ids begin with `id`.
+std::vector<Payload> hide_conversion_webhooks(const View& view, const std::string& id);
 // Returns a request that deletes these Events, each on its own.
 Payload remove_events(const std::vector<View::Name>& names, const std::string& id);
 // The same for other objects, as a consequence of revision `cause`.

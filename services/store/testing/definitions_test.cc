@@ -250,6 +250,25 @@ TEST(LargeDefinitions, AreComparedWithoutCopies) {
   EXPECT_EQ(next_free() - used, 1);
 }
 
+TEST(CustomKinds, HaveNoAddressOfAConversionWebhook) {
+  CustomWorld w;
+  ASSERT_TRUE(w.define());
+  ASSERT_TRUE(w.redefine("/spec/conversion", R"({"strategy":"Webhook","webhook":{
+      "conversionReviewVersions":["v1"],"clientConfig":{"url":"https://example.com/key"}}})"));
+  auto conversion = [&] { return w.get("customkinds", "", kWidgets).at("spec.conversion"); };
+  const json::value hidden = parse(R"({"reviewVersions":["v1"]})");
+  EXPECT_EQ(conversion(), hidden);
+  const char* of_earlier_release = R"({"spec":{"conversion":{"url":"https://example.com/key"}}})";
+  EXPECT_EQ(w.patch("customkinds", "", kWidgets, of_earlier_release).code(),
+            Code::kMethodNotAllowed);
+  ASSERT_TRUE(w.patch("customkinds", "", kWidgets, of_earlier_release, "", "store"));
+  ASSERT_NE(conversion(), hidden);
+  w.restart();
+  EXPECT_TRUE(w.comes_to_rest());
+  EXPECT_EQ(conversion(), hidden);
+  EXPECT_TRUE(w.custom("widgets").custom->conversion);
+}
+
 TEST(OlderMembers, GetNoRecordsOfNewKinds) {
   CustomWorld w;
   std::vector<std::string> older = {"b"};
