@@ -1,10 +1,12 @@
 #include "schemas/lib/custom_kind.h"
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 #include "schemas/custom/v1/custom_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 
 namespace kubus {
 namespace {
@@ -21,12 +23,20 @@ std::vector<std::string> copied_texts(const List* list) {
   return out;
 }
 
-CustomInfo info_of(const CustomKindSpec& spec, const CustomVersion& version, Revision revision) {
+size_t digest_of_kind(const Object& custom_kind) {
+  boost::json::value spec = codec::part_to_value(custom_kinds(), custom_kind.bytes(), "spec");
+  spec.as_object().erase("definitionGeneration");
+  return std::hash<std::string>()(boost::json::serialize(spec));
+}
+
+CustomInfo info_of(const CustomKindSpec& spec, const CustomVersion& version, Revision revision,
+                   size_t digest) {
   CustomInfo out;
+  out.digest = digest;
   out.list_kind = text_of(spec.list_kind());
   out.definition_uid = text_of(spec.definition_uid());
-  out.definition_generation = spec.definition_generation().value_or(0);
-  out.revision = revision;
+  out.definition_generation.set(spec.definition_generation().value_or(0));
+  out.revision.set(revision);
   out.terminating = spec.terminating().value_or(false);
   out.gone = !spec.served().value_or(false);
   out.deprecated = version.deprecated().value_or(false);
@@ -56,7 +66,8 @@ std::vector<schema::Column> columns_of(const CustomVersion& version) {
   return out;
 }
 
-KindInfo version_of(const CustomKindSpec& spec, const CustomVersion& version, Revision revision) {
+KindInfo version_of(const CustomKindSpec& spec, const CustomVersion& version, Revision revision,
+                    size_t digest) {
   KindInfo out = schema::custom_kind(static_cast<uint16_t>(*spec.number()), text_of(spec.group()),
                                      text_of(version.name()), text_of(spec.plural()),
                                      text_of(spec.kind()), spec.namespaced().value_or(false));
@@ -74,7 +85,7 @@ KindInfo version_of(const CustomKindSpec& spec, const CustomVersion& version, Re
   for (const std::string& path : copied_texts(version.selectable_fields()))
     out.selectable.push_back(path.starts_with('.') ? path.substr(1) : path);
   out.columns = columns_of(version);
-  out.custom = std::make_shared<const CustomInfo>(info_of(spec, version, revision));
+  out.custom = std::make_shared<const CustomInfo>(info_of(spec, version, revision, digest));
   return out;
 }
 
@@ -105,8 +116,9 @@ Result<std::vector<KindInfo>> versions_of(const Object& custom_kind) {
     return invalid("group, plural and kind are required");
   if (!has_valid_number(*spec)) return invalid("a custom kind can't have this number");
   std::vector<KindInfo> out;
+  size_t digest = digest_of_kind(custom_kind);
   for (const CustomVersion* version : Elements(spec->versions()))
-    out.push_back(version_of(*spec, *version, custom_kind.revision()));
+    out.push_back(version_of(*spec, *version, custom_kind.revision(), digest));
   if (std::ranges::count(out, true, &KindInfo::stored) != 1)
     return invalid("exactly one version must be the storage version");
   return out;
@@ -118,7 +130,7 @@ Status learn_kind(schema::Registry& registry, const Object& custom_kind) {
   const KindInfo& first = versions->front();
   const KindInfo* known = registry.by_number(first.number);
   if (known != nullptr && known->custom && custom_kind.revision() &&
-      known->custom->revision == custom_kind.revision())
+      known->custom->revision.get() == custom_kind.revision())
     return {};
   bool gone = first.custom->gone;
   const KindInfo& kind = registry.put(*std::move(versions));

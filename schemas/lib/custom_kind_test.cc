@@ -57,6 +57,23 @@ TEST_F(CustomKinds, StayTheSameKindWhenTheyChange) {
   EXPECT_EQ(before.kind->version, "v1");
 }
 
+TEST_F(CustomKinds, TakeNoMoreMemoryForAnotherSchemaOrAnEarlierForm) {
+  ASSERT_TRUE(learn(R"({"definitionGeneration": 1})"));
+  const schema::KindInfo* first = kinds_.by_number(1024);
+  ASSERT_TRUE(learn(R"({"definitionGeneration": 2})"));
+  EXPECT_EQ(kinds_.by_number(1024), first);
+  ASSERT_TRUE(learn(R"({"definitionGeneration": 3, "shortNames": ["x"]})"));
+  EXPECT_FALSE(kinds_.by_user_word("w"));
+  EXPECT_EQ(first->custom->definition_generation.get(), 2);
+  ASSERT_TRUE(learn(R"({"definitionGeneration": 4})"));
+  EXPECT_EQ(kinds_.by_user_word("w"), first);
+  const schema::KindInfo* hidden = kinds_.by_kind("example.com", "v1beta1", "Widget");
+  for (const schema::KindInfo* version : {first, hidden}) {
+    EXPECT_EQ(version->custom->definition_generation.get(), 4);
+    EXPECT_EQ(version->custom->revision.get(), Revision(4));
+  }
+}
+
 TEST_F(CustomKinds, KeepTheirNamesForTheHistory) {
   ASSERT_TRUE(learn(R"({"served": false})"));
   EXPECT_FALSE(kinds_.by_resource("example.com", "widgets"));

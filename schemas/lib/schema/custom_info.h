@@ -1,6 +1,7 @@
 // What only a kind with a CustomResourceDefinition has.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,6 +10,19 @@
 #include "schemas/lib/schema/registry.h"
 
 namespace kubus::schema {
+
+// A number that Registry::put() can replace while other threads read it.
+template <class T>
+class Latest {
+ public:
+  Latest() = default;
+  Latest(const Latest& other) : value_(other.get()) {}
+  T get() const { return value_.load(); }
+  void set(T value) const { value_.store(value); }
+
+ private:
+  mutable std::atomic<T> value_{T()};
+};
 
 // Of one version.
 struct CustomInfo {
@@ -24,8 +38,11 @@ struct CustomInfo {
   std::string list_kind;
   // Compiled schemas are valid until one of these two changes.
   std::string definition_uid;
-  int64_t definition_generation = 0;
-  Revision revision;         // of the CustomKind
+  Latest<int64_t> definition_generation;
+  Latest<Revision> revision;  // of the CustomKind
+  // Equal if nothing else differs in any version of the kind; 0: unknown. Registry::put() then
+  // updates these two in the KindInfos that it has, because it can never free one.
+  size_t digest = 0;
   bool terminating = false;  // the definition is being deleted
   bool gone = false;         // the definition was deleted: only the history has objects
   bool deprecated = false;

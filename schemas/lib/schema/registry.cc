@@ -9,6 +9,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/schema/registry_builder.h"
 
 extern "C" {
@@ -157,6 +158,34 @@ struct Registry::Tables {
     return *index;
   }
 
+  // Returns the versions that differ from these only in generation and revision, after updating
+  // both; null if there are none.
+  const std::vector<KindInfo>* reuse(const KindInfo& given) {
+    auto found =
+        given.custom ? reusable.find({given.number, given.custom->digest}) : reusable.end();
+    if (found == reusable.end()) return nullptr;
+    for (const KindInfo& k : *found->second) {
+      k.custom->definition_generation.set(given.custom->definition_generation.get());
+      k.custom->revision.set(given.custom->revision.get());
+    }
+    return found->second;
+  }
+
+  // Keeps the versions for as long as the index.
+  const std::vector<KindInfo>* keep(std::vector<KindInfo> versions) {
+    auto kept = std::make_shared<std::vector<KindInfo>>(std::move(versions));
+    index->owned.push_back(kept);
+    for (KindInfo& k : *kept) {
+      // Null stands for the kind itself, and so also for a copy of it.
+      for (KindInfo::Subresource& s : k.subresources)
+        s.body = s.group == k.group ? nullptr : find(index->by_kind, {s.group, s.version, s.kind});
+      if (k.custom && k.custom->digest != 0) reusable[{k.number, k.custom->digest}] = kept.get();
+    }
+    return kept.get();
+  }
+
+  // By number and digest. A copy of the registry has none of them: it must not change the original.
+  std::map<std::pair<uint16_t, size_t>, const std::vector<KindInfo>*> reusable;
   mutable std::shared_mutex mutex;
   std::shared_ptr<Index> index = std::make_shared<Index>();
   bool exclusive = true;
@@ -192,21 +221,16 @@ Status Registry::add(Schemas schemas) {
 
 const KindInfo& Registry::put(std::vector<KindInfo> versions) {
   KUBUS_CHECK(std::ranges::count(versions, true, &KindInfo::stored) == 1);
-  auto kept = std::make_shared<std::vector<KindInfo>>(std::move(versions));
-  const KindInfo& stored = *std::ranges::find(*kept, true, &KindInfo::stored);
   std::unique_lock lock(tables_->mutex);
   Index& index = tables_->to_change();
-  index.owned.push_back(kept);
+  const std::vector<KindInfo>* kept = tables_->reuse(versions.front());
+  if (kept == nullptr) kept = tables_->keep(std::move(versions));
+  const KindInfo& stored = *std::ranges::find(*kept, true, &KindInfo::stored);
   index.erase(stored.number);
   // After a restore the kind may have another number.
   if (const KindInfo* other = find(index.by_resource, {stored.group, "", stored.resource}))
     index.erase(other->number);
-  for (KindInfo& k : *kept) {
-    // Null stands for the kind itself, and so also for a copy of it.
-    for (KindInfo::Subresource& s : k.subresources)
-      s.body = s.group == k.group ? nullptr : find(index.by_kind, {s.group, s.version, s.kind});
-    index.overwrite(k);
-  }
+  for (const KindInfo& k : *kept) index.overwrite(k);
   return stored;
 }
 

@@ -133,8 +133,8 @@ struct CustomInfo;  // custom_info.h
 // A version of a kind. Objects are stored and travel on the bus in one version of their kind, the
 // storage version. The others exist at the edge only: schemas/lib/versions converts.
 //
-// A KindInfo never changes; a changed definition gives new ones. So a kind is its number, not an
-// address: compare with ==.
+// A KindInfo never changes, except for two numbers in its CustomInfo; new names, versions or
+// columns give new ones. So a kind is its number, not an address: compare with ==.
 struct KindInfo {
   std::string group;     // "" = core
   std::string version;   // "v1"

@@ -311,7 +311,8 @@ std::string OpenApi::digest(const std::string& prefix, const std::vector<const K
   std::string text = std::to_string(builtin({form, prefix}, kinds).hash);
   for (const KindInfo* kind : kinds) {
     if (kind->custom)
-      text += fmt::format(" {} {}", kind->custom->definition_uid, kind->custom->revision.value());
+      text +=
+          fmt::format(" {} {}", kind->custom->definition_uid, kind->custom->revision.get().value());
   }
   return std::to_string(std::hash<std::string>()(text));
 }

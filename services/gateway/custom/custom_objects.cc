@@ -57,8 +57,8 @@ Status replace_object(json::value value, const schema::KindInfo& kind,
 }  // namespace
 
 bool is_shown_as_stored(const Object& object, const schema::KindInfo& kind) {
-  return !kind.custom ||
-         (object.revision() > kind.custom->revision && object.api_version() == kind.api_version());
+  return !kind.custom || (object.revision() > kind.custom->revision.get() &&
+                          object.api_version() == kind.api_version());
 }
 
 bool matches_fields(const selectors::FieldSelector& fields, const Object& object) {

@@ -51,7 +51,7 @@ Result<std::shared_ptr<const structural::Schema>> Definitions::schema_of(
     const Scope& s, const schema::KindInfo& version) {
   Entry& entry = by_number_[version.number];
   bool current = entry.uid == version.custom->definition_uid &&
-                 entry.generation == version.custom->definition_generation;
+                 entry.generation == version.custom->definition_generation.get();
   // The definition is newer than the registry's kind while its change is being committed.
   if (!current || !entry.versions.contains(version.version)) {
     Stored stored = s.find(definition_kind(), "", version.qualified_resource());

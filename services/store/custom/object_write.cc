@@ -135,7 +135,7 @@ class CustomObjectWrite final : public CustomWrite {
                                name, s_.env.ports.kinds.storage_version(kind_).api_version()));
     }
     bool terminating = kind_.custom->terminating;
-    if (s_.view().revision_of(custom_kinds(), "", name) != kind_.custom->revision) {
+    if (s_.view().revision_of(custom_kinds(), "", name) != kind_.custom->revision.get()) {
       Stored definition = s_.find(definition_kind(), "", name);
       if (!definition || definition.object(definition_kind()).uid() != kind_.custom->definition_uid)
         return no_such_resource(kind_.group, kind_.resource);
