@@ -11,6 +11,7 @@
 
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/ip.h"
+#include "services/common/pki/chains.h"
 
 namespace kubus::stream {
 namespace {
@@ -209,6 +210,8 @@ Result<TlsClient> TlsClient::create(const Options& options) {
     return Error(Code::kUnavailable, "the CA bundle has no certificate in PEM");
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  if (!options.ca_pem.empty())
+    SSL_CTX_set_cert_verify_callback(context, pki::verify_with_bundle, nullptr);
   // As in Go: a bundle may hold an intermediate authority, or the server's own certificate.
   X509_VERIFY_PARAM* rules = SSL_CTX_get0_param(context);
   X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);

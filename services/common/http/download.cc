@@ -17,6 +17,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/common/http/name_lookup.h"
+#include "services/common/pki/chains.h"
 
 namespace kubus::http {
 
@@ -109,6 +110,8 @@ struct Downloader::Impl {
     if (options.authority == Authority::kGiven && !options.trusts && options.ca_pem.empty() &&
         fresh.load_verify_file(options.ca_file, code))
       return failed(options.ca_file);
+    if (options.authority == Authority::kGiven && !options.trusts)
+      SSL_CTX_set_cert_verify_callback(fresh.native_handle(), pki::verify_with_bundle, nullptr);
     if (!options.certificate_file.empty()) {
       if (fresh.use_certificate_chain_file(options.certificate_file, code))
         return failed(options.certificate_file);
