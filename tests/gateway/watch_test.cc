@@ -56,6 +56,19 @@ TEST_F(WatchTest, StartsAfterARevision) {
   EXPECT_EQ(seen(watch("resourceVersion=" + created)), "MODIFIED a, DELETED a");
 }
 
+TEST_F(WatchTest, HasOlderPathsThatOnlyWatch) {
+  const std::string maps = "/api/v1/watch/namespaces/default/configmaps";
+  create("a");
+  auto all = w.begin("GET", "/api/v1/watch/configmaps?labelSelector=l");
+  auto some = w.begin("GET", maps), one = w.begin("GET", maps + "/b");
+  create("b");
+  EXPECT_EQ(w.call("DELETE", maps).status, 405);
+  EXPECT_EQ(seen(all), "ADDED a, ADDED b");
+  EXPECT_EQ(seen(some), "ADDED a, ADDED b");
+  EXPECT_EQ(seen(one), "ADDED b");
+  EXPECT_EQ(seen(w.begin("GET", "/api/v1/watch/namespaces/default")), "ADDED default");
+}
+
 TEST_F(WatchTest, ContinuesAfterTheLastEventOfAnother) {
   auto first = watch("labelSelector=l");
   create("a");

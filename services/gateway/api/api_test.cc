@@ -45,7 +45,8 @@ TEST(Path, WhatIsNotServedIsNoPath) {
   for (const char* t :
        {"/api/v2/pods", "/api/v1/nothing", "/api/v1/pods/web", "/api/v1/namespaces/d/nodes/n",
         "/apis/apps/v1", "/api/v1/namespaces/d/pods/web/nothing",
-        "/api/v1/namespaces/d/pods/web/status/more"}) {
+        "/api/v1/namespaces/d/pods/web/status/more", "/api/v1/watch", "/api/v1/watch/watch/pods",
+        "/api/v1/watch/namespaces/d/pods/web/exec"}) {
     EXPECT_EQ(path_of(t).kind, nullptr) << t;
   }
 }

@@ -25,6 +25,16 @@ std::optional<ResourcePath> parse_rest(const schema::Registry& kinds, const std:
   return path;
 }
 
+// /namespaces/NS/pods is in a namespace; /namespaces/NS and /namespaces/NS/status are the Namespace
+// itself.
+std::optional<ResourcePath> parse_in_version(const schema::Registry& kinds,
+                                             const std::string& group, const std::string& version,
+                                             Segments s) {
+  bool inside = s[0] == "namespaces" && s.size() >= 3 && kinds.by_path(group, version, s[2]);
+  if (inside) return parse_rest(kinds, group, version, s[1], s.subspan(2));
+  return parse_rest(kinds, group, version, "", s);
+}
+
 }  // namespace
 
 std::optional<ResourcePath> parse_resource_path(const std::vector<std::string>& segments,
@@ -41,11 +51,12 @@ std::optional<ResourcePath> parse_resource_path(const std::vector<std::string>& 
   } else {
     return std::nullopt;
   }
-  // /namespaces/NS/pods is in a namespace; /namespaces/NS and /namespaces/NS/status are the
-  // Namespace itself.
-  bool inside = s[0] == "namespaces" && s.size() >= 3 && kinds.by_path(group, version, s[2]);
-  if (inside) return parse_rest(kinds, group, version, s[1], s.subspan(2));
-  return parse_rest(kinds, group, version, "", s);
+  if (s[0] != "watch" || s.size() == 1 || kinds.by_path(group, version, s[0]))
+    return parse_in_version(kinds, group, version, s);
+  auto path = parse_in_version(kinds, group, version, s.subspan(1));
+  if (!path || !path->subresource.empty()) return std::nullopt;
+  path->watch = true;
+  return path;
 }
 
 bool is_stream(const ResourcePath& path) {

@@ -14,6 +14,7 @@ struct ResourcePath {
   std::string ns;                          // "" : cluster-scoped, or all namespaces
   std::string name;                        // "" : the collection
   std::string subresource;                 // "status"
+  bool watch = false;                      // it has the older form /api/v1/watch/…
 };
 
 // Reads /api/v1/… and /apis/GROUP/VERSION/…; nullopt if that resource is not served.

@@ -316,9 +316,10 @@ std::unique_ptr<wire::IdentityT> identity_of(const Peer& peer) {
 std::string verb_of(const HttpRequest& r, const ResourcePath& path) {
   bool one = !path.name.empty();
   if (r.method == "GET" || r.method == "HEAD") {
-    if (r.query_flag("watch")) return "watch";
+    if (path.watch || r.query_flag("watch")) return "watch";
     return one ? "get" : "list";
   }
+  if (path.watch) return "";
   if (r.method == "POST") return !one || !path.subresource.empty() ? "create" : "";
   if (r.method == "PUT") return one ? "update" : "";
   if (r.method == "PATCH") return one ? "patch" : "";
