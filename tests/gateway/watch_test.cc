@@ -69,6 +69,16 @@ TEST_F(WatchTest, HasOlderPathsThatOnlyWatch) {
   EXPECT_EQ(seen(w.begin("GET", "/api/v1/watch/namespaces/default")), "ADDED default");
 }
 
+TEST_F(WatchTest, StartsAtThePresentWithoutInitialEvents) {
+  const std::string query = "sendInitialEvents=false&resourceVersionMatch=NotOlderThan";
+  std::string first = create("a");
+  create("b");
+  auto present = watch(query);
+  set_label("a", "y");
+  EXPECT_EQ(seen(present), "MODIFIED a");
+  EXPECT_EQ(seen(watch(query + "&resourceVersion=" + first)), "ADDED b, MODIFIED a");
+}
+
 TEST_F(WatchTest, ContinuesAfterTheLastEventOfAnother) {
   auto first = watch("labelSelector=l");
   create("a");

@@ -40,6 +40,7 @@ class Watcher final : public Watch,
     }
     bookmarks_ = r.query_flag("allowWatchBookmarks");
     send_initial_end_ = r.query_flag("sendInitialEvents");
+    skip_initial_ = !send_initial_end_ && r.query.contains("sendInitialEvents");
     place_ = hub_.keep(shared_from_this());
     exchange_->on_gone([weak = weak_from_this()] {
       if (auto self = weak.lock()) self->end();
@@ -125,6 +126,7 @@ class Watcher final : public Watch,
     r.operations[0]->label_selector = http.query_value("labelSelector");
     r.operations[0]->field_selector = filter_.fields().str();
     r.operations[0]->continue_token = token;
+    if (skip_initial_) r.operations[0]->limit = 1;  // only its revision is needed
     if (!path_.name.empty()) {
       std::string& fields = r.operations[0]->field_selector;
       fields += (fields.empty() ? "" : ",") + ("metadata.name=" + path_.name);
@@ -135,6 +137,10 @@ class Watcher final : public Watch,
   void on_list(const kit::Answer& answer) {
     begin_stream();
     const wire::Outcome& outcome = answer.outcome();
+    if (skip_initial_) {
+      position_ = Revision(outcome.revision());
+      return authorize_and_catch_up();
+    }
     for (size_t i = 0; outcome.items() && i < outcome.items()->size(); ++i) {
       const auto* bytes = outcome.items()->Get(i)->bytes();
       if (!bytes) continue;
@@ -359,8 +365,8 @@ class Watcher final : public Watch,
   std::function<void()> waiting_;         // requests the next page
   std::shared_ptr<void> listening_;
   std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_;
-  bool bookmarks_ = false, send_initial_end_ = false, streaming_ = false, columns_sent_ = false,
-       catching_up_ = false, live_ = false, over_ = false, retired_ = false;
+  bool bookmarks_ = false, send_initial_end_ = false, skip_initial_ = false, streaming_ = false,
+       columns_sent_ = false, catching_up_ = false, live_ = false, over_ = false, retired_ = false;
 };
 
 }  // namespace
