@@ -358,6 +358,27 @@ TEST(Updates, AFieldThatCannotChangeIsCalledImmutable) {
       << changed.body;
 }
 
+struct OlderPodRequests : ::testing::Test {
+  OlderPodRequests() {
+    EXPECT_TRUE(w.api.create(
+        "pods", "default",
+        R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"i"}]}})"));
+  }
+  World w;
+  const std::string pod = "/api/v1/namespaces/default/pods/p";
+};
+
+TEST_F(OlderPodRequests, BindByTheResourceBindings) {
+  const std::string bindings = "/api/v1/namespaces/default/bindings";
+  const std::string body = R"({"metadata":{"name":"p"},"target":{"kind":"Node","name":"n"}})";
+  EXPECT_EQ(w.call("GET", bindings).status, 405);
+  EXPECT_EQ(w.call("DELETE", bindings).status, 405);
+  EXPECT_EQ(w.call("POST", bindings, R"({"target":{"name":"n"}})").status, 400);
+  EXPECT_EQ(w.call("POST", bindings, body).status, 201);
+  EXPECT_EQ(w.call("GET", pod).body.at("spec").at("nodeName"), "n");
+  EXPECT_EQ(w.call("POST", bindings, body).status, 409);
+}
+
 TEST(Readiness, FollowsTheStore) {
   World w;
   auto status = [&] {

@@ -30,6 +30,10 @@ std::optional<ResourcePath> parse_rest(const schema::Registry& kinds, const std:
 std::optional<ResourcePath> parse_in_version(const schema::Registry& kinds,
                                              const std::string& group, const std::string& version,
                                              Segments s) {
+  // The older form of pods/NAME/binding: only the body names the Pod.
+  if (group.empty() && version == "v1" && s.size() == 3 && s[0] == "namespaces" &&
+      s[2] == "bindings")
+    return ResourcePath{kinds.by_path(group, version, "pods"), s[1], "", "binding"};
   bool inside = s[0] == "namespaces" && s.size() >= 3 && kinds.by_path(group, version, s[2]);
   if (inside) return parse_rest(kinds, group, version, s[1], s.subspan(2));
   return parse_rest(kinds, group, version, "", s);

@@ -57,6 +57,8 @@ Status set_object(const HttpRequest& request, const ResourcePath& path,
   op->problems = std::move(body->problems);
   // An update has the name in the path, a create in the body.
   if (op->name.empty()) op->name = body->name;
+  if (op->name.empty() && !path.subresource.empty())
+    return Error(Code::kBadRequest, "metadata.name must name the Pod to bind");
   if (!path.name.empty() && path.subresource.empty() && !body->name.empty() &&
       body->name != path.name) {
     return Error(Code::kBadRequest, "the name of the object (" + body->name +
@@ -315,6 +317,7 @@ std::unique_ptr<wire::IdentityT> identity_of(const Peer& peer) {
 
 std::string verb_of(const HttpRequest& r, const ResourcePath& path) {
   bool one = !path.name.empty();
+  if (!one && !path.subresource.empty()) return r.method == "POST" ? "create" : "";
   if (r.method == "GET" || r.method == "HEAD") {
     if (path.watch || r.query_flag("watch")) return "watch";
     return one ? "get" : "list";
