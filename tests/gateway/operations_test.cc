@@ -379,6 +379,22 @@ TEST_F(OlderPodRequests, BindByTheResourceBindings) {
   EXPECT_EQ(w.call("POST", bindings, body).status, 409);
 }
 
+TEST_F(OlderPodRequests, EvictInV1beta1) {
+  auto evict = [&](const std::string& query, const char* version) {
+    json::object body{{"apiVersion", version}, {"kind", "Eviction"}, {"metadata", {{"name", "p"}}}};
+    return w.call("POST", pod + "/eviction" + query, json::serialize(body)).status;
+  };
+  EXPECT_EQ(evict("", "policy/v2"), 400);
+  EXPECT_EQ(evict("?dryRun=All", "policy/v1beta1"), 201);
+  // The envelope: version and kind, then an object with only a name.
+  std::string protobuf = std::string("k8s\0", 4) + "\n\032\n\016policy/v1beta1\022\010Eviction" +
+                         "\022\005\n\003\n\001p";
+  EXPECT_EQ(
+      w.call("POST", pod + "/eviction", protobuf, "application/vnd.kubernetes.protobuf").status,
+      201);
+  EXPECT_EQ(w.call("GET", pod).status, 404);
+}
+
 TEST(Readiness, FollowsTheStore) {
   World w;
   auto status = [&] {

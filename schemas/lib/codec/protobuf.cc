@@ -347,6 +347,8 @@ Result<json::value> from_protobuf(ByteView body, const schema::Registry& kinds,
   if (kind && kind->custom) return malformed("custom resources have no protobuf form");
   const TypeInfo* type = kind ? kind->type : nullptr;
   if (envelope.kind == "DeleteOptions") type = &schema::builtin_type("kubus.meta.v1.DeleteOptions");
+  if (envelope.kind == "Eviction" && envelope.api_version == "policy/v1beta1")
+    type = &schema::builtin_type("kubus.policy.v1.Eviction");
   if (!type) return malformed("there is no kind " + envelope.kind + " in " + envelope.api_version);
   json::object out(sp);
   if (!Reader(sp).message(*type, envelope.raw, &out, 0))

@@ -66,6 +66,9 @@ Result<ObjectBody> read_object(const HttpRequest& request, const ResourcePath& p
   auto value = value_of(request, kinds, &problems);
   if (!value) return value.error();
   if (!value->is_object()) return Error(Code::kBadRequest, "the body must be an object");
+  // An Eviction has the same fields in both versions.
+  if (path.subresource == "eviction" && text_in(*value, "apiVersion") == "policy/v1beta1")
+    value->as_object()["apiVersion"] = kind.api_version();
   if (Status s = check_type(value->as_object(), kind); !s) return s.error();
   auto bytes = codec::from_value(kind, *value, &problems);
   if (!bytes) return bytes.error();
