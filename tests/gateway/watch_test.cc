@@ -79,6 +79,23 @@ TEST_F(WatchTest, StartsAtThePresentWithoutInitialEvents) {
   EXPECT_EQ(seen(watch(query + "&resourceVersion=" + first)), "ADDED b, MODIFIED a");
 }
 
+TEST_F(WatchTest, SelectsJobsByTheirSuccessfulPods) {
+  const std::string jobs = "/apis/batch/v1/namespaces/default/jobs";
+  const std::string with = jobs + "?fieldSelector=status.successful=";
+  auto created = w.call("POST", jobs, R"({"metadata":{"name":"j"},"spec":{"template":{"spec":{
+      "restartPolicy":"Never","containers":[{"name":"c","image":"i"}]}}}})");
+  ASSERT_EQ(created.status, 201) << created.body;
+  auto none = w.begin("GET", with + "0&watch=1"), one = w.begin("GET", with + "1&watch=1");
+  EXPECT_EQ(seen(none), "ADDED j");
+  EXPECT_EQ(w.call("GET", with + "1").items(), 0u);
+  auto patched = w.call("PATCH", jobs + "/j/status", R"({"status":{"succeeded":1}})",
+                        "application/merge-patch+json");
+  ASSERT_EQ(patched.status, 200) << patched.body;
+  EXPECT_EQ(w.call("GET", with + "1").items(), 1u);
+  EXPECT_EQ(seen(none), "ADDED j, DELETED j");
+  EXPECT_EQ(seen(one), "ADDED j");
+}
+
 TEST_F(WatchTest, ContinuesAfterTheLastEventOfAnother) {
   auto first = watch("labelSelector=l");
   create("a");

@@ -292,6 +292,8 @@ class Builder {
     kind->transient = a.has("transient");
     kind->stored = !a.has("body") && !kind->transient;
     kind->selectable = words(a.text("selectable"), ' ');
+    // Not a field: Object::field() reads status.succeeded for it.
+    if (type.full_name == "kubus.batch.v1.Job") kind->selectable.emplace_back("status.successful");
     for (const std::string& s : words(a.text("subresources"), ' '))
       kind->subresources.push_back(subresource_of(s));
     kind->has_status = kind->subresource("status") != nullptr;
