@@ -65,6 +65,13 @@ Result<std::string> bearer_of(const HttpRequest& request) {
   return bearer ? value.substr(kScheme.size()) : protocol_bearer(request);
 }
 
+// Returns "etcd" for /readyz/etcd, and "" if the path names no single health check.
+std::string_view health_check_of(const HttpRequest& request) {
+  const std::vector<std::string>& s = request.segments;
+  if (s.size() != 2 || (s[0] != "healthz" && s[0] != "livez" && s[0] != "readyz")) return "";
+  return s[1];
+}
+
 // A definition can take over the built-in kinds of the Gateway API at any time.
 bool may_be_taken_over(const schema::KindInfo& kind) {
   return !kind.custom && kind.type->body != 0;
@@ -161,6 +168,9 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
   if (r.path == "/metrics") return answer_metrics(std::move(exchange));
+  if (health_check_of(r) == "ping") return answer_text(*exchange, 200, "ok");
+  if (health_check_of(r) == "etcd" || r.path == "/readyz/etcd-readiness")
+    return readiness_.answer(std::move(exchange));
   if (r.path == remote::kPath) return serve_remote_cli(*exchange);
   if (answer_issuer(*exchange, tokens_.key())) return;
   if (aggregator_ &&

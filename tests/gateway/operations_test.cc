@@ -410,6 +410,21 @@ TEST(Readiness, FollowsTheStore) {
   EXPECT_EQ(status(), 200);
 }
 
+TEST(Readiness, HasSingleChecks) {
+  World w;
+  auto status = [&](const char* path) {
+    auto call = w.begin("GET", path);
+    EXPECT_TRUE(w.api.world.run_until([&] { return call->over; }));
+    return call->status;
+  };
+  for (const char* path : {"/livez/ping", "/healthz/etcd", "/readyz/etcd-readiness"})
+    EXPECT_EQ(status(path), 200) << path;
+  EXPECT_EQ(status("/readyz/nothing"), 404);
+  w.api.crash();
+  EXPECT_EQ(status("/readyz/ping"), 200);
+  EXPECT_EQ(status("/readyz/etcd"), 503);
+}
+
 TEST(ApiOperationsTable, IsComplete) {
   World w;
   std::set<std::string> tested;
