@@ -126,6 +126,23 @@ TEST(Format, TheFirstRangeThatCanBeWrittenWins) {
             static_cast<int>(Shape::kObject));
   EXPECT_EQ(shape("*/*"), static_cast<int>(Shape::kObject));
   EXPECT_EQ(shape("text/html"), -1);
+  EXPECT_EQ(shape("application/vnd.kubernetes.protobuf"), static_cast<int>(Shape::kObject));
+  EXPECT_EQ(
+      shape("application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"),
+      static_cast<int>(Shape::kPartial));
+  EXPECT_EQ(shape("application/json;as=Table;v=v2;g=meta.k8s.io"), -1);
+}
+
+TEST(Format, ATableHasTheRequestedVersion) {
+  for (std::string version : {"v1", "v1beta1"}) {
+    FakeExchange e("GET", "/api/v1/pods");
+    e.r.headers.emplace("accept", "application/json;as=Table;g=meta.k8s.io;v=" + version);
+    auto format = negotiate(e.r, &schema::builtin_kind("", "pods"));
+    ASSERT_TRUE(format);
+    for (const std::string& text :
+         {write_list({}, {}, *format, 0), write_bookmark(Revision(1), false, *format)})
+      EXPECT_EQ(json::parse(text).at("apiVersion").as_string(), "meta.k8s.io/" + version);
+  }
 }
 
 TEST(Format, ATableNeedsColumns) {

@@ -30,22 +30,26 @@ bool is_json(std::string_view type) {
   return type == "application/json" || type == "*/*" || type == "application/*";
 }
 
-// Reads one media range of an Accept header; nullopt if it is not supported.
-std::optional<Shape> shape_of(std::string_view range) {
+// Returns the format for one media range of an Accept header; nullopt if it is not supported.
+std::optional<Format> format_for(std::string_view range, Format format, bool even_protobuf) {
   std::vector<std::string_view> parts = split_views(range, ';');
   if (parts.empty()) return std::nullopt;
-  if (!is_json(parts[0]) && parts[0] != kYaml) return std::nullopt;
+  bool protobuf = even_protobuf && parts[0] == "application/vnd.kubernetes.protobuf";
+  if (!is_json(parts[0]) && parts[0] != kYaml && !protobuf) return std::nullopt;
   std::string_view as, group, version;
   for (size_t i = 1; i < parts.size(); ++i) {
     if (parts[i].starts_with("as=")) as = parts[i].substr(3);
     if (parts[i].starts_with("g=")) group = parts[i].substr(2);
     if (parts[i].starts_with("v=")) version = parts[i].substr(2);
   }
-  if (as.empty()) return Shape::kObject;
-  if (group != "meta.k8s.io" || version != "v1") return std::nullopt;
-  if (as == "Table") return Shape::kTable;
-  if (as == "PartialObjectMetadata" || as == "PartialObjectMetadataList") return Shape::kPartial;
-  return std::nullopt;
+  if (as.empty()) return format;
+  bool table = as == "Table" && !protobuf;
+  if (!table && as != "PartialObjectMetadata" && as != "PartialObjectMetadataList")
+    return std::nullopt;
+  format.shape = table ? Shape::kTable : Shape::kPartial;
+  format.beta = table && version == "v1beta1";
+  if (group != "meta.k8s.io" || (version != "v1" && !format.beta)) return std::nullopt;
+  return format;
 }
 
 std::string columns_json(const schema::KindInfo& kind) {
@@ -66,17 +70,16 @@ std::string list_head(const std::string& kind, const std::string& api_version,
          (meta ? "\"metadata\":" + write_list_meta(*meta) + "," : "");
 }
 
-std::string table_begin(const schema::KindInfo* columns_of, const ListMeta* meta) {
-  return list_head("Table", "meta.k8s.io/v1", meta) +
-         "\"columnDefinitions\":" + (columns_of ? columns_json(*columns_of) : "null") +
-         ",\"rows\":[";
+std::string table_begin(const Format& format, bool columns, const ListMeta* meta) {
+  return list_head("Table", format.beta ? "meta.k8s.io/v1beta1" : "meta.k8s.io/v1", meta) +
+         "\"columnDefinitions\":" + (columns ? columns_json(*format.kind) : "null") + ",\"rows\":[";
 }
 
 // The Table of one object.
-std::string table_json(const schema::KindInfo* columns_of, Revision revision,
+std::string table_json(const Format& format, bool columns, Revision revision,
                        const std::string& row) {
   ListMeta meta{revision, "", {}};
-  return table_begin(columns_of, &meta) + row + "]}";
+  return table_begin(format, columns, &meta) + row + "]}";
 }
 
 writer::ObjectWriter writer_of(const Format& format, int64_t now) {
@@ -100,11 +103,12 @@ Result<Format> negotiate(const HttpRequest& request, const schema::KindInfo* kin
   if (include == "Object") format.include = Include::kObject;
   std::string accept = request.header("accept");
   if (accept.empty()) return format;
-  for (std::string_view range : split_views(accept, ',')) {
-    auto shape = shape_of(range);
-    if (!shape || (*shape == Shape::kTable && !has_table)) continue;
-    format.shape = *shape;
-    return format;
+  // Go clients decode an answer by its Content-Type, so JSON serves those that ask for protobuf.
+  for (bool even_protobuf : {false, true}) {
+    for (std::string_view range : split_views(accept, ',')) {
+      auto chosen = format_for(range, format, even_protobuf);
+      if (chosen && (chosen->shape != Shape::kTable || has_table)) return *chosen;
+    }
   }
   return Error(Code::kNotAcceptable,
                "only the following media types are accepted: application/json, application/yaml" +
@@ -145,7 +149,7 @@ std::string write_list(const std::vector<Object>& items, const ListMeta& meta, c
 }
 
 std::string write_list_begin(const Format& format, const ListMeta* meta) {
-  if (format.shape == Shape::kTable) return table_begin(format.kind, meta);
+  if (format.shape == Shape::kTable) return table_begin(format, true, meta);
   bool partial = format.shape == Shape::kPartial;
   return list_head(partial ? "PartialObjectMetadataList" : list_kind_of(*format.kind),
                    partial ? "meta.k8s.io/v1" : format.kind->api_version(), meta) +
@@ -164,7 +168,7 @@ std::string write_frame_object(const Object& object, const Format& format, bool 
   std::string text;
   writer_of(format, now).write(object, &text);
   if (format.shape != Shape::kTable) return text;
-  return table_json(columns ? format.kind : nullptr, object.revision(), text);
+  return table_json(format, columns, object.revision(), text);
 }
 
 std::string write_bookmark(Revision revision, bool initial_end, const Format& format) {
@@ -180,7 +184,7 @@ std::string write_bookmark(Revision revision, bool initial_end, const Format& fo
   }
   if (format.shape != Shape::kTable) return json::serialize(body);
   std::string row = "{\"cells\":[],\"object\":" + json::serialize(body) + "}";
-  return table_json(nullptr, revision, row);
+  return table_json(format, false, revision, row);
 }
 
 }  // namespace kubus::gateway

@@ -19,11 +19,13 @@ struct Format {
   const schema::KindInfo* kind = nullptr;  // with the version in which objects are written
   Shape shape = Shape::kObject;
   Include include = Include::kMetadata;
+  bool beta = false;  // a Table is in meta.k8s.io/v1beta1
   friend auto operator<=>(const Format&, const Format&) = default;
 };
 
 // Chooses by the Accept header and includeObject. `kind` is that of the answer; null: it is no
-// object. kNotAcceptable if the client accepts nothing that can be written.
+// object. A client that accepts only protobuf gets JSON. kNotAcceptable if the client accepts
+// nothing that can be written.
 Result<Format> negotiate(const HttpRequest& request, const schema::KindInfo* kind);
 
 // Returns true if the client prefers YAML to JSON. answer_json() converts; watches can't.
