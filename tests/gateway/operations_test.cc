@@ -395,6 +395,15 @@ TEST_F(OlderPodRequests, EvictInV1beta1) {
   EXPECT_EQ(w.call("GET", pod).status, 404);
 }
 
+TEST(ContentType, HasAnyCaseAndParameters) {
+  World w;
+  const std::string maps = "/api/v1/namespaces/default/configmaps";
+  EXPECT_EQ(w.call("POST", maps, R"({"metadata":{"name":"a"}})", "Application/JSON").status, 201);
+  auto patched = w.call("PATCH", maps + "/a", R"({"data":{"k":"v"}})",
+                        "APPLICATION/Merge-Patch+JSON ; charset=UTF-8");
+  EXPECT_EQ(patched.status, 200) << patched.body;
+}
+
 TEST(Readiness, FollowsTheStore) {
   World w;
   auto status = [&] {

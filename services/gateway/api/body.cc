@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/versions/convert.h"
@@ -13,13 +14,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view kProtobufType = "application/vnd.kubernetes.protobuf";
-
-std::string media_type(const HttpRequest& request) {
-  std::string type = request.header("content-type");
-  type = type.substr(0, type.find(';'));
-  while (!type.empty() && type.back() == ' ') type.pop_back();
-  return type;
-}
 
 Result<json::value> value_of(const HttpRequest& request, const schema::Registry& kinds,
                              std::vector<codec::Problem>* problems) {
@@ -54,6 +48,12 @@ Status check_type(const json::object& body, const schema::KindInfo& kind) {
 }
 
 }  // namespace
+
+std::string media_type(const HttpRequest& request) {
+  std::string type = to_lower(request.header("content-type"));
+  type = type.substr(0, type.find(';'));
+  return type.substr(0, type.find_last_not_of(" \t") + 1);
+}
 
 Result<ObjectBody> read_object(const HttpRequest& request, const ResourcePath& path,
                                const schema::Registry& kinds) {

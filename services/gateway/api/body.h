@@ -18,6 +18,9 @@ struct ObjectBody {
   std::vector<std::string> problems;  // found by strict decoding
 };
 
+// Returns the Content-Type in lower case, without parameters.
+std::string media_type(const HttpRequest& request);
+
 // Reads the object that a write to this path sends: the resource's own kind, or its subresource's
 // (Scale, Binding, …). A body without apiVersion and kind has that kind. Returns
 // kUnsupportedMediaType, or kBadRequest with the reason.

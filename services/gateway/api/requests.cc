@@ -87,8 +87,7 @@ void name_duplicate_key(std::string* problem) {
 
 Status set_patch(const HttpRequest& request, const ResourcePath& path,
                  const schema::Registry& kinds, wire::OperationT* op) {
-  std::string type = request.header("content-type");
-  type = type.substr(0, type.find(';'));
+  std::string type = media_type(request);
   if (type == "application/json-patch+json") {
     op->patch_type = wire::PatchType::Json;
   } else if (type == "application/merge-patch+json") {
