@@ -3,12 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
+#include <optional>
 
+#include "schemas/lib/base/strings.h"
 #include "services/common/reach/answer_parser.h"
 #include "services/common/reach/connections.h"
+#include "services/common/targets/url.h"
 
 namespace kubus::reach {
 namespace {
+
+constexpr int kMaxRepeats = 10;
 
 Result<std::string> request_head(const Destination& to, const Request& request) {
   std::string host = authority_of(to);
@@ -26,28 +32,49 @@ Result<std::string> request_head(const Destination& to, const Request& request) 
   return out.append("\r\n");
 }
 
+// Returns the target on the same server to which a Location leads. A request can hold Secrets, so
+// it goes only where its configuration says.
+Result<std::string> redirected_target(const Destination& to, std::string location) {
+  if (location.starts_with("//")) location.insert(0, "https:");
+  if (location.starts_with('/')) return location;
+  auto url = targets::parse_url(location);
+  if (url && url->tls && to_lower(url->host) == to_lower(server_name(to)) &&
+      url->port == std::to_string(to.port))
+    return url->target;
+  return Error(
+      Code::kUnavailable,
+      fmt::format("the server redirects, but not to a path of https://{}", authority_of(to)));
+}
+
+std::optional<bus::Duration> retry_delay(int status, std::string_view retry_after) {
+  uint16_t seconds = 0;
+  const char* end = retry_after.data() + retry_after.size();
+  auto parsed = std::from_chars(retry_after.data(), end, seconds);
+  if ((status != 429 && status < 500) || parsed.ec != std::errc() || parsed.ptr != end)
+    return std::nullopt;
+  return std::chrono::seconds(seconds);
+}
+
 class HttpsCall final : public Call {
  public:
-  HttpsCall(bus::Clock& clock, Connections& connections, Server server, const Request& request,
+  HttpsCall(bus::Clock& clock, Connections& connections, Server server, Request request,
             Https::Done done)
       : clock_(clock),
         connections_(connections),
         server_(std::move(server)),
-        max_bytes_(request.max_answer_bytes),
-        done_(std::move(done)),
-        parser_(request.method == "HEAD") {
-    timer_ = clock.after(request.timeout, [this, time = request.timeout] { on_timeout(time); });
-    auto head = request_head(server_.to, request);
-    if (!head) {
-      fail_soon(head.error());
-      return;
-    }
-    text_ = *std::move(head) + request.body;
+        request_(std::move(request)),
+        deadline_(clock.now() + request_.timeout),
+        done_(std::move(done)) {
+    timer_ = clock.after(request_.timeout, [this] { on_timeout(request_.timeout); });
     start();
   }
 
  private:
   void start() {
+    auto head = request_head(server_.to, request_);
+    if (!head) return fail_soon(head.error());
+    parser_.emplace(request_.method == "HEAD");
+    received_ = false;
     stream::Stream::Handlers h;
     h.data = [this](stream::Channel, std::string_view bytes) { on_data(bytes); };
     h.ended = [this](const stream::End& end) { on_end(end); };
@@ -55,21 +82,21 @@ class HttpsCall final : public Call {
     if (!taken) return fail_soon(taken.error());
     connection_ = *std::move(taken);
     // Only a kept connection can end within a write, and then the request is repeated.
-    connection_.stream->write(stream::Channel::kIn, text_);
+    connection_.stream->write(stream::Channel::kIn, *std::move(head) + request_.body);
   }
 
   void on_data(std::string_view bytes) {
     received_ = true;
     connection_.stream->consumed(bytes.size());
-    if (Status parsed = parser_.feed(bytes); !parsed) return finish(parsed.error());
-    if (parser_.answer().body.size() > max_bytes_) {
-      return finish(
-          Error(Code::kTooLarge, fmt::format("the answer has more than {} bytes", max_bytes_)));
+    if (Status parsed = parser_->feed(bytes); !parsed) return finish(parsed.error());
+    if (parser_->answer().body.size() > request_.max_answer_bytes) {
+      return finish(Error(Code::kTooLarge, fmt::format("the answer has more than {} bytes",
+                                                       request_.max_answer_bytes)));
     }
-    if (!parser_.is_done()) return;
-    if (parser_.is_reusable() && connection_.stream->queued() == 0)
+    if (!parser_->is_done()) return;
+    if (parser_->is_reusable() && connection_.stream->queued() == 0)
       connections_.keep(server_, std::move(connection_));
-    finish(std::move(parser_.answer()));
+    on_answer();
   }
 
   void on_end(const stream::End& end) {
@@ -77,9 +104,30 @@ class HttpsCall final : public Call {
       connections_.drop(server_);
       return start();
     }
-    Status status = end.status ? parser_.finish() : end.status;
+    Status status = end.status ? parser_->finish() : end.status;
     if (!status) return finish(Error(Code::kUnavailable, status.error().message));
-    finish(std::move(parser_.answer()));
+    on_answer();
+  }
+
+  // May destroy this.
+  void on_answer() {
+    int status = parser_->answer().status;
+    if (request_.repeats && repeats_++ < kMaxRepeats) {
+      if (status == 307 || status == 308) {
+        auto target = redirected_target(server_.to, parser_->header("location"));
+        if (!target) return finish(target.error());
+        request_.target = *std::move(target);
+        return repeat_after({});
+      }
+      auto delay = retry_delay(status, parser_->header("retry-after"));
+      if (delay && clock_.now() + *delay < deadline_) return repeat_after(*delay);
+    }
+    finish(std::move(parser_->answer()));
+  }
+
+  void repeat_after(bus::Duration delay) {
+    connection_.stream.reset();
+    pause_ = clock_.after(delay, [this] { start(); });
   }
 
   void on_timeout(bus::Duration time) {
@@ -97,18 +145,20 @@ class HttpsCall final : public Call {
     Https::Done done = std::move(done_);
     connection_.stream.reset();
     timer_.reset();
+    pause_.reset();
     done(std::move(answer));
   }
 
   bus::Clock& clock_;
   Connections& connections_;
   Server server_;
-  size_t max_bytes_;
+  Request request_;
+  bus::Instant deadline_;
   Https::Done done_;
-  AnswerParser parser_;
-  std::string text_;
+  std::optional<AnswerParser> parser_;
   Connection connection_;
-  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Timer> timer_, pause_;
+  int repeats_ = 0;
   bool received_ = false;
 };
 
@@ -117,7 +167,8 @@ class HttpsClient final : public Https {
   HttpsClient(bus::Clock& clock, Dialer& dialer) : clock_(clock), connections_(clock, dialer) {}
 
   std::unique_ptr<Call> send(const Server& server, Request request, Done done) override {
-    return std::make_unique<HttpsCall>(clock_, connections_, server, request, std::move(done));
+    return std::make_unique<HttpsCall>(clock_, connections_, server, std::move(request),
+                                       std::move(done));
   }
 
  private:

@@ -61,6 +61,12 @@ struct Reach : testing::Test {
     server = std::make_unique<http::HttpServer>(loop, ports.log, options, [this](auto exchange) {
       const http::HttpRequest& r = exchange->request();
       if (r.path == "/hang") return held.push_back(exchange);
+      paths += r.path;
+      if (!scripted.empty()) {
+        exchange->respond(scripted.front().status, "text/plain", "no", scripted.front().headers);
+        scripted.erase(scripted.begin());
+        return;
+      }
       exchange->respond(200, "text/plain", fmt::format("{}{}", r.peer.user, r.body));
     });
     ASSERT_TRUE(server->start());
@@ -105,6 +111,8 @@ struct Reach : testing::Test {
   std::unique_ptr<Https> https = make_https(ports.clock, dialer);
   std::unique_ptr<http::HttpServer> server;
   std::vector<std::shared_ptr<http::Exchange>> held;
+  std::vector<Answer> scripted;  // for the next requests
+  std::string paths;             // of all requests
   Server url;
 };
 
@@ -150,6 +158,44 @@ TEST_F(Reach, ARequestThatHangsDelaysNoOther) {
   cluster.world.run_for(30s);
   ASSERT_FALSE(hung);
   EXPECT_EQ(hung.error().code, Code::kTimeout);
+}
+
+TEST_F(Reach, FollowsRedirectsOnlyOnTheSameServer) {
+  const Request request{.target = "/a", .body = "hello", .repeats = true};
+  const std::string own = authority_of(url.to);
+  auto redirect = [](int status, const std::string& to) {
+    return Answer{status, {{"Location", to}}, ""};
+  };
+  scripted = {redirect(307, "/b?x=1"), redirect(308, "https://" + own + "/c")};
+  EXPECT_EQ(send(url, request), "hello");
+  EXPECT_EQ(paths, "/a/b/c");
+  for (const std::string& other : std::vector<std::string>{
+           "http://" + own, "https://127.0.0.1/", fmt::format("//localhost:{}", url.to.port), ""}) {
+    scripted = {redirect(307, other)};
+    EXPECT_EQ(send(url, request), "the server redirects, but not to a path of https://" + own);
+  }
+  scripted = {redirect(302, "/b"), redirect(307, "/b")};
+  EXPECT_EQ(send(url, request), "no");
+  EXPECT_EQ(send(url), "no");
+  scripted.assign(12, redirect(307, "/a"));
+  EXPECT_EQ(send(url, request), "no");
+  EXPECT_EQ(scripted.size(), 1u);
+}
+
+TEST_F(Reach, RetriesAfterTheStatedTimeIfItFitsTheTimeout) {
+  const Request request{.body = "hello", .timeout = 30s, .repeats = true};
+  auto busy = [](int status, const char* seconds) {
+    return Answer{status, {{"Retry-After", seconds}}, ""};
+  };
+  bus::Instant began = ports.clock.now();
+  scripted = {busy(503, "0"), busy(429, "1")};
+  EXPECT_EQ(send(url, request), "hello");
+  EXPECT_GE(ports.clock.now() - began, 1s);
+  for (const Answer& last :
+       {busy(429, "30"), busy(429, "-1"), busy(429, "1x"), busy(403, "0"), Answer{500, {}, ""}}) {
+    scripted = {last};
+    EXPECT_EQ(send(url, request), "no");
+  }
 }
 
 TEST_F(Reach, RefusesControlCharactersAndLargeAnswers) {

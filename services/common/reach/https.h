@@ -42,6 +42,9 @@ struct Request {
   std::string body = {};
   bus::Duration timeout = std::chrono::seconds(10);  // for everything, connecting included
   size_t max_answer_bytes = 16 << 20;
+  // Repeats the request up to ten times within its timeout: after 307 or 308 to the same server,
+  // and after 429 or 5xx with Retry-After in seconds. 307 or 308 to another server is kUnavailable.
+  bool repeats = false;
 };
 
 struct Answer {

@@ -144,7 +144,8 @@ void Conversions::call(const json::value& client_config, json::array objects,
       .target = location->target,
       .headers = {{"Content-Type", "application/json"}, {"Accept", "application/json"}},
       .body = json::serialize(*review),
-      .timeout = kConversionTimeout};
+      .timeout = kConversionTimeout,
+      .repeats = true};
   Buffer authorities = codec::from_base64(text_in(client_config, "caBundle")).value_or(Buffer());
   auto call = calls_.emplace(calls_.end());
   *call = https_->send({.to = location->to, .ca_pem = std::string(as_text(authorities))},

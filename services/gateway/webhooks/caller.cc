@@ -78,7 +78,8 @@ void WebhookCaller::post(const std::string& reply, const wire::WebhookCall& call
                   {"User-Agent", "kubus-admission"}},
       .body = string_of(call.body()),
       .timeout = std::chrono::seconds(call.timeout_seconds()),
-      .max_answer_bytes = ports_.bus.max_payload() - kResultEnvelopeBytes};
+      .max_answer_bytes = ports_.bus.max_payload() - kResultEnvelopeBytes,
+      .repeats = true};
   calls_[id] = https_.send({location->to, std::string(as_text(authorities))}, std::move(request),
                            [this, reply, id](Result<reach::Answer> got) {
                              answer(reply, id, review_in(std::move(got)));
