@@ -112,8 +112,11 @@ struct CheckingGateway : reach::Https {
                                     Done done) override {
     documents += request.target == "/openapi/v2";
     auto call = std::make_unique<Pending>();
-    call->timer = ports.clock.after(1ms, [this, done] {
-      done(reach::Answer{status, {}, R"({"resources":[{"name":"a"}]})"});
+    bool hangs = hang_every != 0 && ++requests % hang_every == 0;
+    call->timer = ports.clock.after(hangs ? request.timeout : 1ms, [this, hangs, done] {
+      Done own = done;  // it may destroy the call
+      if (hangs) return own(Error(Code::kTimeout, "no answer"));
+      own(reach::Answer{status, {}, R"({"resources":[{"name":"a"}]})"});
     });
     return call;
   }
@@ -121,6 +124,7 @@ struct CheckingGateway : reach::Https {
   bus::Ports ports;
   kit::Client client;
   int status = 200;
+  int hang_every = 0, requests = 0;
   int documents = 0;  // requests for OpenAPI
   ApiServers servers{ports, client, *this, [] { return FrontProxy(); }};
 };
@@ -204,6 +208,17 @@ TEST_F(ApiServerChecks, OpenApiIsKeptForAWhileIfTheApisStayTheSame) {
   cluster.world.run_for(30s);
   EXPECT_EQ(read_twice(), 2u);
   EXPECT_EQ(first.documents, 2);
+}
+
+TEST_F(ApiServerChecks, PassWhileOneReplicaAnswers) {
+  put_service(443);
+  put_slice("true");
+  EXPECT_EQ(reason(), "Passed");
+  first.hang_every = second.hang_every = 4;
+  EXPECT_EQ(reason(), "Passed");
+  EXPECT_GT(first.requests, 8);
+  first.hang_every = second.hang_every = 1;
+  EXPECT_EQ(reason(), "FailedDiscoveryCheck");
 }
 
 TEST_F(ApiServerChecks, ComeToRestIfGatewaysDisagree) {

@@ -24,6 +24,8 @@ constexpr bus::Duration kCheckInterval = std::chrono::seconds(10);
 // After a failure; it grows with each further one.
 constexpr bus::Duration kFirstRecheck = std::chrono::milliseconds(250);
 constexpr bus::Duration kMaxRecheck = std::chrono::seconds(3);
+// After a first failure, which may be that of one replica. New connections go to random ones.
+constexpr size_t kConfirmingRequests = 8;
 constexpr std::string_view kPassed = "Passed";
 
 std::string name_of_api(const ForeignVersion& api) {
@@ -133,7 +135,7 @@ void ApiServers::check_endpoints(const std::shared_ptr<Entry>& entry, const Obje
     if (!e) return;
     if (!slices) return check_after(e, kMaxRecheck);
     auto ready = reach::endpoints_of(service, slices->items, to.port);
-    if (ready) return check_discovery(e);
+    if (ready) return check_discovery(e, 1);
     std::string of = fmt::format("service/{} in \"{}\"", to.service, to.ns);
     if (ready.error().code == Code::kNotFound)
       return conclude(e, {"ServicePortError", fmt::format("{} has no TCP port {}", of, to.port)});
@@ -144,7 +146,7 @@ void ApiServers::check_endpoints(const std::shared_ptr<Entry>& entry, const Obje
                    reach::slices_of(to.service), "", std::move(done));
 }
 
-void ApiServers::check_discovery(const std::shared_ptr<Entry>& entry) {
+void ApiServers::check_discovery(const std::shared_ptr<Entry>& entry, size_t requests) {
   constexpr int kOk = 200;
   FrontProxy own = front_proxy_();
   entry->server.certificate_pem = std::move(own.certificate_pem);
@@ -152,12 +154,16 @@ void ApiServers::check_discovery(const std::shared_ptr<Entry>& entry) {
   reach::Request request =
       own_request(fmt::format("/apis/{}/{}", entry->api.group, entry->api.version));
   std::string url = fmt::format("https://{}{}", authority_of(entry->server.to), request.target);
-  auto done = [this, url, weak = Weak(entry)](Result<reach::Answer> answer) {
+  auto done = [this, url, requests, weak = Weak(entry)](Result<reach::Answer> answer) {
     auto e = weak.lock();  // it owns the call
     if (answer && answer->status != kOk)
       answer = Error(Code::kUnavailable, fmt::format("status {}", answer->status));
     auto resources = answer ? discovered_resources(answer->body, e->api.group, e->api.version)
                             : Result<json::array>(answer.error());
+    if (!resources && --e->unanswered > 0) return;
+    e->calls.clear();
+    if (!resources && requests == 1 && e->failures == 0)
+      return check_discovery(e, kConfirmingRequests);
     if (!resources) {
       return conclude(
           e, {"FailedDiscoveryCheck", fmt::format("failing or missing response from {}: {}", url,
@@ -167,7 +173,9 @@ void ApiServers::check_discovery(const std::shared_ptr<Entry>& entry) {
     e->api.resources = *std::move(resources);
     conclude(e, {std::string(kPassed), "all checks passed"});
   };
-  entry->call = https_.send(entry->server, std::move(request), std::move(done));
+  entry->unanswered = requests;
+  for (size_t i = 0; i < requests; ++i)
+    entry->calls.push_back(https_.send(entry->server, request, done));
 }
 
 void ApiServers::conclude(const std::shared_ptr<Entry>& entry, Verdict verdict) {

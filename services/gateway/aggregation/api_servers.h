@@ -53,7 +53,8 @@ class ApiServers {
     int failures = 0;                   // in a row
     bus::Instant checked;               // when the last check began
     std::unique_ptr<bus::Timer> timer;  // null during a check
-    std::unique_ptr<reach::Call> call;
+    std::vector<std::unique_ptr<reach::Call>> calls;
+    size_t unanswered = 0;  // of the calls
   };
   using Weak = std::weak_ptr<Entry>;
 
@@ -61,7 +62,8 @@ class ApiServers {
   void check_after(const std::shared_ptr<Entry>& entry, bus::Duration delay);
   void check_service(const std::shared_ptr<Entry>& entry);
   void check_endpoints(const std::shared_ptr<Entry>& entry, const Object& service);
-  void check_discovery(const std::shared_ptr<Entry>& entry);
+  // Sends that many requests at once. One success is enough.
+  void check_discovery(const std::shared_ptr<Entry>& entry, size_t requests);
   void conclude(const std::shared_ptr<Entry>& entry, Verdict verdict);
   void report(const std::shared_ptr<Entry>& entry);
   void list_versions();
