@@ -3,12 +3,14 @@
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <openssl/pem.h>
 
 #include <boost/asio/io_context.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "bus/kit/testing/cluster.h"
+#include "services/common/http/download.h"
 #include "services/common/http/http.h"
 #include "services/common/pki/pki.h"
 #include "services/common/reach/answer_parser.h"
@@ -146,6 +148,46 @@ TEST_F(Reach, VerifiesTheServerAndShowsItsOwnCertificate) {
   EXPECT_EQ(send(other), "TLS failed: hostname mismatch");
   auto own = pki::issue(ca, {.common_name = "ann", .now_unix_seconds = now});
   EXPECT_EQ(send({other.to, "", true, own->certificate_pem, own->key_pem}), "annhello");
+}
+
+// Gives the certificate its issuer's subject, and no key identifier.
+void name_like_issuer(const std::string& file, const std::string& issuer_key) {
+  using Pem = std::unique_ptr<BIO, decltype(&BIO_free)>;
+  Pem key_text(BIO_new_mem_buf(issuer_key.c_str(), -1), BIO_free);
+  EVP_PKEY* key = PEM_read_bio_PrivateKey(key_text.get(), nullptr, nullptr, nullptr);
+  X509* c = PEM_read_bio_X509(Pem(BIO_new_file(file.c_str(), "r"), BIO_free).get(), nullptr,
+                              nullptr, nullptr);
+  X509_set_subject_name(c, X509_get_issuer_name(c));
+  X509_EXTENSION_free(X509_delete_ext(c, X509_get_ext_by_NID(c, NID_authority_key_identifier, -1)));
+  X509_sign(c, key, EVP_sha256());
+  PEM_write_bio_X509(Pem(BIO_new_file(file.c_str(), "w"), BIO_free).get(), c);
+  X509_free(c);
+  EVP_PKEY_free(key);
+}
+
+TEST_F(Reach, AcceptsAServerWithTheSubjectOfItsAuthorityAsDownloadsDo) {
+  server->close([] {});
+  server.reset();
+  name_like_issuer(folder + "/crt", ca.key_pem);
+  listen(0);
+  auto expect = [&](const std::string& host, const std::string& bundle, bool accepted) {
+    EXPECT_EQ(send({{.host = host, .port = server->port()}, bundle}) == "hello", accepted) << host;
+    http::DownloadOptions options;
+    options.ca_pem = bundle;
+    auto downloader = http::Downloader::create(loop, options);
+    ASSERT_TRUE(downloader);
+    std::optional<bool> fetched;
+    (*downloader)
+        ->fetch(
+            http::ClientRequest{
+                true, host, std::to_string(server->port()), "GET", "/", {{"Host", host}}},
+            100, [&](const Result<http::ClientAnswer>& answer) { fetched = answer.ok(); });
+    wait_for([&] { return fetched.has_value(); });
+    EXPECT_EQ(fetched, accepted) << host;
+  };
+  expect("127.0.0.1", ca.certificate_pem, true);
+  expect("localhost", ca.certificate_pem, false);
+  expect("127.0.0.1", pki::make_authority("test", now)->certificate_pem, false);
 }
 
 TEST_F(Reach, ARequestThatHangsDelaysNoOther) {
