@@ -10,6 +10,7 @@
 #include "agents/kubelet/pods/pod_cgroup.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/utf8.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -240,7 +241,9 @@ std::string PodWorkers::termination_message_of(const Object& pod,
   const auto* c = words.empty() && run.exit_code != 0 ? container_of(pod, run.name) : nullptr;
   bool fall_back = c && c->termination_message_policy() &&
                    c->termination_message_policy()->string_view() == "FallbackToLogsOnError";
-  return fall_back ? log_tail(log_path(uid, run), kMaxLogLines, kMaxLogBytes) : words;
+  // As it will be stored, so that the status equals the stored one.
+  return repaired_utf8(fall_back ? log_tail(log_path(uid, run), kMaxLogLines, kMaxLogBytes)
+                                 : words);
 }
 
 std::string PodWorkers::log_path(const std::string& uid, const ContainerStatus& run) const {
