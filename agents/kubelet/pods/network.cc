@@ -92,7 +92,7 @@ std::string short_name(const Object& pod) {
 }
 
 // "" : the Pod has no subdomain, or hostnameOverride replaces the name.
-std::string full_name(const Object& pod, const ClusterDns& cluster) {
+std::string full_host_name(const Object& pod, const ClusterDns& cluster) {
   std::string subdomain = string_of(spec_of(pod).subdomain());
   if (subdomain.empty() || !text_of(spec_of(pod).hostname_override()).empty()) return "";
   return short_name(pod) + "." + subdomain + "." + std::string(pod.ns()) + ".svc." + cluster.domain;
@@ -128,7 +128,7 @@ std::optional<DnsConfig> dns_of(const Object& pod, const ClusterDns& cluster,
 Result<std::string> hostname_of(const Object& pod, const ClusterDns& cluster) {
   const PodSpec& spec = spec_of(pod);
   if (on_node_network(spec)) return std::string();
-  std::string full = full_name(pod, cluster);
+  std::string full = full_host_name(pod, cluster);
   if (!spec.set_hostname_as_fqdn().value_or(false) || full.empty()) return short_name(pod);
   if (full.size() <= kMaxFullName) return full;
   return Error(Code::kInvalid, "setHostnameAsFQDN: the full name " + full + " is longer than " +
@@ -148,7 +148,7 @@ std::string hosts_text(const Object& pod, const std::vector<std::string>& pod_ip
     out +=
         "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\nfe00::0\tip6-localnet\n"
         "fe00::0\tip6-mcastprefix\nfe00::1\tip6-allnodes\nfe00::2\tip6-allrouters\n";
-    std::string full = full_name(pod, cluster);
+    std::string full = full_host_name(pod, cluster);
     std::string names = "\t" + (full.empty() ? "" : full + "\t") + short_name(pod) + "\n";
     for (const std::string& address : pod_ips) {
       if (!address.empty()) out += address + names;
