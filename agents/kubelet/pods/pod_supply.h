@@ -85,6 +85,7 @@ class PodSupply {
   // All ConfigMaps, Secrets and claims that the Pod refers to.
   static std::set<RefKey> references_of(const Object& pod);
   Lookup lookup(const std::string& ns) const { return references_.lookup(ns); }
+  PersistentMounts& mounts() { return mounts_; }
 
  private:
   struct Followed {

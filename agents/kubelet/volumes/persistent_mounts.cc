@@ -163,6 +163,7 @@ std::string PersistentMounts::mount_point(const Object& pod, const std::string& 
 
 bool PersistentMounts::unmount(const std::string& uid) {
   pods_.erase(uid);
+  claim_paths_.erase(uid);
   unmount_persistent(mounts_dir(uid));
   return !csi_ || csi_->release(uid);
 }

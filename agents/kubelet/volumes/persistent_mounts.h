@@ -37,6 +37,9 @@ class PersistentMounts {
   void mount(const Object& pod, std::function<void(Result<Paths>)> done);
   // Nothing of the Pod runs any more. False: a CSI plugin still has one of its volumes.
   bool unmount(const std::string& uid);
+  // Calls back, at once or later, with the directories of a running Pod's claims, by the claim's
+  // name. Block devices have none, and an error gives none at all.
+  void locate_claims(const Object& pod, std::function<void(const Paths&)> done);
 
  private:
   // The volumes of one Pod, while they are looked up.
@@ -58,6 +61,7 @@ class PersistentMounts {
   void prepare(const std::shared_ptr<Request>& request);
   void mount_csi(const std::shared_ptr<Request>& request);
   void finish(const std::shared_ptr<Request>& shared);
+  Paths directories_of_claims(const Request& request) const;
   std::string mount_point(const Object& pod, const std::string& volume) const;
   std::string mounts_dir(const std::string& uid) const { return state_dir_ + "/mounts/" + uid; }
 
@@ -66,6 +70,7 @@ class PersistentMounts {
   CsiVolumes* csi_;
   std::string state_dir_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
+  std::map<std::string, std::optional<Paths>> claim_paths_;  // by uid; nullopt: not found yet
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
