@@ -380,6 +380,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
         elected("subscriptions", layout,
                 {"--allow-addresses", c.subscription_addresses, "--machines",
                  PlaneFiles(layout).machines(), "--dashboard", dashboard_url_of(c, layout)}));
+    out.back().uses_proxies = c.subscription_proxy;
   }
   if (c.hollow > 0) {
     out.push_back(

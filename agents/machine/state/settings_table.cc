@@ -296,6 +296,10 @@ std::vector<Setting> control_plane() { return {
    "Loopback, link-local and machines' addresses to which Subscriptions may send, as FIRST-LAST or "
    "a CIDR; several are separated by commas. off: none", 0, 0, {},
    accept_range<&C::subscription_addresses>},
+  {"subscription-proxy", "subscriptionProxy", field<&C::subscription_proxy>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether Subscriptions reach targets outside the cluster through the proxies in HTTPS_PROXY and "
+   "HTTP_PROXY (default: off)", 0, 0, {"on", "off"}},
   {"dashboard-url", "dashboardURL", field<&C::dashboard_url>(), kCluster, kWithRestart, "URL",
    "Address at which people reach the API, for links to the dashboard, such as "
    "https://kubus.example.com. auto (default): the one in users' kubeconfigs; off: no links", 0, 0,

@@ -25,8 +25,10 @@ int main(int argc, char** argv) {
                                     .actor = Actor(credentials.actor)});
   bridge::ClusterNetwork network(host.ports(), client, *std::move(allowed),
                                  program.values().text("machines"));
+  // The supervisor passes these variables on only with `kubus up --subscription-proxy on`.
+  const auto proxies = bridge::Proxies::from_environment();
   auto http = [&](const std::string& ca_pem) {
-    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem);
+    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem, proxies);
   };
   bridge::Subscriptions subscriptions(
       host.ports(), client, bus::as_candidate(program, bridge::SubscriptionsOptions()),
