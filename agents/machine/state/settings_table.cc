@@ -10,6 +10,7 @@
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
@@ -206,6 +207,15 @@ Status accept_dashboard_url(C* c) {
   return {};
 }
 
+Status accept_subscription_source(C* c) {
+  constexpr size_t kMaxBytes = 256;
+  const std::string& uri = c->subscription_source;
+  bool valid = uri.size() <= kMaxBytes && consists_of_alnum_and("-._~:/@+=", uri);
+  return unless(!valid, fmt::format("takes a URI such as /kubus/shop-eu, of up to {} letters, "
+                                    "digits and -._~:/@+=, not \"{}\"",
+                                    kMaxBytes, uri));
+}
+
 Status accept_queues_server(C* c) {
   if (!c->queues_server.empty()) c->queues_server = std::filesystem::absolute(c->queues_server);
   return {};
@@ -300,6 +310,10 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "on|off",
    "Whether Subscriptions reach targets outside the cluster through the proxies in HTTPS_PROXY and "
    "HTTP_PROXY (default: off)", 0, 0, {"on", "off"}},
+  {"subscription-source", "subscriptionSource", field<&C::subscription_source>(), kCluster,
+   kWithRestart, "URI",
+   "Source of the CloudEvents that Subscriptions send (default for a new cluster: /kubus/NAME/ and "
+   "a random number)", 0, 0, {}, accept_subscription_source},
   {"dashboard-url", "dashboardURL", field<&C::dashboard_url>(), kCluster, kWithRestart, "URL",
    "Address at which people reach the API, for links to the dashboard, such as "
    "https://kubus.example.com. auto (default): the one in users' kubeconfigs; off: no links", 0, 0,

@@ -241,7 +241,7 @@ Status Runner::start_route(SecretData secret) {
   options.filter = filter.events;
   options.wanted = [filter](const kit::EventView& event) { return is_wanted(filter, event); };
   options.reads_restored_history = true;
-  options.source = cloudevents::source_of(shared_.client.options().cluster.value());
+  options.source = shared_.source;
   options.most_waiting_bytes = std::clamp(kAllQueuesBytes / std::max<size_t>(shared_.count, 1),
                                           kMinQueueBytes, kMaxQueueBytes);
   TargetContext context{.ports = shared_.ports,
@@ -250,7 +250,8 @@ Status Runner::start_route(SecretData secret) {
                         .name = std::string(object_.name()),
                         .uid = std::string(object_.uid()),
                         .filter = options.filter,
-                        .also = options.wanted};
+                        .also = options.wanted,
+                        .source = options.source};
   // A target that lists objects does so outside of deliveries.
   context.call = [this](wire::RequestT request, kit::Client::Done<kit::Answer> done) {
     if (request.operations.front()->verb != wire::Verb::List)

@@ -22,6 +22,7 @@ class Runner : private Positions {
     bus::Ports ports;
     kit::Client& client;
     TargetFactory make_target;
+    std::string source;  // of CloudEvents
     kit::Fence fence = {};
     size_t count = 0;  // of Subscriptions, which share the memory for queues
   };
