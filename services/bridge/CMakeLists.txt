@@ -12,7 +12,7 @@ component(bridge MAIN main.cc
   TESTS http/beast_client_test.cc http/proxies_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
-  SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/subscriptions.cc
+  SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
   TESTS subscriptions/subscriptions_test.cc
   DEPS kubus_bridge_route kubus_inquiry kubus_subscription_filter
   TEST_DEPS kubus_bus_kit_testing)
