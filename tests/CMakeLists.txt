@@ -1,6 +1,7 @@
 add_test(NAME tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME tidy_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py --self-test)
+add_test(NAME levels_self_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/levels.py --self-test)
 foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
   set_tests_properties(tidy_${tool} PROPERTIES SKIP_RETURN_CODE 77)
