@@ -3,24 +3,20 @@
 
 #include "agents/kubelet/kubelet_fixture.h"
 #include "agents/kubelet/volumes/ownership.h"
-#include "agents/kubelet/volumes/volumes.h"
-#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
 
 class KubeletSources : public KubeletTest {
  protected:
-  ~KubeletSources() override { EXPECT_TRUE(unmount_below(dir_)); }
+  ~KubeletSources() override { unmount_below(dir_); }
 
   void put(const char* resource, const char* value) {
     store_.put(kind(resource), "default",
                json::object{{"metadata", {{"name", "s"}}}, {"data", {{"X", value}}}});
   }
   std::string volume(const std::string& name) const {
-    Object found = store_.find(pod(name));
-    return volume_directory(dir_ + "/pods/" + std::string(found.uid()) + "/volumes",
-                            *volume_named(found, "v"));
+    return dir_ + "/pods/" + std::string(store_.find(pod(name)).uid()) + "/volumes/v";
   }
   std::string file(const std::string& name) const {
     std::string text;
@@ -106,7 +102,7 @@ TEST_F(KubeletSources, NewSecretVolumesAreInMemoryAndReturnAfterARebootWithoutAB
   create("old", kWithSecret);
   ASSERT_TRUE(becomes("old", "Running"));
   kubelet_.reset();
-  may_mount_ = true;
+  secrets_in_memory_ = true;
   start();
   create("new", kWithSecret);
   ASSERT_TRUE(becomes("new", "Running"));
@@ -116,7 +112,7 @@ TEST_F(KubeletSources, NewSecretVolumesAreInMemoryAndReturnAfterARebootWithoutAB
   EXPECT_FALSE(is_mounted(volume("old"))) << "its container would miss all later changes";
   world_.run_for(seconds(2));
   kubelet_.reset();
-  ASSERT_TRUE(unmount_below(dir_));
+  unmount_below(dir_);
   runtime_.wipe();
   EXPECT_EQ(file("new"), "");
   host_.set_connected(false);

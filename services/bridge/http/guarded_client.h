@@ -8,7 +8,6 @@
 
 #include "services/bridge/http/http_client.h"
 #include "services/bridge/http/network.h"
-#include "services/bridge/http/proxies.h"
 
 namespace boost::asio {
 class io_context;
@@ -17,10 +16,9 @@ class io_context;
 namespace kubus::bridge {
 
 // `network` must outlive the client. `ca_pem`: the authorities to trust; "" for the system's.
-// Returns kInvalid if `ca_pem` has no certificate. Local addresses never use `proxies`.
+// Returns kInvalid if `ca_pem` has no certificate.
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
-                                                        const std::string& ca_pem,
-                                                        Proxies proxies = {});
+                                                        const std::string& ca_pem);
 
 }  // namespace kubus::bridge

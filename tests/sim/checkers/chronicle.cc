@@ -3,7 +3,6 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::sim {
 namespace {
@@ -12,19 +11,12 @@ constexpr const char* kTypes[] = {"creates", "changes", "deletes", "tells of"};
 
 }  // namespace
 
-ObjectKey key_of(const wire::Event& e) {
-  std::string_view group = text_of(e.group()), resource = text_of(e.resource());
-  std::string ns(text_of(e.namespace_()));
-  const schema::KindInfo* kind =
-      e.kind_number() < schema::kFirstCustomNumber
-          ? schema::builtin_registry().by_resource(group, resource)
-          : &schema::sketched_kind(e.kind_number(), group, text_of(e.kind_version()), resource,
-                                   text_of(e.kind()), !ns.empty());
-  return {kind, std::move(ns), std::string(text_of(e.name()))};
-}
-
 std::string name_of(const wire::Event& e) {
-  return key_of(e).str();
+  const schema::KindInfo* kind =
+      schema::builtin_registry().by_resource(text_of(e.group()), text_of(e.resource()));
+  if (!kind) return std::string(text_of(e.resource())) + "?";
+  return ObjectKey{kind, std::string(text_of(e.namespace_())), std::string(text_of(e.name()))}
+      .str();
 }
 
 Chronicle::Chronicle(Cluster& cluster, Story& story)
@@ -41,13 +33,17 @@ void Chronicle::on_event(const kit::EventView& event) {
     story_.wrong("revisions", "event " + std::to_string(event.revision().value()) + " follows " +
                                   std::to_string(expected.value() - 1));
   }
-  ObjectKey key = key_of(event.event());
-  if (!key.kind)
+  const schema::KindInfo* kind =
+      schema::builtin_registry().by_resource(text_of(event->group()), text_of(event->resource()));
+  if (!kind)
     return story_.wrong("events", "an event of an unknown kind: " + name_of(event.event()));
-  Object before = find(key);
+  ObjectKey key{kind, std::string(text_of(event->namespace_())),
+                std::string(text_of(event->name()))};
+  auto found = state_.find(key);
+  Object before = found == state_.end() ? Object() : found->second;
   if (event->type() == wire::EventType::Added && before)
     story_.wrong("events", key.str() + " is created, but it exists");
-  if (event->type() != wire::EventType::Added && !before && !key.kind->confidential)
+  if (event->type() != wire::EventType::Added && !before && !kind->confidential)
     story_.wrong("events", key.str() + " is changed, but it doesn't exist");
   events_.push_back(event);
   if (event->type() == wire::EventType::Deleted) {
@@ -78,11 +74,6 @@ void Chronicle::tell(const kit::EventView& event, const Object& before) {
     for (const auto* path : *event->changed()) line += " " + path->str();
   }
   story_.log(text_of(event->actor()), line);
-}
-
-Object Chronicle::find(const ObjectKey& key) const {
-  auto found = state_.find(key);
-  return found == state_.end() ? Object() : found->second;
 }
 
 std::vector<Object> Chronicle::all(std::string_view resource, std::string_view ns) const {

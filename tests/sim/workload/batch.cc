@@ -3,7 +3,6 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "services/controllers/owners.h"
 #include "tests/sim/workload/user.h"
 #include "tests/sim/workload/variety.h"
 
@@ -46,20 +45,14 @@ class JobUser : public User {
   int count_ = 0;
 };
 
-// Creates a CronJob that starts a Job each minute, and suspends it at its first start after the
-// faults.
+// Creates a CronJob that starts a Job each minute, and suspends it in the end.
 class CronJobUser : public User {
  public:
   CronJobUser(Stage& stage, const Step& step) : User(stage, "user-" + step.name(), step) { act(); }
   void stop() override {
     User::stop();
     ++owed_;
-    stage_.chronicle.listen(
-        [this, seen = false](const kit::EventView& event, const Object& before) mutable {
-          bool starts = !before && event.builtin_resource() == "jobs" &&
-                        controllers::controller_of(*event.object()).name == step_.name();
-          if (starts && !std::exchange(seen, true)) suspend();
-        });
+    suspend();
   }
 
  private:
