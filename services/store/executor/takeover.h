@@ -33,6 +33,8 @@ inline patch::Manager with_remote_user(const Scope& s, patch::Manager who) {
 
 // Gives `who` the fields of kubectl's last manifest that nobody has changed since, and the
 // annotation that holds it. Defaults and allocated values lose their owner, and so they stay.
+// Does nothing if `who` already applies only a part of these fields: its next apply would remove
+// the rest.
 inline void succeed_client_side_apply(const schema::TypeInfo& type, const json::value& live,
                                       const json::value& applied, const patch::Manager& who,
                                       std::vector<patch::Manager>* managers) {
@@ -49,17 +51,26 @@ inline void succeed_client_side_apply(const schema::TypeInfo& type, const json::
   boost::system::error_code malformed;
   json::value last = json::parse(note_in(live), malformed);
   if (!last.is_object()) return;
-  kinds::make_object(kinds::make_object(last.get_object(), "metadata"), "annotations")[kNote] = "";
-  const patch::FieldSet listed = patch::FieldSet::of(type, last);
+  auto fields_with_note = [&](json::value manifest) {
+    json::object& meta = kinds::make_object(manifest.get_object(), "metadata");
+    kinds::make_object(meta, "annotations")[kNote] = "";
+    return patch::FieldSet::of(type, manifest);
+  };
+  const patch::FieldSet listed = fields_with_note(std::move(last));
   patch::FieldSet taken;
   for (const patch::Manager& m : *managers) {
     if (is_kubectl(m)) taken = taken.united(m.fields.set().common(listed));
   }
   if (taken.empty()) return;
-  std::erase_if(*managers, is_kubectl);
-  auto own = std::ranges::find_if(*managers, [&](const patch::Manager& m) {
+  auto is_own = [&](const patch::Manager& m) {
     return m.apply && m.subresource.empty() && m.name == who.name;
-  });
+  };
+  auto own = std::ranges::find_if(*managers, is_own);
+  if (own != managers->end() &&
+      !taken.without(own->fields.set()).without(fields_with_note(applied)).empty())
+    return;
+  std::erase_if(*managers, is_kubectl);
+  own = std::ranges::find_if(*managers, is_own);
   (own == managers->end() ? managers->emplace_back(who) : *own).fields.add(taken);
 }
 

@@ -179,6 +179,26 @@ TEST(Manifests, KubusTakesOverFromClientSideApply) {
   EXPECT_EQ(apply(w, "configmaps", config_with({{"a", "3"}})).revision(), got.revision());
 }
 
+TEST(Manifests, APartialManifestThatWasAppliedBeforeRemovesNothingOfKubectl) {
+  StoreWorld w;
+  ASSERT_TRUE(apply(w, "configmaps", config_with({{"a", "1"}})));
+  json::object whole = config_with({{"a", "1"}, {"b", "1"}});
+  std::string last = json::serialize(whole);
+  whole["metadata"]
+      .as_object()["annotations"]
+      .emplace_object()["kubectl.kubernetes.io/last-applied-configuration"] = last;
+  wire::RequestT r = config_write(wire::Verb::Patch, "kubectl-client-side-apply", {});
+  std::string text = json::serialize(whole);
+  r.operations[0]->patch.assign(text.begin(), text.end());
+  ASSERT_TRUE(w.call(std::move(r)));
+  EXPECT_EQ(apply(w, "configmaps", config_with({{"a", "2"}})).at("data"),
+            json::parse(R"({"a":"2","b":"1"})"));
+  Got all = apply(w, "configmaps", config_with({{"b", "2"}}));
+  ASSERT_TRUE(all) << all.message();
+  EXPECT_EQ(all.at("data"), json::parse(R"({"b":"2"})"));
+  EXPECT_EQ(json::serialize(all.object).find("kubectl"), std::string::npos);
+}
+
 TEST(Manifests, ATakeoverKeepsThePodTemplate) {
   StoreWorld w;
   json::object container{{"name", "app"}, {"image", "x"}};
