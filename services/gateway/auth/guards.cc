@@ -3,6 +3,16 @@
 #include <utility>
 
 namespace kubus::gateway {
+namespace {
+
+// By its query, or by the older paths /api/v1/watch/… and /apis/GROUP/VERSION/watch/….
+bool asks_to_watch(const HttpRequest& request) {
+  const std::vector<std::string>& s = request.segments;
+  size_t at = !s.empty() && s[0] == "api" ? 2 : 3;
+  return request.query_flag("watch") || (s.size() > at + 1 && s[at] == "watch");
+}
+
+}  // namespace
 
 // A client, from its request to the end of the answer or of the upgraded connection.
 class Guards::Connection : public std::enable_shared_from_this<Connection> {
@@ -109,7 +119,7 @@ class Guards::GuardedExchange final : public Exchange {
     if (c_->exchange) c_->exchange->respond(status, type, std::move(body), std::move(headers));
   }
   void start_stream(int status, std::string_view type, Headers headers) override {
-    c_->watching = !complete_ && request_.query_flag("watch");
+    c_->watching = !complete_ && asks_to_watch(request_);
     if (c_->exchange) c_->exchange->start_stream(status, type, std::move(headers));
   }
   void limit_pauses() override {

@@ -117,6 +117,9 @@ TEST_F(TokensTest, OpenRequestsEndWithinTenSecondsAfterTheAccount) {
   int gone = 0;
   watch->start_stream(200, "application/json");
   watch->on_gone([&] { ++gone; });
+  auto older_wire = std::make_shared<FakeExchange>("GET", "/apis/apps/v1/watch/deployments");
+  auto older_watch = tokens_.guard(bearer, older_wire);
+  older_watch->start_stream(200, "application/json");
   exec->listen({{}, {}, [&] { ++gone; }});
   host_.set_connected(false);
   cluster_.world.run_for(seconds(60));
@@ -127,6 +130,7 @@ TEST_F(TokensTest, OpenRequestsEndWithinTenSecondsAfterTheAccount) {
   cluster_.world.run_for(seconds(10));
   EXPECT_EQ(gone, 2);
   EXPECT_TRUE(wire->finished) << "a watch ends regularly";
+  EXPECT_TRUE(older_wire->finished);
 }
 
 TEST_F(TokensTest, OpenRequestsEndWhenTheirTokenOrCertificateExpires) {
