@@ -97,6 +97,20 @@ TEST_F(RestoredTest, WorksAfterACompaction) {
   EXPECT_TRUE(state->verify());
 }
 
+TEST_F(RestoredTest, KeepsItsHistoryOnAFullDisk) {
+  // More than the 16 MiB that a store keeps on any disk.
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(w.create("configmaps", "default",
+                         R"({"metadata":{"generateName":"large"},"data":{"a":")" +
+                             std::string(1'000'000, 'x') + "\"}}"));
+  }
+  auto tables = testing::load(archived()).value();
+  tables->disk_bytes = 0;
+  auto state = open_restored(w.host("restored").ports(), open_memory(tables)).value();
+  w.world.run_for(seconds(5));
+  EXPECT_EQ(state->committed().compacted(), Revision());
+}
+
 TEST_F(RestoredTest, HasSecretsOnlyOnRequest) {
   testing::Archived without = archived(false);
   auto state = loaded(without);
