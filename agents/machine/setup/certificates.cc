@@ -170,6 +170,18 @@ Status update_route_pair(const ClusterConfig& config, const Layout& layout, int6
   return route ? Status() : Status(route.error());
 }
 
+// Signs the certificate again if it was created while the clock was ahead. Its end stays, so
+// nothing is lost if it is the present clock that is wrong. Returns whether it did.
+Result<bool> backdate_file(const std::string& file, const pki::KeyPair& ca, int64_t now) {
+  std::string present = read_or_empty(file);
+  if (pki::start_of(present) <= now || !pki::is_signed_by(present, ca.certificate_pem))
+    return false;
+  auto valid = pki::backdate(present, ca.key_pem, now);
+  if (!valid) return valid.error();
+  if (Status s = write_file(file, *valid); !s) return s.error();
+  return true;
+}
+
 // Aggregated servers believe whoever has a certificate of this CA, so it isn't the cluster's, which
 // signs users' requests. Its key follows from the key of tokens: all machines of the control plane
 // have that one, and its holder can be any user already.
@@ -180,8 +192,11 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
   auto key = pki::derive_key(*secret, kName);
   auto ca = key ? pki::renew_authority(kName, now, *key) : key.error();
   if (!ca) return ca.error();
+  for (const char* name : {"front-proxy-ca.crt", "front-proxy.crt"}) {
+    if (auto done = backdate_file(layout.pki(name), *ca, now); !done) return done.error();
+  }
   std::string file = layout.pki("front-proxy-ca.crt"), present = read_or_empty(file);
-  if (pki::is_signed_by(present, ca->certificate_pem) && pki::start_of(present) <= now &&
+  if (pki::is_signed_by(present, ca->certificate_pem) &&
       pki::end_of(present) >= now + kRenewSeconds) {
     ca->certificate_pem = present;
   } else if (Status s = write_file(file, ca->certificate_pem); !s) {
@@ -189,27 +204,22 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
   }
   auto client =
       pair(layout, *ca, "front-proxy",
-           {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays},
-           nullptr, pki::start_of(read_or_empty(layout.pki("front-proxy.crt"))) > now);
+           {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays});
   return client ? Status() : Status(client.error());
 }
 
-// Signs the certificates again that were created while the clock was ahead. Their ends stay, so
-// nothing is lost if it is the present clock that is wrong. `changed`: set if the kubeconfig has
-// one of them.
+// `changed`: set if the kubeconfig has one of the backdated certificates.
 Status backdate_certificates(const Layout& layout, int64_t now, bool* changed) {
   constexpr std::pair<const char*, const char*> kIssuers[] = {
       {"ca", "ca"},    {"gateway", "ca"},          {"node", "ca"},
       {"admin", "ca"}, {"routes-ca", "routes-ca"}, {"route", "routes-ca"}};
   for (auto [name, issuer] : kIssuers) {
-    std::string file = layout.pki(std::string(name) + ".crt"), present = read_or_empty(file);
-    if (pki::start_of(present) <= now) continue;
     auto ca = load_pair(layout, issuer);
-    if (!ca || !pki::is_signed_by(present, ca->certificate_pem)) continue;
-    auto valid = pki::backdate(present, ca->key_pem, now);
-    if (!valid) return valid.error();
-    if (Status s = write_file(file, *valid); !s) return s;
-    *changed |= file == layout.pki("ca.crt") || file == layout.pki("admin.crt");
+    if (!ca) continue;
+    std::string file = layout.pki(std::string(name) + ".crt");
+    auto done = backdate_file(file, *ca, now);
+    if (!done) return done.error();
+    *changed |= *done && (file == layout.pki("ca.crt") || file == layout.pki("admin.crt"));
   }
   return {};
 }

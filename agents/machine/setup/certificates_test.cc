@@ -151,6 +151,13 @@ TEST_F(Certificates, FromAClockThatWasAheadBecomeValid) {
   EXPECT_EQ(note_on_certificates(layout_, now), "");
 }
 
+TEST_F(Certificates, StayValidAfterAStartWithAClockFarBehind) {
+  ASSERT_TRUE(prepare_certificates(config_, layout_, kStart - 20 * kYear));
+  for (const char* name :
+       {"ca.crt", "gateway.crt", "admin.crt", "node.crt", "front-proxy-ca.crt", "front-proxy.crt"})
+    EXPECT_GE(years_left(name, kStart), 2) << name;
+}
+
 TEST_F(Certificates, ANewCaReplacesAllCertificates) {
   remove("ca.crt"), remove("ca.key");
   ASSERT_TRUE(prepare_certificates(config_, layout_, kStart));
