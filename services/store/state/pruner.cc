@@ -4,11 +4,30 @@
 #include <algorithm>
 #include <utility>
 
+#include "schemas/bus/event_generated.h"
+#include "services/store/state/clock_resets.h"
+
 namespace kubus::store {
 namespace {
 
 // Groups that have ended since are pruned together: their records lie near each other.
 constexpr bus::Duration kPruneEvery = std::chrono::seconds(30);
+
+// Returns the last revision that the step may reach. Changes from a clock that was behind look old,
+// so it stops before them while the change before is young.
+uint64_t end_of_pruning(const StateContext& context, const PruningStep& step) {
+  View view = context.committed_view();
+  for (Revision reset : clock_resets_in(view.note(kClockResetsNote).view())) {
+    if (reset.value() <= step.after || reset.value() > step.to) continue;
+    Revision last = view.last_change_at(Revision(reset.value() - 1));
+    Payload event = last.value() > step.after ? view.event(last) : Payload();
+    if (event.empty()) continue;
+    int64_t time = flatbuffers::GetRoot<wire::Event>(event.data())->time();
+    // A time in the future is itself the wrong one.
+    if (time > step.before_ns && time <= context.ports.clock.wall_ns()) return last.value();
+  }
+  return step.to;
+}
 
 }  // namespace
 
@@ -63,6 +82,7 @@ void Pruner::plan(ApplyJob* job) {
   step.after = std::max(pruned_to(context_, kind), context_.tables.compacted().revision);
   step.to = applied;
   step.before_ns = context_.ports.clock.wall_ns() - options.keep_kinds.at(kind).count();
+  step.to = end_of_pruning(context_, step);
 }
 
 void Pruner::on_done(const PruningStep& step) {

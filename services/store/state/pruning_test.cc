@@ -87,6 +87,18 @@ TEST_F(PruningTest, PrunesAGroupOnceTheNextOneIsOldEnough) {
   expect_sound();
 }
 
+TEST_F(PruningTest, AChangeFromAClockThatWasBehindAgesNoEarlierOnes) {
+  write(300);
+  int64_t right = world_->clock.wall_ns();
+  world_->clock.set_wall(right - bus::Duration(hours(48)).count());
+  write(1);
+  world_->clock.set_wall(right);
+  age(minutes(5));
+  EXPECT_EQ(state_->stats().pruned, 0u);
+  age(hours(1));
+  EXPECT_EQ(state_->stats().pruned, 256u);
+}
+
 TEST_F(PruningTest, KeepsWhoChangedWhatWhenAndWhy) {
   commit({add("cause", "x")});
   Transaction t = state_->begin();

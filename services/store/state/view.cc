@@ -139,11 +139,9 @@ Result<Revision> View::revision_at(int64_t time_ns) const {
     return flatbuffers::GetRoot<wire::Event>(e.data())->time();
   };
   std::vector<uint64_t> starts{horizon};
-  Payload resets = note(kClockResetsNote);
-  for (size_t at = 0; at + sizeof(uint64_t) <= resets.size(); at += sizeof(uint64_t)) {
-    uint64_t revision = read_u64(resets.view(), at);
-    if (Revision(revision) > compacted() && Revision(revision) <= revision_)
-      starts.push_back(jumps.position_of(revision));
+  for (Revision reset : clock_resets_in(note(kClockResetsNote).view())) {
+    if (reset > compacted() && reset <= revision_)
+      starts.push_back(jumps.position_of(reset.value()));
   }
   std::optional<uint64_t> closest;
   for (uint64_t end = head + 1; !starts.empty(); end = starts.back(), starts.pop_back()) {
