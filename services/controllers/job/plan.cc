@@ -26,9 +26,10 @@ int64_t delay_after(int64_t failures) {
   return std::min(delay, kMaxDelay);
 }
 
-// A failure far in the future is from a clock that was ahead, and delays nothing.
-int64_t delay_left(int64_t failed_at, int64_t failures, int64_t now) {
-  return failed_at > now + kMaxDelay ? 0 : failed_at + delay_after(failures) - now;
+// An end far in the future is from a clock that was ahead, and counts as long ago.
+int64_t end_for_delay(const Object& pod, int64_t now) {
+  int64_t time = end_time(pod);
+  return time > now + kMaxDelay ? 0 : time;
 }
 
 class JobPlanner {
@@ -155,15 +156,16 @@ class JobPlanner {
   int64_t backoff_left() const {
     int64_t success = -1, failure = 0, failures = 0;
     for (const Object& pod : o_.pods) {
-      if (end_of(pod, true) == End::kSucceeded) success = std::max(success, end_time(pod));
+      if (end_of(pod, true) == End::kSucceeded)
+        success = std::max(success, end_for_delay(pod, now_));
     }
     for (const Object& pod : o_.pods) {
       if (pod.terminating() || end_of(pod, true) != End::kFailed) continue;
-      int64_t time = end_time(pod);
+      int64_t time = end_for_delay(pod, now_);
       if (time > success) ++failures;
       failure = std::max(failure, time);
     }
-    return delay_left(failure, failures, now_);
+    return failure + delay_after(failures) - now_;
   }
 
   void create_indexes(int64_t count) {
@@ -188,7 +190,8 @@ class JobPlanner {
     if (last == tally_.last_failures.end()) return IndexFailures();
     IndexFailures out = failures_before(last->second.pod);
     ++(last->second.fails() ? out.counted : out.ignored);
-    int64_t left = delay_left(end_time(last->second.pod), out.counted + out.ignored, now_);
+    int64_t left =
+        end_for_delay(last->second.pod, now_) + delay_after(out.counted + out.ignored) - now_;
     if (left <= 0) return out;
     retry_in(left);
     return std::nullopt;
