@@ -91,6 +91,15 @@ std::string describe_end(int wait_status) {
   return "exit code " + std::to_string(WEXITSTATUS(wait_status));
 }
 
+// Pads the text instead of truncating the file: a full disk may not give the blocks back.
+bool overwrite_json(const std::string& path, std::string text) {
+  text.resize(std::max(text.size(), read_or_empty(path).size()), ' ');
+  int fd = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  bool written = write_all(fd, text);
+  return ::close(fd) == 0 && written;
+}
+
 }  // namespace
 
 Supervisor::Supervisor(SupervisorOptions options)
@@ -312,7 +321,7 @@ void Supervisor::write_status() {
       {"pid", getpid()}, {"stopping", stopping_}, {"components", std::move(list)}};
   std::string text = boost::json::serialize(status);
   Status s = write_file(options_.status_file, text);
-  if (!s) s = write_in_place(options_.status_file, text, {.mode = 0644});
+  if (!s && overwrite_json(options_.status_file, text)) s = {};
   if (!s && !status_is_stale_) std::fprintf(stderr, "%s\n", s.error().message.c_str());
   status_is_stale_ = !s;
 }
