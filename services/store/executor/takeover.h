@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/ownership.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
