@@ -20,27 +20,6 @@ say "a warning comes first"
 expect "ok; the store has room for" kubus get componentstatuses etcd-0
 refuse "or the store will refuse writes" kubus doctor
 
-say "the history gives way, and a Problem says so"
-large() { config large "$(head -c 700000 /dev/urandom | base64 -w0)" | kubus apply -f - 2>&1; }
-for _ in {1..90}; do expect large large; done
-# Only the history's 80 MiB can bring the disk back above the 128 MiB that writes need.
-fill_but 115
-eventually 30 "the history is shortened" kubus get clusterproblems
-has_room() { (($(free) > 128)) && echo yes; }
-eventually 30 yes has_room
-eventually 30 large large
-rm "$KUBUS_STATE/store/filler"
-
-say "a cluster starts on a disk without any room, and frees some"
-for _ in {1..90}; do eventually 10 large large; done
-kubus down >/dev/null
-fill_but 0
-expect "ready after" kubus up
-some_room() { (($(free) > 48)) && echo yes; }
-eventually 30 yes some_room
-eventually 10 deleted kubus delete configmap large
-rm "$KUBUS_STATE/store/filler"
-
 say "little room: deletes only"
 fill_but 100
 # The store checks its disk when it writes.
@@ -78,4 +57,26 @@ end_history
 refuse "not found" kubus get configmap late
 kill_component store
 eventually 20 '"v": "1"' kubus get configmap after -o json
+
+# These come last, because the recorded history above is read from the first revision.
+say "the history gives way, and a Problem says so"
+large() { config large "$(head -c 700000 /dev/urandom | base64 -w0)" | kubus apply -f - 2>&1; }
+for _ in {1..90}; do expect large large; done
+# Only the history's 80 MiB can bring the disk back above the 128 MiB that writes need.
+fill_but 115
+eventually 30 "the history is shortened" kubus get clusterproblems
+has_room() { (($(free) > 128)) && echo yes; }
+eventually 30 yes has_room
+eventually 30 large large
+rm "$KUBUS_STATE/store/filler"
+
+say "a cluster starts on a disk without any room, and frees some"
+for _ in {1..90}; do eventually 10 large large; done
+kubus down >/dev/null
+fill_but 0
+expect "ready after" kubus up
+some_room() { (($(free) > 48)) && echo yes; }
+eventually 30 yes some_room
+eventually 10 deleted kubus delete configmap large
+rm "$KUBUS_STATE/store/filler"
 say "ok"
