@@ -107,7 +107,7 @@ class RemoteTest : public ::testing::Test {
       identity.source = "10.0.0.9 kubus";
       identity.on_behalf_of = std::make_unique<wire::IdentityT>();
       identity.on_behalf_of->user = laptop->user;
-      clients.serve(far, identity, [laptop](const auto& valid) { valid(laptop->accepted.ok()); });
+      clients.serve(far, identity);
       done(std::shared_ptr<http::WebSocket>(near));
     });
   }
@@ -286,14 +286,6 @@ TEST_F(RemoteTest, RevokedCredentialsEndTheAttemptsToReconnect) {
   c.world.run_for(5s);
   ASSERT_FALSE(ann.failure);
   EXPECT_EQ(ann.failure.error().code, Code::kUnauthorized);
-}
-
-TEST_F(RemoteTest, AnOpenConnectionEndsWhenItsTokenExpires) {
-  c.world.run_for(25s);
-  EXPECT_TRUE(ann.bus.connected());
-  ann.accepted = Error(Code::kUnauthorized, "expired");
-  c.world.run_for(11s);
-  EXPECT_FALSE(ann.failure);
 }
 
 TEST_F(RemoteTest, MalformedFramesEndOnlyTheirConnection) {
