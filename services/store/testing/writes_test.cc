@@ -171,7 +171,7 @@ TEST(FirstObjects, ReturnAfterTheirDeletion) {
   options.api_address = "192.0.2.1";
   StoreWorld w(1, options);
   ASSERT_TRUE(w.patch("clusterroles", "", "system:discovery", R"({"rules":[]})"));
-  uint64_t changed = w.get("clusterroles", "", "system:discovery").revision();
+  boost::json::value changed = w.get("clusterroles", "", "system:discovery").object;
   const std::vector<std::array<const char*, 3>> needed = {
       {"services", "kube-system", "kube-dns"},
       {"services", "default", "kubernetes"},
@@ -189,7 +189,7 @@ TEST(FirstObjects, ReturnAfterTheirDeletion) {
     EXPECT_TRUE(w.get(resource, ns, name)) << resource;
   }
   EXPECT_EQ(w.get("services", "kube-system", "kube-dns").text("spec.clusterIP"), "10.96.0.10");
-  EXPECT_EQ(w.get("clusterroles", "", "system:discovery").revision(), changed);
+  EXPECT_EQ(w.get("clusterroles", "", "system:discovery").object, changed);
 }
 
 TEST(FirstObjects, IncludeNamespacesThatCannotBeDeleted) {
