@@ -14,7 +14,9 @@ ANONYMOUS_NAMESPACE = re.compile(r"^(namespace \{)$(.*)^(\}  // namespace)$", re
 
 def enclosed(root: pathlib.Path, name: str) -> str:
     scope = re.sub(r"\W", "_", name)
-    text = ANONYMOUS_NAMESPACE.sub(rf"namespace {scope} {{ \1\2}} \3", (root / name).read_text("utf-8"))
+    text = (root / name).read_text("utf-8")
+    if "TEST" in text:  # a file of shared helpers has code outside the namespace
+        text = ANONYMOUS_NAMESPACE.sub(rf"namespace {scope} {{ \1\2}} \3", text)
     return f'#line 1 "{name}"\n{text}'
 
 

@@ -47,7 +47,7 @@ int connect_to(const char* ip, int port) {
   return error;
 }
 
-class KernelTest : public testing::Test {
+class KernelTest : public ::testing::Test {
  protected:
   static void SetUpTestSuite() {
     // Packets for other networks leave by `uplink`, and nobody answers there.
@@ -148,7 +148,7 @@ TEST_F(KernelTest, WithPolicyLocalTheNodeItselfGetsAnyEndpoint) {
 
 TEST_F(KernelTest, AStartRemovesTheTableOfAnEarlierVersion) {
   const std::string former = "add table ip kubus-c\nadd chain ip kubus-c services\n";
-  std::string pattern = testing::TempDir() + "kept-XXXXXX", state = ::mkdtemp(pattern.data());
+  std::string pattern = ::testing::TempDir() + "kept-XXXXXX", state = ::mkdtemp(pattern.data());
   ASSERT_TRUE(Nftables::run(former));
   ASSERT_TRUE(restore(state, Mode::kNftables, "kubus-c-1", "kubus-c")) << "without a copy";
   EXPECT_FALSE(Nftables::present("kubus-c"));
