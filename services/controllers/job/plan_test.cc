@@ -54,7 +54,7 @@ Object pod_from(const std::string& text) {
     if (word.starts_with("index=")) annotations["batch.kubernetes.io/job-completion-index"] = value;
     if (word.starts_with("failures="))
       annotations["batch.kubernetes.io/job-index-failure-count"] = value;
-    if (std::isdigit(word[0])) since = std::stoi(word);
+    if (std::isdigit(word[0]) || word[0] == '-') since = std::stoi(word);
   }
   json::object container = {
       {"name", "c"}, {"image", "i"}, {"imageID", ""}, {"ready", false}, {"restartCount", 0}};
