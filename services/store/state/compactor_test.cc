@@ -81,6 +81,7 @@ TEST_F(LargeChanges, a_store_that_is_already_full_recovers_without_a_write) {
 
 TEST_F(LargeChanges, compaction_goes_first_when_the_batches_do_not_fit) {
   options_.keep_least_bytes = 50'000;
+  reopen();
   change(100);
   tables_->disk_bytes = 0;
   tables_->set_failure("no space left");
