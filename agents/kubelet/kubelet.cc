@@ -33,7 +33,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.allocatable_cpu_milli = allocatable_cpu_milli(o.node.machine);
   out.allocatable_memory_bytes = allocatable_memory_bytes(o.node.machine);
   out.huge_pages = o.node.machine.huge_pages;
-  out.secrets_in_memory = o.secrets_in_memory;
+  out.may_mount = o.may_mount;
   out.runtime_socket = o.runtime_socket;
   out.log_root = o.log_root;
   out.images = o.images;

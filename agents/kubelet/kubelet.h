@@ -38,9 +38,9 @@ struct KubeletOptions {
   ReclaimOptions reclaim = {};
   std::shared_ptr<DevicePlugins> device_plugins;  // null: none
   LogLimits logs = {};
-  std::string log_root;            // see PublicLogs
-  bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs; needs root
-  std::string key_file;            // encrypts the copies of Secrets and tokens; "" : in state_dir
+  std::string log_root;    // see PublicLogs
+  bool may_mount = false;  // see Identity; needs root
+  std::string key_file;    // encrypts the copies of Secrets and tokens; "" : in state_dir
   std::shared_ptr<CsiPlugins> csi_plugins = {};  // null: none
   ImageOptions images = {};
 };

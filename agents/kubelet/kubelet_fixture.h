@@ -52,7 +52,7 @@ class KubeletTest : public testing::Test {
     o.node.machine.cpus = 4;
     o.node.machine.memory_bytes = int64_t{8} << 30;
     o.state_dir = dir_;
-    o.secrets_in_memory = secrets_in_memory_;
+    o.may_mount = may_mount_;
     o.gauges = gauges_;
     o.reclaim = reclaim_;
     o.device_plugins = plugins_;
@@ -129,7 +129,7 @@ class KubeletTest : public testing::Test {
   std::shared_ptr<DevicePlugins> plugins_;
   std::shared_ptr<CsiPlugins> csi_;
   ReclaimOptions reclaim_;
-  bool secrets_in_memory_ = false;
+  bool may_mount_ = false;
   std::unique_ptr<Kubelet> kubelet_;
 };
 

@@ -3,20 +3,24 @@
 
 #include "agents/kubelet/kubelet_fixture.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "agents/kubelet/volumes/volumes.h"
+#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
 
 class KubeletSources : public KubeletTest {
  protected:
-  ~KubeletSources() override { unmount_below(dir_); }
+  ~KubeletSources() override { EXPECT_TRUE(unmount_below(dir_)); }
 
   void put(const char* resource, const char* value) {
     store_.put(kind(resource), "default",
                json::object{{"metadata", {{"name", "s"}}}, {"data", {{"X", value}}}});
   }
   std::string volume(const std::string& name) const {
-    return dir_ + "/pods/" + std::string(store_.find(pod(name)).uid()) + "/volumes/v";
+    Object found = store_.find(pod(name));
+    return volume_directory(dir_ + "/pods/" + std::string(found.uid()) + "/volumes",
+                            *volume_named(found, "v"));
   }
   std::string file(const std::string& name) const {
     std::string text;
@@ -102,7 +106,7 @@ TEST_F(KubeletSources, NewSecretVolumesAreInMemoryAndReturnAfterARebootWithoutAB
   create("old", kWithSecret);
   ASSERT_TRUE(becomes("old", "Running"));
   kubelet_.reset();
-  secrets_in_memory_ = true;
+  may_mount_ = true;
   start();
   create("new", kWithSecret);
   ASSERT_TRUE(becomes("new", "Running"));
@@ -112,7 +116,7 @@ TEST_F(KubeletSources, NewSecretVolumesAreInMemoryAndReturnAfterARebootWithoutAB
   EXPECT_FALSE(is_mounted(volume("old"))) << "its container would miss all later changes";
   world_.run_for(seconds(2));
   kubelet_.reset();
-  unmount_below(dir_);
+  ASSERT_TRUE(unmount_below(dir_));
   runtime_.wipe();
   EXPECT_EQ(file("new"), "");
   host_.set_connected(false);

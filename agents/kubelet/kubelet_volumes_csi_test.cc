@@ -226,6 +226,8 @@ TEST_F(KubeletCsi, AnInlineVolumeNeedsItsModeAndIsPublishedAgain) {
 }
 
 TEST_F(KubeletCsi, ABlockVolumeIsADeviceAndNoMount) {
+  may_mount_ = true;
+  restart();
   volume("", "Block");
   user("mounts");
   EXPECT_TRUE(waits_for("mounts", "its volumeMode is Block"));
@@ -237,6 +239,9 @@ TEST_F(KubeletCsi, ABlockVolumeIsADeviceAndNoMount) {
   const std::vector<Device>& devices = runtime_.configs().begin()->second.devices;
   ASSERT_EQ(devices.size(), 1u);
   EXPECT_EQ(devices[0].host_path, on_node(published.target_path, dir_));
+  std::string link = fmt::format("{}/pods/{}/volumeDevices/kubernetes.io~csi/pv", dir_,
+                                 store_.find(pod("a")).uid());
+  EXPECT_EQ(std::filesystem::read_symlink(link), published.target_path);
 }
 
 TEST_F(KubeletCsi, FinishesAnExpansionAndReportsItsErrors) {

@@ -2,6 +2,10 @@
 #include <fstream>
 
 #include "agents/kubelet/kubelet_fixture.h"
+#include "agents/kubelet/volumes/disk_use.h"
+#include "agents/kubelet/volumes/views.h"
+#include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 #include "services/common/storage/directories.h"
 #include "services/common/storage/storage.h"
 
@@ -33,6 +37,9 @@ class KubeletVolumes : public KubeletTest {
                  R"("mountPath":"/data"}]}],"volumes":[{"name":"v","persistentVolumeClaim":)"
                  R"({"claimName":")" +
                      claim + R"("}}]})");
+  }
+  std::string volumes_of_pod(const std::string& name) const {
+    return dir_ + "/pods/" + std::string(store_.find(pod(name)).uid()) + "/volumes";
   }
   std::string event(std::string_view reason) {
     for (const auto& [key, object] : store_.state().objects()) {
@@ -125,7 +132,7 @@ TEST_F(KubeletVolumes, APodThatExceedsASizeLimitIsEvicted) {
   create("a", R"({"containers":[{"name":"c","image":"web:1"}],
                   "volumes":[{"name":"v","emptyDir":{"sizeLimit":"64Ki"}}]})");
   ASSERT_TRUE(becomes("a", "Running"));
-  std::string file = dir_ + "/pods/" + std::string(store_.find(pod("a")).uid()) + "/volumes/v/x";
+  std::string file = volumes_of_pod("a") + "/kubernetes.io~empty-dir/v/x";
   std::ofstream(file) << std::string(1 << 14, 'x');
   world_.run_for(seconds(60));
   EXPECT_TRUE(phase_is("a", "Running"));
@@ -189,6 +196,77 @@ TEST_F(KubeletVolumes, AnImageVolumeWaitsForItsImage) {
   EXPECT_TRUE(waits_for("a", "no containerd is listening"));
   EXPECT_TRUE(runtime_.images().count("data:1"));
   EXPECT_EQ(runtime_.running(), 0u);
+}
+
+// The Pod "a" runs with a claim, on a kubelet that has created no views yet.
+class KubeletViews : public KubeletVolumes {
+ protected:
+  void SetUp() override {
+    if (::geteuid() != 0) GTEST_SKIP() << "mounts need root";
+    volume("pv");
+    claim("data", "pv");
+    create("a", R"({"containers":[{"name":"c","image":"web:1","volumeMounts":[
+        {"name":"e","mountPath":"/e"}]}],"volumes":[{"name":"e","emptyDir":{}},
+        {"name":"v","persistentVolumeClaim":{"claimName":"data"}}]})");
+    ASSERT_TRUE(becomes("a", "Running"));
+    kubelet_.reset();
+    may_mount_ = true;
+    volumes_ = volumes_of_pod("a");
+    view_ = volumes_ + "/kubernetes.io~local-volume/pv";
+    ASSERT_TRUE(write_file(data_ + "/file", "data"));
+  }
+  void TearDown() override { EXPECT_TRUE(unmount_below(dir_)); }
+  bool shows(const std::string& text) {
+    return world_.run_until([&] { return read_or_empty(view_ + "/file") == text; }, seconds(60));
+  }
+
+  std::string data_ = dir_ + "/volumes/pv", volumes_, view_;
+};
+
+TEST_F(KubeletViews, APodOfAnEarlierReleaseGetsThemAndKeepsItsFiles) {
+  std::string usual = volumes_ + "/kubernetes.io~empty-dir/e", old = volumes_ + "/e";
+  std::filesystem::rename(usual, old);
+  ASSERT_TRUE(write_file(old + "/file", std::string(100'000, 'x')));
+  size_t before = runtime_.done().size();
+  start();
+  ASSERT_TRUE(shows("data"));
+  EXPECT_TRUE(std::filesystem::equivalent(usual, old));
+  EXPECT_TRUE(done_since(before).empty());
+  ASSERT_TRUE(write_file(data_ + "/large", std::string(100'000, 'x')));
+  EXPECT_LT(size_below(volumes_).bytes, 200'000) << "views take no space";
+  runtime_.end("c", 1);
+  ASSERT_TRUE(
+      world_.run_until([&] { return runtime_.configs().at("c").attempt > 0; }, seconds(60)));
+  EXPECT_EQ(runtime_.configs().at("c").mounts.at(0).host_path, old);
+  EXPECT_EQ(mounts_below(dir_).size(), 2u);
+  mark_deleted("a", 1);
+  ASSERT_TRUE(goes("a"));
+  EXPECT_FALSE(exists(volumes_));
+  EXPECT_EQ(read_or_empty(data_ + "/file"), "data");
+}
+
+TEST_F(KubeletViews, MountsThatACrashHasLeftKeepTheirFiles) {
+  start();
+  ASSERT_TRUE(shows("data"));
+  kubelet_.reset();
+  std::string elsewhere = volumes_ + "/../unknown";
+  ASSERT_TRUE(show_directory(data_, elsewhere));
+  store_.erase(pod("a"));
+  start();
+  EXPECT_TRUE(
+      world_.run_until([&] { return std::filesystem::is_empty(dir_ + "/pods"); }, seconds(120)));
+  EXPECT_EQ(read_or_empty(data_ + "/file"), "data");
+}
+
+TEST_F(KubeletViews, FollowADirectoryThatWasReplaced) {
+  start();
+  ASSERT_TRUE(shows("data"));
+  std::filesystem::remove_all(data_);
+  runtime_.end("c", 1);
+  ASSERT_TRUE(waits_for("a", "is gone"));
+  ASSERT_TRUE(make_directories(data_));
+  ASSERT_TRUE(write_file(data_ + "/file", "copy"));
+  EXPECT_TRUE(shows("copy"));
 }
 
 }  // namespace

@@ -189,7 +189,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.log_root = given.text("log-root");
   if (!out.kubelet.log_root.empty() && !out.kubelet.log_root.starts_with('/'))
     return Error(Code::kBadRequest, "--log-root must be an absolute path");
-  out.kubelet.secrets_in_memory = true;
+  out.kubelet.may_mount = true;
   out.kubelet.key_file = given.text("key-file");
   out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());
   out.kubelet.state_dir = std::filesystem::absolute(state).string();

@@ -13,6 +13,7 @@
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/passwords.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
@@ -207,13 +208,23 @@ Status start(const Invocation& call, const Layout& layout, const ClusterConfig& 
   return start_prepared(config, layout, static_cast<int>(call.options.number("wait")));
 }
 
+// Receivers drop a CloudEvent whose source and id they have seen, and the ids are revisions. Most
+// clusters have the name "default".
+std::string unique_source(const std::string& name) {
+  constexpr size_t kDigits = 16;
+  return "/kubus/" + name + "/" + random_password().substr(0, kDigits);
+}
+
 // A program that isn't ours may take a port before the new cluster does: then with other ports.
 Status create(const Invocation& call, const Layout& layout) {
   auto restored = read_file(layout.restored_settings());  // each attempt uses it up
+  bool has_history = exists(layout.store());  // then receivers may know its source already
   for (int tries = 1;; ++tries) {
     Claims claims;
     auto config = new_config(call, layout, &claims);
     if (!config) return config.error();
+    if (!has_history && config->subscription_source.empty())
+      config->subscription_source = unique_source(config->name);
     Status s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());

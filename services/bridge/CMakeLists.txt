@@ -4,15 +4,15 @@ component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc sinks/file
   DEPS kubus_os kubus_bus kubus_bus_kit kubus_cloudevents kubus_codec kubus_quantity kubus_targets Boost::json
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge_targets
-  SRCS http/beast_client.cc http/guarded_client.cc http/network.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
+  SRCS http/beast_client.cc http/guarded_client.cc http/network.cc http/proxies.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
   TESTS sinks/targets_test.cc
   DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge MAIN main.cc
-  TESTS http/beast_client_test.cc
+  TESTS http/beast_client_test.cc http/proxies_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
-  SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/subscriptions.cc
+  SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
   TESTS subscriptions/subscriptions_test.cc
   DEPS kubus_bridge_route kubus_inquiry kubus_subscription_filter
   TEST_DEPS kubus_bus_kit_testing)

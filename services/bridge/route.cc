@@ -102,8 +102,9 @@ void Route::on_event(const kit::EventView& event) {
   if (queue_.empty()) delivered_ = seen_;
   seen_ = event.revision();
   fresh_ = false;
-  push(std::make_shared<const Item>(
-      Item{event.revision(), object_of(event.event()), *std::move(encoded)}));
+  Item item{event.revision(), object_of(event.event()), *std::move(encoded)};
+  push(options_.share ? options_.share(std::move(item))
+                      : std::make_shared<const Item>(std::move(item)));
   if (full()) {
     ++stats_.pauses;
     paused_ = true;

@@ -32,6 +32,8 @@ struct RouteOptions {
   std::function<bool(const kit::EventView&)> wanted = {};
   // After a restore, first deliver what the restored history has after the position.
   bool reads_restored_history = false;
+  // Returns what the queue holds for an event's item, which other routes may hold too. Optional.
+  std::function<std::shared_ptr<const Item>(Item)> share = {};
 };
 
 struct RouteStats {

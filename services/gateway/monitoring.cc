@@ -19,6 +19,12 @@ std::string verb_label(const HttpRequest& request, const ResourcePath& path,
   return verb == "watch" ? "WATCH" : request.method;
 }
 
+// Alerts allow a request more time the more objects it can cover.
+const char* scope_label(const ResourcePath& path, const std::string& verb) {
+  if (!path.name.empty() || verb == "create") return "resource";
+  return path.ns.empty() ? "cluster" : "namespace";
+}
+
 // Whether these are the metrics of an instance that waits for its election.
 bool is_of_standby(std::string_view text) {
   size_t line = text.find("\nleader_election_master_status{");
@@ -58,7 +64,9 @@ class Monitoring::Measured final : public ForwardingExchange {
       requests = &metrics::counter("apiserver_request_total", "Requests for resources.", labels);
     }
     requests->Increment();
-    metrics::observe(*series_.duration, clock_.now() - began_);
+    bus::Duration took = clock_.now() - began_;
+    metrics::observe(*series_.duration, took);
+    if (series_.by_scope != nullptr) metrics::observe(*series_.by_scope, took);
   }
 
   Series& series_;
@@ -69,7 +77,8 @@ class Monitoring::Measured final : public ForwardingExchange {
 std::shared_ptr<Exchange> Monitoring::measure(std::shared_ptr<Exchange> exchange,
                                               const ResourcePath& path, const std::string& verb) {
   std::string label = verb_label(exchange->request(), path, verb);
-  Series& series = series_[{path.kind, path.subresource, label}];
+  const char* scope = scope_label(path, verb);
+  Series& series = series_[{path.kind, path.subresource, label, scope}];
   if (series.duration == nullptr) {
     series.labels = {{"verb", label},
                      {"group", path.kind->group},
@@ -78,6 +87,13 @@ std::shared_ptr<Exchange> Monitoring::measure(std::shared_ptr<Exchange> exchange
                      {"subresource", path.subresource}};
     series.duration = &metrics::durations("apiserver_request_duration_seconds",
                                           "Time until the answer begins.", series.labels);
+    if (label != "WATCH" && label != "CONNECT") {
+      metrics::Labels labels = series.labels;
+      labels["scope"] = scope;
+      series.by_scope =
+          &metrics::durations("apiserver_request_sli_duration_seconds",
+                              "Time until the answer begins, without watches and streams.", labels);
+    }
   }
   return std::make_shared<Measured>(std::move(exchange), series, ports_.clock);
 }

@@ -31,6 +31,7 @@ class Monitoring {
   struct Series {
     metrics::Labels labels;
     metrics::Histogram* duration = nullptr;
+    metrics::Histogram* by_scope = nullptr;  // null for watches and streams
     std::map<int, metrics::Counter*> by_code;
   };
   struct Scrape {
@@ -41,8 +42,9 @@ class Monitoring {
 
   bus::Ports ports_;
   kit::Client& client_;
-  // By kind, subresource and verb.
-  std::map<std::tuple<const schema::KindInfo*, std::string, std::string>, Series> series_;
+  // By kind, subresource, verb and scope.
+  std::map<std::tuple<const schema::KindInfo*, std::string, std::string, std::string_view>, Series>
+      series_;
   std::list<Scrape> scrapes_;
 };
 

@@ -6,6 +6,8 @@ source "$(dirname "$0")/lib.sh"
 make_own_network
 # In this namespace the cluster is the machine's default one, and the machine's own paths are out of reach.
 for dir in /var/log /var/lib; do mount -t tmpfs private $dir; done
+mkdir /var/lib/small
+mount -t tmpfs -o size=1m,nr_inodes=100 small /var/lib/small
 echo "root:x:0:0::$work:/bin/sh" >"$work/passwd"
 mount --bind "$work/passwd" /etc/passwd
 KUBUS_STATE=$work/.kubus/default
@@ -30,6 +32,21 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: scraper}
 subjects: [{kind: ServiceAccount, namespace: default, name: scraper}]
 ---
 apiVersion: v1
+kind: PersistentVolume
+metadata: {name: small}
+spec: {capacity: {storage: 1Mi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/small}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: small}
+spec: {accessModes: [ReadWriteOnce], storageClassName: "", resources: {requests: {storage: 1Mi}}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: own}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: v1
 kind: Pod
 metadata: {name: collector}
 spec:
@@ -40,8 +57,13 @@ spec:
     image: kubus.local/web:1
     command: [sh, -c, 'echo "first words"; sleep 1000']
     resources: {limits: {cpu: 500m, memory: 64Mi}}
-    volumeMounts: [{name: logs, mountPath: /var/log}, {name: kubelet, mountPath: /kubelet}]
-  volumes: [{name: logs, hostPath: {path: /var/log}}, {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}]
+    readinessProbe: {exec: {command: [test, -e, /small/file]}, periodSeconds: 1}
+    volumeMounts: [{name: logs, mountPath: /var/log}, {name: kubelet, mountPath: /kubelet}, {name: small, mountPath: /small}, {name: own, mountPath: /own}]
+  volumes:
+  - {name: logs, hostPath: {path: /var/log}}
+  - {name: kubelet, hostPath: {path: /var/lib/kubelet, type: Directory}}
+  - {name: small, persistentVolumeClaim: {claimName: small}}
+  - {name: own, persistentVolumeClaim: {claimName: own}}
 YAML
 eventually 30 "first words" kubus logs collector
 uid=$(field collector metadata.uid) id=$(field collector status.containerStatuses.0.containerID)
@@ -65,6 +87,18 @@ for url in "$node" "$proxy"; do
   refuse 404 as_admin "$url/exec"
   refuse 405 as_admin -d text "$url/pods"
 done
+
+say "probes and full volumes, also after a restart of the kubelet"
+probes() { as_scraper "$node/metrics/probes" | awk -v result="$1" '$0 ~ "\"collector\".*\"Readiness\",result=\"" result { print ($2 > 0 ? "some" : "none") }'; }
+volume() { as_scraper "$node/metrics" | sed -n "s/^kubelet_volume_stats_\(.*\){namespace=\"default\",persistentvolumeclaim=\"$1\"} /\1=/p" | xargs; }
+eventually 20 some probes failed
+equal none probes successful
+equal "available_bytes=1048576 capacity_bytes=1048576 inodes=100 inodes_free=99 inodes_used=1 used_bytes=0" volume small
+expect "capacity_bytes=$(kubus exec collector -- stat -f -c '%b %S' /own | awk '{ printf "%.0f", $1 * $2 }') " volume own
+kubus exec collector -- dd if=/dev/zero of=/small/file bs=1024 count=1024 2>/dev/null
+eventually 20 some probes successful
+kill_component kubelet
+eventually 20 "available_bytes=0 capacity_bytes=1048576 inodes=100 inodes_free=98 inodes_used=2 used_bytes=1048576" volume small
 
 say "clients without permission"
 refuse 401 get "$node/metrics"

@@ -109,6 +109,9 @@ kubus patch pv disk -p '{"spec": {"capacity": {"storage": "2Mi"}}}' >/dev/null
 set_status pvc data '{"allocatedResourceStatuses": {"storage": "NodeResizePending"}}'
 eventually 20 '["2Mi"]' show pvc .status.capacity.storage
 expect "expand d1 2097152" kubus logs plugin
+node=$(show nodes '.status | "\(.addresses[0].address):\(.daemonEndpoints.kubeletEndpoint.Port)"' | jq -r '.[0]') pki=$KUBUS_STATE/pki
+eventually 10 'kubelet_volume_stats_capacity_bytes{namespace="default",persistentvolumeclaim="data"}' \
+  curl -sS --noproxy '*' --cacert "$pki/ca.crt" --cert "$pki/admin.crt" --key "$pki/admin.key" "https://$node/metrics"
 
 say "without its plugin, a deleted Pod stays, and so do the files"
 kubus delete pod plugin >/dev/null

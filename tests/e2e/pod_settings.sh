@@ -107,7 +107,7 @@ api_ip=$(kubus get service kubernetes -o json | sed -n 's/.*"clusterIP": "\([^"]
 ends client "default" "KUBERNETES_SERVICE_HOST=$api_ip" "KUBERNETES_SERVICE_PORT_HTTPS=443" "KUBERNETES_PORT_443_TCP_ADDR=$api_ip" '"reason":"Forbidden"' "system:serviceaccount:default:default"
 run api '{"serviceAccountName":"default"}' 'sleep 1000'
 eventually 30 Running kubus get pod api
-token=$(cat "$KUBUS_STATE/kubelet/pods/$(field api metadata.uid)"/volumes/kube-api-access-*/token)
+token=$(cat "$KUBUS_STATE/kubelet/pods/$(field api metadata.uid)"/volumes/kubernetes.io~projected/kube-api-access-*/token)
 expect '"gitVersion"' api "$token" /version
 expect '"code":403' api "$token" /api/v1/namespaces/default/pods
 expect '"code":401' api "x$token" /api/v1/namespaces/default/pods

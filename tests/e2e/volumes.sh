@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Persistent volumes: a claim's data outlives its Pods, also those of a StatefulSet's kind; expansion, protection, deletion.
+# Persistent volumes: a claim's data outlives its Pods, also those of a StatefulSet's kind; backup agents, expansion, protection, deletion.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
@@ -21,8 +21,8 @@ spec:
     image: kubus.local/web:1
     imagePullPolicy: Never
     command: [sh, -c, "$3"]
-    volumeMounts: [{name: data, mountPath: /data}]
-  volumes: [{name: data, persistentVolumeClaim: {claimName: $2}}]
+    volumeMounts: [{name: data, mountPath: /data}, {name: scratch, mountPath: /scratch}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: $2}}, {name: scratch, emptyDir: {}}]
 YAML
 }
 claim() {
@@ -35,6 +35,22 @@ spec:
   resources: {requests: {storage: $2}}
 YAML
 }
+
+# Like Velero's agent, it starts before the Pods whose volumes it reads.
+kubus apply -f - >/dev/null <<YAML
+apiVersion: v1
+kind: Pod
+metadata: {name: agent}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers:
+  - name: c
+    image: kubus.local/web:1
+    command: [sleep, "1000"]
+    volumeMounts: [{name: pods, mountPath: /host_pods, mountPropagation: HostToContainer}]
+  volumes: [{name: pods, hostPath: {path: /var/lib/kubelet/pods}}]
+YAML
+eventually 30 Running kubus get pod agent
 
 say "a Pod whose claim is missing says so"
 pod writer data "echo votes > /data/file"
@@ -54,6 +70,22 @@ eventually_gone 20 kubus get pod writer
 pod reader data "cat /data/file && sleep 1000"
 eventually 30 Running kubus get pod reader
 eventually 10 votes kubus logs reader
+
+say "a backup agent reads and restores the files of the claim and of an emptyDir"
+found="/host_pods/$(field reader metadata.uid)/volumes/*"
+kubus exec reader -- sh -c 'echo notes >/scratch/file'
+equal $'votes\nnotes' kubus exec agent -- sh -c "cat $found/$volume/file $found/scratch/file"
+kubus exec agent -- sh -c "cd $found/$volume && echo restored >other"
+equal restored kubus exec reader -- cat /data/other
+
+say "a Pod that is removed while its kubelet is dead leaves the claim's files"
+uid=$(field reader metadata.uid)
+kill -STOP "$(pid_of kubelet)"
+kubus delete pod reader --force --grace-period 0 >/dev/null
+kill_component kubelet
+eventually_gone 30 test -e "$KUBUS_STATE/kubelet/pods/$uid"
+pod reader data "cat /data/file && sleep 1000"
+eventually 30 votes kubus logs reader
 
 say "a claim in use is protected; without Pods it goes, and its data with it"
 claim data 20Mi

@@ -1,9 +1,13 @@
 // Annotations of ingress-nginx: a name without the domain and its value on each line. No text that
-// is read from them has a control character, and a closed Ingress has a warning.
+// is read from them has a control character, and a closed Ingress has a warning. The input also
+// serves as a file of htpasswd.
 #include <algorithm>
 #include <map>
 #include <string>
 
+#include "agents/ingress/routing/passwords.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/nginx/annotations.h"
 #include "tests/fuzz/input.h"
 
@@ -13,9 +17,21 @@ void check_text(const std::string& text) {
   KUBUS_CHECK(std::ranges::all_of(text, [](char c) { return c >= ' ' && c != '\x7f'; }));
 }
 
+void check_passwords(kubus::ByteView file) {
+  using namespace kubus;
+  const schema::KindInfo& kind = schema::builtin_kind("", "secrets");
+  auto bytes =
+      codec::from_json(kind, R"({"data":{"auth":")" + codec::base64(file) + "\"}}", nullptr);
+  KUBUS_CHECK(bytes.ok());
+  auto read = ingress::read_passwords(*Object::from(kind, Payload(*std::move(bytes))), false);
+  KUBUS_CHECK(!read.users.empty() || !read.problem.empty());
+  for (const ingress::User& user : read.users) check_text(user.name + user.hash);
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  check_passwords({data, size});
   std::map<std::string, std::string_view> given;
   for (kubus::fuzz::Input in(data, size); !in.empty();) {
     std::string name = "nginx.ingress.kubernetes.io/" + std::string(in.word());

@@ -1,5 +1,9 @@
-// Env files and variables of Compose files. A text with doubled dollars must interpolate to itself,
-// and the variables of a file must parse to the same values when they are written in quotes.
+// Compose files, their env files and variables. A text with doubled dollars must interpolate to
+// itself, and the variables of a file must parse to the same values when they are written in
+// quotes.
+#include "cli/compose/extends.h"
+#include "cli/compose/merge.h"
+#include "cli/compose/translate.h"
 #include "cli/compose/variables.h"
 #include "tests/fuzz/input.h"
 
@@ -23,10 +27,44 @@ std::string escaped(std::string_view text, std::string_view characters, char esc
   return out;
 }
 
+// The fuzzer must not open the files that an input names.
+void drop_files(compose::Node* node) {
+  std::erase_if(node->members, [](auto& m) { return m.first == "file" || m.first == "env_file"; });
+  for (compose::Node& item : node->items) drop_files(&item);
+  for (auto& [name, value] : node->members) drop_files(&value);
+}
+
+// Follows read_project().
+void translate(std::string_view text) {
+  auto documents = compose::parse_nodes(text, "compose.yaml");
+  if (!documents) return;
+  compose::Project project;
+  project.name = "p";
+  for (compose::Node& document : *documents) {
+    drop_files(&document);
+    if (!compose::extend_services(&document, project.root, "/p", nullptr)) return;
+    if (project.root.is_null()) {
+      project.root = document;
+    } else {
+      compose::merge_file(&project.root, document);
+    }
+    compose::drop_resets(&project.root);
+  }
+  const compose::Node* services = project.root.find("services");
+  if (services == nullptr || services->members.empty()) return;
+  for (const auto& [name, service] : services->members) {
+    if (!service.is_map()) return;
+  }
+  compose::external_objects(project);
+  compose::Translation out = compose::translate(project, &project.report);
+  KUBUS_CHECK(!project.report.errors().empty() || out.workloads.size() == services->members.size());
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view text(reinterpret_cast<const char*>(data), size);
+  translate(text);
   std::set<std::string> unset;
   if (compose::interpolate(text, lookup, &unset)) KUBUS_CHECK(unset.count("SET") == 0);
   auto same = compose::interpolate(escaped(text, "$", '$'), lookup);

@@ -1,9 +1,17 @@
 // The runtime's log files: "LIMIT TAIL\nTEXT". The output must obey the limit, and the tail must
-// not depend on how the file is split.
+// not depend on how the file is split. The text also serves as each other file that the kubelet
+// reads, and as output for a terminal.
 #include <cstdlib>
 #include <string>
 
+#include "agents/kubelet/csi/records.h"
+#include "agents/kubelet/pods/pull_records.h"
 #include "agents/kubelet/stream/log_text.h"
+#include "agents/kubelet/web/cgroup_stats.h"
+#include "bus/sim/world.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
+#include "tests/fuzz/folder.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -22,12 +30,37 @@ void check_format(std::string_view text, int64_t limit) {
   KUBUS_CHECK(out.size() <= static_cast<size_t>(limit));
 }
 
+void check_terminal(std::string_view text, size_t limit) {
+  std::string line = printable(text), repaired = repaired_utf8(text);
+  KUBUS_CHECK(valid_utf8(line) && printable(line) == line);
+  KUBUS_CHECK(valid_utf8(repaired) && valid_utf8(clipped_to_bytes(repaired, limit)));
+  PrintableLines lines;
+  for (fuzz::Input in(text); !in.empty();) KUBUS_CHECK(valid_utf8(lines.add(in.take(limit + 1))));
+}
+
+void check_files(std::string_view text) {
+  fuzz::Folder folder;
+  bus::sim::World world(1);
+  bus::Ports ports = world.add_host("kubelet").ports();
+  std::string file = folder.write("csi/a.json", text), id(64, 'a');
+  for (const kubelet::CsiVolume& volume : kubelet::read_records(folder.path, ports.log))
+    KUBUS_CHECK(!volume.uses.empty());
+  for (const auto& [name, stats] : kubelet::read_interfaces(file)) KUBUS_CHECK(valid_utf8(name));
+  kubelet::PullRecords pulls(ports.clock, file);
+  folder.write("cgroup.controllers", "");
+  for (const char* name : {"/cpu.stat", "/cpu.max", "/cpu.weight", "/io.stat", "/cgroup.procs"})
+    folder.write(id + name, text);
+  kubelet::read_cgroups(folder.path, {id});
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Input in(data, size), numbers(in.line());
   int64_t limit = std::atoi(std::string(numbers.word()).c_str()) & 0xffff;
   check_format(in.rest(), limit);
+  check_terminal(in.rest(), static_cast<size_t>(limit));
+  if (size % 16 == 0) check_files(in.rest());  // files are slow
   for (fuzz::Input lines(in.rest()); !lines.empty();) {
     auto entry = kubelet::parse_log_entry(lines.line());
     if (entry) kubelet::parse_log_time(entry->time);

@@ -11,24 +11,16 @@
 #include "bus/sim/world.h"
 #include "services/store/journal/segment.h"
 #include "services/store/journal/segment_format.h"
+#include "tests/fuzz/folder.h"
 #include "tests/fuzz/input.h"
 
 namespace {
 
 using namespace kubus;
 using namespace kubus::store;
+using fuzz::Folder;
 
 constexpr uint64_t kSegmentBytes = 16 << 10;
-
-struct Folder {
-  Folder() {
-    std::string name = std::filesystem::temp_directory_path() / "kubus-fuzz-XXXXXX";
-    KUBUS_CHECK(mkdtemp(name.data()) != nullptr);
-    path = name;
-  }
-  ~Folder() { std::filesystem::remove_all(path); }
-  std::string path;
-};
 
 std::unique_ptr<Journal> open(const Folder& folder, bus::sim::Host& host) {
   auto journal = open_segments({folder.path, kSegmentBytes, 0}, host.ports().workers);

@@ -1,7 +1,8 @@
-// The target of a Subscription: "url\nTEXT", "template\nTEXT", or "spec\nJSON". A template that is
-// accepted must give valid JSON.
+// The target of a Subscription: "url\nTEXT", "template\nTEXT", or "spec\nJSON"; its filters:
+// "filter\nJSON". A template that is accepted must give valid JSON.
 #include <boost/json.hpp>
 
+#include "services/common/subscriptions/filter.h"
 #include "services/common/targets/spec.h"
 #include "tests/fuzz/input.h"
 
@@ -16,6 +17,13 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(!url || url->target.starts_with('/'));
   } else if (what == "spec") {
     (void)targets::parse(json::parse(in.rest(), malformed));
+  } else if (what == "filter") {
+    json::value spec = json::parse(in.rest(), malformed);
+    if (!spec.is_object()) return 0;
+    validation::FieldErrors errors;
+    auto filter =
+        subscriptions::parse_filter(spec.get_object(), "a", schema::builtin_registry(), &errors);
+    for (const subscriptions::Condition& condition : filter.where) (void)condition.holds(spec);
   } else if (auto body = targets::JsonTemplate::parse(in.rest())) {
     static const json::value kValues =
         json::parse(R"({"text":"\"ä\\\n{{name}}","revision":7,"changes":[{"path":"a"},{}]})");

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/token/person.h"
 #include "schemas/lib/token/token.h"
 #include "services/store/state/continue_token.h"
 #include "tests/fuzz/input.h"
@@ -49,6 +50,8 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   } else {
     static const token::Verifier kVerifier = *token::Verifier::from_pem(fuzz::key());
     KUBUS_CHECK(!kVerifier.verify(in.rest(), kNow));
+    std::string_view person = token::person_of(in.rest());
+    KUBUS_CHECK(person.empty() || in.rest().starts_with(token::person_token(person, "")));
   }
   return 0;
 }

@@ -96,6 +96,28 @@ TEST_F(Permissions, AreNeededForMetrics) {
   EXPECT_THAT(refused->body, HasSubstr(R"(User \"jane\" cannot get path \"/metrics\")"));
 }
 
+TEST_F(Permissions, RefusedRequestsAreTimedByTheirScope) {
+  const std::string limits = "/api/v1/namespaces/default/limitranges";
+  auto as_jane = [&](const char* method, const std::string& path) {
+    auto exchange = request(method, path);
+    exchange->r.peer = {"jane", {}};
+    send(exchange);
+    return exchange->body;
+  };
+  as_jane("GET", "/api/v1/limitranges");
+  as_jane("GET", limits);
+  as_jane("GET", limits + "/a");
+  as_jane("POST", limits);
+  std::string text = as_jane("GET", "/metrics");
+  for (const char* labels : {R"(scope="cluster",subresource="",verb="LIST")",
+                             R"(scope="namespace",subresource="",verb="LIST")",
+                             R"(scope="resource",subresource="",verb="GET")",
+                             R"(scope="resource",subresource="",verb="POST")"}) {
+    EXPECT_THAT(text, HasSubstr(R"(_sli_duration_seconds_count{group="",resource="limitranges",)" +
+                                std::string(labels)));
+  }
+}
+
 // Rules can be limited to certain objects.
 TEST_F(Permissions, OfOneObjectAreEnoughToWatchIt) {
   ASSERT_TRUE(w.api.create("roles", "default",

@@ -7,11 +7,12 @@ component(sim
        checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
        checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
+       cluster/webhook_server.cc workload/filler.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
   TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim
   DEPS kubus_sim_exchange kubus_sim_variety kubus_linearizable kubus_retention kubus_history_fetch kubus_bridge_route kubus_cloudevents kubus_bus_sim kubus_bus_kit kubus_controllers kubus_gateway kubus_kubelet kubus_kubelet_fake kubus_machine kubus_scheduler kubus_store kubus_store_member kubus_store_replication_testing kubus_store_check kubus_store_replay_testing
-       kubus_schema_api kubus_quantity kubus_options Boost::json)
+       kubus_bridge_targets kubus_subscription_runner kubus_undo kubus_schema_api kubus_quantity kubus_options Boost::json)
 use_tcmalloc(kubus-sim)
 target_compile_definitions(kubus-sim PRIVATE KUBUS_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 

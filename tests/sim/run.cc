@@ -38,7 +38,7 @@ class Run {
         chronicle_(cluster_, story_),
         pods_(chronicle_, story_),
         jobs_(chronicle_, story_),
-        cron_jobs_(chronicle_, story_),
+        cron_jobs_(cluster_, chronicle_, story_),
         daemon_sets_(chronicle_, story_),
         runtime_(cluster_, chronicle_, story_),
         services_(cluster_, chronicle_, story_),

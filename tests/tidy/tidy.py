@@ -33,7 +33,7 @@ BANS = [
      ["bus/host", "bus/nats", "agents/machine/supervisor", "cli/verbs/up.cc", "tests", "services/common/bytestream", "services/store/program/replicated.cc", "cli/doctor/answers.cc"]),
     ("a thread", r"std::(j?thread|async|mutex|condition_variable)\b|\bpthread_create",
      ["agents/machine/supervisor/systemd.cc",
-      "bus/host", "bus/nats", "services/common/bytestream", "services/common/http/name_lookup.h", "agents/kubelet/cri", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "cli/doctor/answers.cc", "cli/doctor/network.cc", "cli/doctor/probes.cc"]),
+      "bus/host", "bus/nats", "services/common/bytestream", "services/common/http/name_lookup.h", "agents/kubelet/cri", "agents/kubelet/web/volume_reader.cc", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "cli/doctor/answers.cc", "cli/doctor/network.cc", "cli/doctor/probes.cc"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["agents/machine/supervisor/stop_pods.cc",
       "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "cli/doctor/answers.cc"]),

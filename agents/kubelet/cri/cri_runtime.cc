@@ -1,11 +1,14 @@
 #include "agents/kubelet/cri/cri_runtime.h"
 
+#include <boost/json/parse.hpp>
+
 #include "agents/kubelet/cri/calls.h"
 #include "agents/kubelet/cri/convert.h"
 #include "agents/kubelet/cri/stop_signal.h"
 #include "agents/kubelet/cri/streaming.h"
 #include "agents/kubelet/cri/unified.h"
 #include "cri.grpc.pb.h"
+#include "schemas/lib/base/json_fields.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -14,6 +17,8 @@ namespace pb = cri::pb;
 using std::chrono::seconds;
 
 constexpr seconds kQuick{10}, kUsual{120}, kSandbox{240}, kPull{900};
+constexpr const char* kSlice = "kubus.slice";
+constexpr const char* kInSlice = "io.kubus.slice";  // an annotation of sandboxes in that slice
 
 template <class Items>
 auto all(const Items& items) {
@@ -21,6 +26,26 @@ auto all(const Items& items) {
   out.reserve(static_cast<size_t>(items.size()));
   for (const auto& item : items) out.push_back(cri::from(item));
   return out;
+}
+
+// `config`: containerd's, from its verbose status. Other runtimes send none, and choose a slice
+// themselves. `handler` "" : the default one.
+bool uses_systemd_cgroups(const std::string& config, std::string_view handler) {
+  boost::system::error_code code;
+  boost::json::value parsed = boost::json::parse(config, code);
+  const auto& containerd = object_in(parsed, "containerd");
+  if (handler.empty()) handler = text_in(containerd, "defaultRuntimeName");
+  const auto& runtime = object_in(object_in(containerd, "runtimes"), handler);
+  return flag_in(object_in(runtime, "options"), "SystemdCgroup");
+}
+
+// With systemd's driver, runc refuses a cgroup that isn't in a slice. systemd creates the slice.
+void fill_sandbox(const SandboxConfig& from, bool systemd, pb::PodSandboxConfig* to) {
+  cri::fill(from, to);
+  to->mutable_annotations()->erase(kInSlice);  // the Pod's annotations are among them
+  if (!systemd) return;
+  (*to->mutable_annotations())[kInSlice] = kSlice;
+  to->mutable_linux()->set_cgroup_parent(std::string("/") + kSlice);
 }
 
 class CriRuntime final : public Runtime {
@@ -55,12 +80,27 @@ class CriRuntime final : public Runtime {
 
   // ---- sandboxes ----
 
+  // The runtime's configuration is read each time: it may have restarted with another.
   void run_sandbox(const SandboxConfig& config, Done<std::string> done) override {
-    pb::RunPodSandboxRequest request;
-    cri::fill(config, request.mutable_config());
-    request.set_runtime_handler(config.runtime_handler);
-    unary(&RuntimeStub::PrepareAsyncRunPodSandbox, request, kSandbox, "run sandbox",
-          std::move(done), [](const pb::RunPodSandboxResponse& r) { return r.pod_sandbox_id(); });
+    pb::StatusRequest request;
+    request.set_verbose(true);
+    auto known = [this, config, done = std::move(done)](const Result<bool>& systemd) {
+      if (!systemd) return done(systemd.error());
+      if (*systemd && !config.cgroup_parent.empty())
+        return done(Error(Code::kInvalid,
+                          "Pod-level resources need the cgroupfs driver, but the runtime has "
+                          "SystemdCgroup = true; give the resources to the containers"));
+      pb::RunPodSandboxRequest run;
+      fill_sandbox(config, *systemd, run.mutable_config());
+      run.set_runtime_handler(config.runtime_handler);
+      unary(&RuntimeStub::PrepareAsyncRunPodSandbox, run, kSandbox, "run sandbox", done,
+            [](const pb::RunPodSandboxResponse& r) { return r.pod_sandbox_id(); });
+    };
+    unary(&RuntimeStub::PrepareAsyncStatus, request, kUsual, "status", Done<bool>(std::move(known)),
+          [handler = config.runtime_handler](const pb::StatusResponse& r) {
+            auto info = r.info().find("config");
+            return info != r.info().end() && uses_systemd_cgroups(info->second, handler);
+          });
   }
 
   void stop_sandbox(const std::string& id, Done<void> done) override {
@@ -96,14 +136,21 @@ class CriRuntime final : public Runtime {
 
   void create_container(const std::string& sandbox_id, const ContainerConfig& config,
                         const SandboxConfig& sandbox, Done<std::string> done) override {
-    pb::CreateContainerRequest request;
-    request.set_pod_sandbox_id(sandbox_id);
-    cri::fill(config, request.mutable_config());
-    cri::fill(cri::unified_settings(),
-              request.mutable_config()->mutable_linux()->mutable_resources()->mutable_unified());
-    cri::fill(sandbox, request.mutable_sandbox_config());
-    unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container",
-          std::move(done), [](const pb::CreateContainerResponse& r) { return r.container_id(); });
+    // A container has the cgroup driver that its sandbox started with.
+    auto known = [this, sandbox_id, config, sandbox,
+                  done = std::move(done)](const Result<SandboxStatus>& status) {
+      if (!status) return done(status.error());
+      pb::CreateContainerRequest request;
+      request.set_pod_sandbox_id(sandbox_id);
+      cri::fill(config, request.mutable_config());
+      cri::fill(cri::unified_settings(),
+                request.mutable_config()->mutable_linux()->mutable_resources()->mutable_unified());
+      fill_sandbox(sandbox, status->annotations.contains(kInSlice),
+                   request.mutable_sandbox_config());
+      unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container", done,
+            [](const pb::CreateContainerResponse& r) { return r.container_id(); });
+    };
+    sandbox_status(sandbox_id, std::move(known));
   }
 
   void start_container(const std::string& id, Done<void> done) override {

@@ -30,6 +30,34 @@ class Images final : public pb::ImageService::Service {
   pb::PullImageRequest last;
 };
 
+// A runtime with one sandbox.
+class Sandboxes final : public pb::RuntimeService::Service {
+ public:
+  grpc::Status Status(grpc::ServerContext*, const pb::StatusRequest* request,
+                      pb::StatusResponse* response) override {
+    if (request->verbose() && !config.empty()) (*response->mutable_info())["config"] = config;
+    return grpc::Status::OK;
+  }
+  grpc::Status RunPodSandbox(grpc::ServerContext*, const pb::RunPodSandboxRequest* request,
+                             pb::RunPodSandboxResponse*) override {
+    sandbox = request->config();
+    return grpc::Status::OK;
+  }
+  grpc::Status PodSandboxStatus(grpc::ServerContext*, const pb::PodSandboxStatusRequest*,
+                                pb::PodSandboxStatusResponse* response) override {
+    *response->mutable_status()->mutable_annotations() = sandbox.annotations();
+    return grpc::Status::OK;
+  }
+  grpc::Status CreateContainer(grpc::ServerContext*, const pb::CreateContainerRequest* request,
+                               pb::CreateContainerResponse*) override {
+    of_container = request->sandbox_config();
+    return grpc::Status::OK;
+  }
+  std::string config = R"({"containerd":{"defaultRuntimeName":"runc","runtimes":{
+      "runc":{"options":{"SystemdCgroup":true}},"plain":{"options":null}}}})";
+  pb::PodSandboxConfig sandbox, of_container;
+};
+
 class CriRuntimeTest : public testing::Test {
  protected:
   CriRuntimeTest() {
@@ -39,6 +67,7 @@ class CriRuntimeTest : public testing::Test {
     grpc::ServerBuilder builder;
     builder.AddListeningPort(endpoint_, grpc::InsecureServerCredentials());
     builder.RegisterService(&images_);
+    builder.RegisterService(&sandboxes_);
     server_ = builder.BuildAndStart();
     runtime_ = make_cri_runtime(loop_, endpoint_, queue_.post());
   }
@@ -55,9 +84,24 @@ class CriRuntimeTest : public testing::Test {
     EXPECT_TRUE(*pulled);
     return images_.last;
   }
+  // Starts a sandbox and a container. Returns their cgroup parent, or the error.
+  std::string parent_of(const SandboxConfig& config) {
+    std::optional<Result<std::string>> id;
+    runtime_->run_sandbox(config, [&](Result<std::string> r) { id = r; });
+    while (!id) queue_.run_one();
+    if (!*id) return id->error().message;
+    id.reset();
+    runtime_->create_container("s", {}, config, [&](Result<std::string> r) { id = r; });
+    while (!id) queue_.run_one();
+    EXPECT_TRUE(*id);
+    EXPECT_EQ(sandboxes_.of_container.linux().cgroup_parent(),
+              sandboxes_.sandbox.linux().cgroup_parent());
+    return sandboxes_.sandbox.linux().cgroup_parent();
+  }
 
   std::string dir_, endpoint_;
   Images images_;
+  Sandboxes sandboxes_;
   std::unique_ptr<grpc::Server> server_;
   boost::asio::io_context loop_;
   PostQueue queue_;
@@ -80,6 +124,24 @@ TEST_F(CriRuntimeTest, APullCanBeCancelled) {
   ASSERT_FALSE(*pulled);
   EXPECT_EQ(pulled->error().code, Code::kUnavailable);
   cancel();
+}
+
+TEST_F(CriRuntimeTest, OnlyAHandlerWithSystemdCgroupsGetsASlice) {
+  SandboxConfig config;
+  EXPECT_EQ(parent_of(config), "/kubus.slice");
+  config.runtime_handler = "plain";
+  config.annotations["io.kubus.slice"] = "of the Pod";
+  EXPECT_EQ(parent_of(config), "");
+  sandboxes_.config.clear();
+  EXPECT_EQ(parent_of({}), "");
+}
+
+TEST_F(CriRuntimeTest, PodLevelResourcesAreNotDroppedForASlice) {
+  SandboxConfig config;
+  config.cgroup_parent = "/kubus/u";
+  EXPECT_TRUE(parent_of(config).starts_with("Pod-level resources need the cgroupfs driver"));
+  config.runtime_handler = "plain";
+  EXPECT_EQ(parent_of(config), "/kubus/u");
 }
 
 TEST(GrpcErrors, ExhaustedResourcesLeaveTheOutcomeOpen) {

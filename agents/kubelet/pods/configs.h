@@ -27,8 +27,8 @@ struct Identity {
   int64_t memory_bytes = 0;  // of the node
   int64_t allocatable_cpu_milli = 0, allocatable_memory_bytes = 0;
   HugePages huge_pages = {};
-  std::string ipv6_address = {};   // of the node; "" : none
-  bool secrets_in_memory = false;  // volumes with Secrets or tokens are a tmpfs
+  std::string ipv6_address = {};  // of the node; "" : none
+  bool may_mount = false;         // Secrets and tokens get a tmpfs, and claims a view in pod_dir()
   std::string runtime_socket = {};
   std::string log_root = {};  // see PublicLogs
   ImageOptions images = {};
@@ -39,6 +39,7 @@ struct Identity {
   std::string pod_dir(const std::string& uid) const { return state_dir + "/pods/" + uid; }
   std::string log_dir(const std::string& uid) const { return pod_dir(uid) + "/logs"; }
   std::string volumes_dir(const std::string& uid) const { return pod_dir(uid) + "/volumes"; }
+  std::string devices_dir(const std::string& uid) const { return pod_dir(uid) + "/volumeDevices"; }
   std::string hosts_path(const std::string& uid) const { return pod_dir(uid) + "/hosts"; }
 };
 

@@ -4,6 +4,7 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/volumes/disk_use.h"
+#include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -59,8 +60,10 @@ void DiskWatch::measure(const std::vector<Usage>& containers) {
   auto job = [all, identity = identity_] {
     for (auto& [pod, use] : *all) {
       std::string uid(pod.uid());
-      for (const std::string& name : disk_volumes(pod))
-        use.volumes[name] = size_below(identity.volumes_dir(uid) + "/" + name).bytes;
+      for (const std::string& name : disk_volumes(pod)) {
+        std::string dir = volume_directory(identity.volumes_dir(uid), *volume_named(pod, name));
+        use.volumes[name] = size_below(dir).bytes;
+      }
       for (const auto* c : containers_of(pod)) {
         std::string name = string_of(c->name());
         use.containers[name] += size_below(identity.log_dir(uid) + "/" + name).bytes;

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/pods/pod_supply.h"
+#include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -17,7 +18,7 @@ const core::v1::Volume* missing_image_volume(const Object& pod, const std::strin
   if (!volumes) return nullptr;
   std::error_code code;
   for (const auto* v : *volumes) {
-    if (v->image() && !std::filesystem::exists(dir + "/" + string_of(v->name()), code)) return v;
+    if (v->image() && !std::filesystem::exists(volume_directory(dir, *v), code)) return v;
   }
   return nullptr;
 }
@@ -43,11 +44,11 @@ void PodSupply::unpack_images(const Object& pod, Supplies supplies,
   auto unpacked = [this, pod, supplies, done, fail](const Status& status) {
     status ? unpack_images(pod, supplies, done) : fail(status.error(), supplies.reason);
   };
-  find_image(pod, string_of(volume->image()->reference()),
-             string_of(volume->image()->pull_policy()),
-             [this, path = dir + "/" + name, fail, unpacked](const Result<Image>& image) {
-               image ? unpack(*image, path, unpacked) : fail(image.error(), "ErrImagePull");
-             });
+  find_image(
+      pod, string_of(volume->image()->reference()), string_of(volume->image()->pull_policy()),
+      [this, path = volume_directory(dir, *volume), fail, unpacked](const Result<Image>& image) {
+        image ? unpack(*image, path, unpacked) : fail(image.error(), "ErrImagePull");
+      });
 }
 
 void PodSupply::find_image(const Object& pod, const std::string& image, const std::string& policy,

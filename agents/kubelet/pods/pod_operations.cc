@@ -11,7 +11,7 @@
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/units.h"
-#include "agents/kubelet/volumes/read_only.h"
+#include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/node/v1/node_generated.h"
 #include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -83,7 +84,7 @@ PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, La
       facts_of_(std::move(facts_of)),
       needs_image_(std::move(needs_image)),
       references_(ports, client, known),
-      mounts_(ports, references_, csi, identity_.state_dir),
+      mounts_(ports, references_, csi, identity_),
       tokens_(ports, client),
       services_(ports, client) {}
 
@@ -116,6 +117,7 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
   auto finish = [this, pod, done](Supplies supplies, bool known) {
     auto volumes = prepare(pod);
     if (!volumes) return done(volumes.error());
+    show_old_volumes(pod);
     supplies.volumes.merge(*volumes);
     supplies.links = links_of(pod, known);
     done(std::move(supplies));
@@ -147,8 +149,8 @@ Result<std::map<std::string, std::string>> PodSupply::prepare(const Object& pod)
   if (!identity_.on_disk()) return placeholder_volumes(pod);
   auto tokens = [&](const TokenKey& key) { return token_of(pod, key); };
   return prepare_volumes(pod, identity_.volumes_dir(uid), facts_of_(uid),
-                         references_.lookup(std::string(pod.ns())), tokens,
-                         identity_.secrets_in_memory, identity_.state_dir);
+                         references_.lookup(std::string(pod.ns())), tokens, identity_.may_mount,
+                         identity_.state_dir);
 }
 
 // Keeps an encrypted copy: after a reboot the volume is empty, and the store may be unavailable.
@@ -321,6 +323,27 @@ void PodSupply::track(const Object& before, const Object& now) {
   if (now && csi_) csi_->on_pod(now);
   if (now) references_.hold(std::string(now.ns()), references_of(now));
   if (before) references_.release(std::string(before.ns()), references_of(before));
+  if (before || !now || !identity_.on_disk() || !identity_.may_mount) return;
+  std::string uid(now.uid());
+  if (read_pod(now).finished || !exists(identity_.pod_dir(uid))) return;
+  to_adopt_[uid] = now;
+  show_old_volumes(now);
+  adopt(now);
+}
+
+// An earlier release created no views, and `kubus down` removes those of containers that it leaves
+// running.
+void PodSupply::adopt(const Object& pod) {
+  mounts_.show(pod, [this, uid = std::string(pod.uid())](const Status& shown) {
+    if (shown) to_adopt_.erase(uid);
+  });
+}
+
+void PodSupply::show_old_volumes(const Object& pod) const {
+  if (!identity_.on_disk() || !identity_.may_mount) return;
+  std::string uid(pod.uid());
+  if (Status s = show_old_empty_dirs(pod, identity_.volumes_dir(uid)); !s)
+    ports_.log.warn("pod " + uid + ": backup agents miss a volume: " + s.error().message);
 }
 
 void PodSupply::follow(const Object& pod) {
@@ -336,15 +359,19 @@ void PodSupply::follow(const Object& pod) {
 
 bool PodSupply::drop(const std::string& uid) {
   followed_.erase(uid);
+  to_adopt_.erase(uid);
   tokens_.forget(uid);
   if (!identity_.on_disk()) return true;
   if (!mounts_.unmount(uid)) return false;
-  remove_volumes(identity_.volumes_dir(uid));
+  // What stays is reported when the Pod's directory is removed.
+  (void)remove_volumes(identity_.volumes_dir(uid));
+  (void)remove_outside_mounts(identity_.devices_dir(uid));
   return true;
 }
 
 bool PodSupply::has_volumes(const std::string& uid) const {
-  return exists(identity_.volumes_dir(uid)) || (csi_ && csi_->has_volumes(uid));
+  return exists(identity_.volumes_dir(uid)) || exists(identity_.devices_dir(uid)) ||
+         to_adopt_.contains(uid) || (csi_ && csi_->has_volumes(uid));
 }
 
 std::set<std::string> PodSupply::users_of_plugins() const {
@@ -391,6 +418,7 @@ void PodSupply::refresh_soon() {
 
 void PodSupply::on_refresh_timeout() {
   refresh_timer_ = ports_.clock.after(kRefreshVolumesEvery, [this] { on_refresh_timeout(); });
+  for (const auto& [uid, pod] : std::map(to_adopt_)) adopt(pod);
   int64_t now = ports_.clock.wall_ns();
   for (auto& [uid, followed] : followed_) {
     int64_t due = tokens_.due(uid);

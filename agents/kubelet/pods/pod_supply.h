@@ -85,6 +85,7 @@ class PodSupply {
   // All ConfigMaps, Secrets and claims that the Pod refers to.
   static std::set<RefKey> references_of(const Object& pod);
   Lookup lookup(const std::string& ns) const { return references_.lookup(ns); }
+  PersistentMounts& mounts() { return mounts_; }
 
  private:
   struct Followed {
@@ -112,6 +113,8 @@ class PodSupply {
   Result<std::map<std::string, std::string>> prepare(const Object& pod) const;
   Result<std::string> token_of(const Object& pod, const TokenKey& key) const;
   Environment links_of(const Object& pod, bool known) const;
+  void adopt(const Object& pod);
+  void show_old_volumes(const Object& pod) const;
   void on_refresh_timeout();
   void refresh_soon();
   void refresh(const std::string& uid);
@@ -144,6 +147,8 @@ class PodSupply {
   TokenCache tokens_;
   ServiceCache services_;
   std::map<std::string, Followed> followed_;  // by uid
+  // Pods from before this start of the kubelet whose volumes may lack their views, by uid.
+  std::map<std::string, Object> to_adopt_;
   std::unique_ptr<bus::Timer> refresh_timer_, soon_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -314,8 +314,8 @@ void PodWorkers::clean_up(const std::string& uid, Worker& worker, const Observed
   if (!worker.gone) return;
   if (identity_.on_disk()) {
     public_logs_.remove(uid);
-    std::error_code code;
-    std::filesystem::remove_all(identity_.pod_dir(uid), code);
+    if (Status s = remove_volumes(identity_.pod_dir(uid)); !s)
+      ports_.log.warn("pod " + uid + ": " + s.error().message);
     remove_pod_cgroup(uid);
   }
   if (!worker.pod) workers_.erase(uid);

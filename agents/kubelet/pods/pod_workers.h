@@ -92,6 +92,8 @@ class PodWorkers {
   };
   View view(const Object& pod) const;
   const Identity& identity() const { return identity_; }
+  const Prober& prober() const { return prober_; }
+  PersistentMounts& mounts() { return supply_.mounts(); }
   // Returns whether an operation on the Pod is in progress, or waits for those of other Pods.
   bool is_busy(std::string_view uid) const;
   // Pods that run and have limits of ephemeral storage, without critical ones.

@@ -40,6 +40,11 @@ const Health* Prober::health(const Key& key, std::string_view container_id) cons
   return this_one ? &run->second.health : nullptr;
 }
 
+std::map<ProbeKind, Prober::Results> Prober::results(const Key& key) const {
+  auto run = runs_.find(key);
+  return run == runs_.end() ? std::map<ProbeKind, Results>() : run->second.results;
+}
+
 void Prober::schedule(const Key& key, Run& run) {
   auto due = run.health.next_due();
   run.timer.reset();
@@ -91,6 +96,8 @@ void Prober::on_verdict(Lane& lane, const Try& t, const Verdict& verdict) {
   Run* run = find(t);
   if (!run) return;
   run->slow[static_cast<size_t>(t.kind)] = verdict.cut;
+  Results& results = run->results[t.kind];
+  ++(verdict.unknown ? results.unknown : verdict.good ? results.successful : results.failed);
   // A fault of the runtime says nothing about the container.
   if (verdict.unknown) {
     run->health.discard(t.kind);

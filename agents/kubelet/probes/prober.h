@@ -26,6 +26,10 @@ class Prober {
     Checker::Where where;
     int64_t started_at = 0;  // unix nanoseconds
   };
+  // The verdicts of one probe during a run.
+  struct Results {
+    uint64_t successful = 0, failed = 0, unknown = 0;
+  };
   // Called for a failed probe, and when health() has changed.
   struct Handlers {
     std::function<void(const Key&, ProbeKind, const std::string& message)> failed;
@@ -42,6 +46,8 @@ class Prober {
   void forget_pod(const std::string& uid);
   // Null: this run isn't probed.
   const Health* health(const Key& key, std::string_view container_id) const;
+  // Has no entry for a probe before its first verdict.
+  std::map<ProbeKind, Results> results(const Key& key) const;
 
  private:
   struct Run {
@@ -50,6 +56,7 @@ class Prober {
     uint64_t number = 0;
     std::array<bool, 3> slow = {};  // by ProbeKind: its last try timed out
     std::unique_ptr<bus::Timer> timer;
+    std::map<ProbeKind, Results> results = {};
   };
   struct Try {
     Key key;

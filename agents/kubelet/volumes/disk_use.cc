@@ -7,11 +7,21 @@
 #include <utility>
 
 #include "agents/kubelet/csi/requests.h"
+#include "services/common/node/pod_directories.h"
+#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
 
 constexpr int64_t kStatBlock = 512;  // the unit of st_blocks
+
+// A mount may be of the same disk. The server of a CSI or NFS volume may hang, so not even its
+// mount point is inspected.
+bool is_foreign(const FTSENT& directory) {
+  std::string_view name = directory.fts_name;
+  return name == kCsiDirectory || name == agents::kNfsDirectory ||
+         is_mount_root(directory.fts_path);
+}
 
 }  // namespace
 
@@ -23,8 +33,8 @@ TreeSize size_below(const std::string& dir) {
   if (!tree) return out;
   std::set<std::pair<dev_t, ino_t>> linked;  // files with several names count once
   while (FTSENT* entry = ::fts_read(tree)) {
-    // What plugins mount there may be on the same disk, or on a server that hangs.
-    if (entry->fts_level > 0 && entry->fts_name == kCsiDirectory) ::fts_set(tree, entry, FTS_SKIP);
+    if (entry->fts_level > 0 && entry->fts_info == FTS_D && is_foreign(*entry))
+      ::fts_set(tree, entry, FTS_SKIP);
     if (entry->fts_info == FTS_DP || entry->fts_info == FTS_NS || entry->fts_info == FTS_ERR)
       continue;
     const struct stat& info = *entry->fts_statp;

@@ -10,7 +10,7 @@ struct TreeSize {
   int64_t bytes = 0, inodes = 0;
 };
 
-// Returns what everything below `dir` takes, without other file systems mounted there; nothing if
+// Returns what everything below `dir` takes, without what is mounted there; nothing if
 // it doesn't exist. Takes long for many files: call it on a worker thread.
 TreeSize size_below(const std::string& dir);
 

@@ -8,12 +8,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <sstream>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -29,37 +29,6 @@ bool give(const fs::path& path, int64_t group) {
   if (S_ISLNK(info.st_mode)) return true;
   mode_t more = S_ISDIR(info.st_mode) ? kDirectory : kFile;
   return ::chmod(path.c_str(), (info.st_mode & 07777) | more) == 0;
-}
-
-// Decodes mountinfo's escapes such as \040.
-std::string unescaped(const std::string& text) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\' && i + 3 < text.size()) {
-      out += static_cast<char>(std::stoi(text.substr(i + 1, 3), nullptr, 8));
-      i += 3;
-    } else {
-      out += text[i];
-    }
-  }
-  return out;
-}
-
-// Returns the mount point in a line of mountinfo.
-std::string place_in(const std::string& line) {
-  std::istringstream words(line);
-  std::string skipped, place;
-  words >> skipped >> skipped >> skipped >> skipped >> place;
-  return unescaped(place);
-}
-
-std::vector<std::string> mounts_below(const std::string& dir) {
-  std::vector<std::string> out;
-  for (const std::string& line : read_lines("/proc/self/mountinfo")) {
-    std::string place = place_in(line);
-    if (place == dir || place.rfind(dir + "/", 0) == 0) out.push_back(place);
-  }
-  return out;
 }
 
 // Opens an entry of `dir`, after creating it like `model` if it is missing. -1: an error.
@@ -128,7 +97,7 @@ Status share_mount_of(const std::string& path, bool only_receives) {
   std::string real = fs::weakly_canonical(path, code).string() + "/", point;
   bool propagates = false;
   for (const std::string& line : read_lines("/proc/self/mountinfo")) {
-    std::string place = place_in(line), fields = line.substr(0, line.find(" - "));
+    std::string place = mount_point_in(line), fields = line.substr(0, line.find(" - "));
     if (place.size() < point.size() || (place != "/" && !real.starts_with(place + "/"))) continue;
     point = place;
     propagates = fields.find(" shared:") != std::string::npos ||
@@ -166,11 +135,6 @@ Status mount_huge_pages(const std::string& dir, const std::string& page_size) {
   if (::mount("hugetlbfs", dir.c_str(), "hugetlbfs", MS_NOSUID | MS_NODEV, options.c_str()) == 0)
     return {};
   return errno_error("can't mount huge pages of " + page_size + " at " + dir);
-}
-
-void unmount_below(const std::string& dir) {
-  std::vector<std::string> places = mounts_below(dir);
-  for (auto at = places.rbegin(); at != places.rend(); ++at) ::umount2(at->c_str(), MNT_DETACH);
 }
 
 }  // namespace kubus::kubelet

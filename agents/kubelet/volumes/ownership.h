@@ -33,7 +33,5 @@ Status mount_huge_pages(const std::string& dir, const std::string& page_size);
 Status share_mount_of(const std::string& path, bool only_receives);
 
 bool is_mounted(const std::string& dir);
-// Unmounts everything at and below `dir`.
-void unmount_below(const std::string& dir);
 
 }  // namespace kubus::kubelet

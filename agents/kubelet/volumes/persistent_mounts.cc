@@ -3,15 +3,23 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "agents/kubelet/csi/csi_volumes.h"
+#include "agents/kubelet/csi/requests.h"
+#include "agents/kubelet/volumes/host_path.h"
+#include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/node/pod_directories.h"
+#include "services/common/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {
+
+namespace fs = std::filesystem;
 
 Error about_volume(const std::string& name, const Error& error) {
   return Error(error.code, "volume \"" + name + "\": " + error.message);
@@ -49,14 +57,42 @@ void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>
     return mount_csi(request);
   }
   known.reset();
-  if (Status s = look_up_claims(request.get()); !s) return request->done(s.error());
+  look_up(request, [this, request](const Status& found) {
+    found ? prepare(request) : request->done(found.error());
+  });
+}
+
+void PersistentMounts::show(const Object& pod, std::function<void(Status)> done) {
+  pods_.try_emplace(std::string(pod.uid()));
+  auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, {}, {}});
+  fetch_and_look_up(request, [this, request, done = std::move(done)](const Status& found) {
+    if (found && pods_.contains(std::string(request->pod.uid()))) create_views(*request);
+    done(found);
+  });
+}
+
+void PersistentMounts::fetch_and_look_up(const std::shared_ptr<Request>& request,
+                                         std::function<void(Status)> done) {
+  std::set<RefKey> claims;
+  for (const storage::PodClaim& used : storage::claims_of(request->pod))
+    claims.insert({"persistentvolumeclaims", used.name});
+  references_.fetch(
+      std::string(request->pod.ns()), claims,
+      [this, request, done = std::move(done), alive = std::weak_ptr(alive_)](const Status& read) {
+        if (!alive.expired()) read ? look_up(request, done) : done(read);
+      });
+}
+
+void PersistentMounts::look_up(const std::shared_ptr<Request>& request,
+                               std::function<void(Status)> done) {
+  if (Status s = look_up_claims(request.get()); !s) return done(s);
   std::set<RefKey> keys;
   for (const auto& [volume, name] : request->claimed) keys.insert({"persistentvolumes", name});
-  references_.fetch("", keys, [this, request, alive = std::weak_ptr(alive_)](Status fetched) {
-    if (alive.expired()) return;
-    if (fetched) fetched = look_up_volumes(request.get());
-    fetched ? prepare(request) : request->done(fetched.error());
-  });
+  references_.fetch(
+      "", keys,
+      [this, request, done = std::move(done), alive = std::weak_ptr(alive_)](const Status& read) {
+        if (!alive.expired()) done(read ? look_up_volumes(request.get()) : read);
+      });
 }
 
 Status PersistentMounts::look_up_claims(Request* request) const {
@@ -82,7 +118,7 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
       request->of_plugins.emplace_back(volume, found);
       continue;
     }
-    auto source = source_of(found, state_dir_, mount_point(request->pod, volume));
+    auto source = source_of(found, identity_.state_dir, mount_point(request->pod, volume));
     if (!source) return about_volume(volume, source.error());
     request->sources.emplace_back(volume, *std::move(source));
   }
@@ -128,10 +164,39 @@ void PersistentMounts::finish(const std::shared_ptr<Request>& shared) {
         mounted.directories.push_back(source.path);
     }
     at->second = std::move(mounted);
+    create_views(request);
     return mount_csi(shared);
   }
   unmount(uid);  // the Pod was removed meanwhile
   request.done(request.ready);
+}
+
+// On the loop, so none appears after unmount(). Containers don't use them, and start without them.
+void PersistentMounts::create_views(const Request& request) const {
+  if (!identity_.may_mount) return;
+  using Kind = PersistentSource::Kind;
+  std::string uid(request.pod.uid());
+  fs::path volumes = identity_.volumes_dir(uid), devices = identity_.devices_dir(uid);
+  auto report = [&](const Status& s) {
+    if (!s) ports_.log.warn("pod " + uid + ": backup agents miss a volume: " + s.error().message);
+  };
+  std::map<std::string, std::string> claimed(request.claimed.begin(), request.claimed.end());
+  for (const auto& [volume, source] : request.sources) {
+    const std::string& name = claimed.contains(volume) ? claimed.at(volume) : volume;
+    if (source.kind == Kind::kOwn || source.kind == Kind::kLocal)
+      report(show_directory(source.path, volumes / agents::kLocalVolumesDirectory / name));
+    if (source.kind == Kind::kNfs && is_mount_root(source.path))
+      report(show_directory(source.path, volumes / agents::kNfsDirectory / name));
+    if (source.kind == Kind::kDevice)
+      report(show_device(source.path, devices / agents::kLocalVolumesDirectory / name));
+  }
+  for (const auto& [volume, found] : request.of_plugins) {
+    if (!found || !is_block(found)) continue;
+    // Agents follow the link in their container, which has the plugins' directory at the usual
+    // path.
+    std::string device = kUsualKubeletDir + target_path_of({request.pod, volume, {}, found, {}});
+    report(show_device(device, devices / kCsiDirectory / found.name()));
+  }
 }
 
 // All at once: each may have to wait for its attachment. Reports the error of the first.
@@ -163,6 +228,7 @@ std::string PersistentMounts::mount_point(const Object& pod, const std::string& 
 
 bool PersistentMounts::unmount(const std::string& uid) {
   pods_.erase(uid);
+  claim_paths_.erase(uid);
   unmount_persistent(mounts_dir(uid));
   return !csi_ || csi_->release(uid);
 }

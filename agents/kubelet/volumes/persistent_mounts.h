@@ -1,5 +1,6 @@
 // Makes the persistent volumes of Pods available on this node: from a claim to its volume to a
-// directory. Mounts on a worker thread. Loop thread only.
+// directory, with a view in the Pod's directory for backup agents. Mounts on a worker thread. Loop
+// thread only.
 #pragma once
 
 #include <functional>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "bus/ports/ports.h"
@@ -28,15 +30,21 @@ class PersistentMounts {
  public:
   using Paths = std::map<std::string, std::string>;  // on the node, by the Pod's name of the volume
 
-  // `references` and `csi` outlive it. `csi` null: the node has no CSI plugins.
+  // `references`, `csi` and `identity` outlive it. `csi` null: the node has no CSI plugins.
   PersistentMounts(bus::Ports ports, ReferenceCache& references, CsiVolumes* csi,
-                   std::string state_dir)
-      : ports_(ports), references_(references), csi_(csi), state_dir_(std::move(state_dir)) {}
+                   const Identity& identity)
+      : ports_(ports), references_(references), csi_(csi), identity_(identity) {}
 
   // The Pod's claims must be in `references`. Calls back at once or later; errors name the volume.
   void mount(const Object& pod, std::function<void(Result<Paths>)> done);
+  // Only creates the views in the directory of a Pod that may be running already; its files keep
+  // their owners. Errors: a volume couldn't be looked up.
+  void show(const Object& pod, std::function<void(Status)> done);
   // Nothing of the Pod runs any more. False: a CSI plugin still has one of its volumes.
   bool unmount(const std::string& uid);
+  // Calls back, at once or later, with the directories of a running Pod's claims, by the claim's
+  // name. Block devices have none, and an error gives none at all.
+  void locate_claims(const Object& pod, std::function<void(const Paths&)> done);
 
  private:
   // The volumes of one Pod, while they are looked up.
@@ -53,19 +61,27 @@ class PersistentMounts {
     std::vector<std::pair<std::string, Object>> of_plugins;
     std::vector<std::string> directories;  // those that are on this node's disks
   };
+  // Reads the claims first, which look_up() needs in `references_`.
+  void fetch_and_look_up(const std::shared_ptr<Request>& request, std::function<void(Status)> done);
+  void look_up(const std::shared_ptr<Request>& request, std::function<void(Status)> done);
   Status look_up_claims(Request* request) const;
   Status look_up_volumes(Request* request) const;
   void prepare(const std::shared_ptr<Request>& request);
+  void create_views(const Request& request) const;
   void mount_csi(const std::shared_ptr<Request>& request);
   void finish(const std::shared_ptr<Request>& shared);
+  Paths directories_of_claims(const Request& request) const;
   std::string mount_point(const Object& pod, const std::string& volume) const;
-  std::string mounts_dir(const std::string& uid) const { return state_dir_ + "/mounts/" + uid; }
+  std::string mounts_dir(const std::string& uid) const {
+    return identity_.state_dir + "/mounts/" + uid;
+  }
 
   bus::Ports ports_;
   ReferenceCache& references_;
   CsiVolumes* csi_;
-  std::string state_dir_;
+  const Identity& identity_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
+  std::map<std::string, std::optional<Paths>> claim_paths_;  // by uid; nullopt: not found yet
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

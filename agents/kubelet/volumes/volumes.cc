@@ -12,10 +12,13 @@
 #include "agents/kubelet/volumes/files.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "agents/kubelet/volumes/views.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 #include "services/common/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -157,6 +160,16 @@ bool has_secrets(const Volume& v) {
                         }));
 }
 
+std::string usual_directory(const std::string& dir, const Volume& v) {
+  const char* kind = v.empty_dir()      ? "empty-dir"
+                     : v.config_map()   ? "configmap"
+                     : v.secret()       ? "secret"
+                     : v.downward_api() ? "downward-api"
+                     : v.projected()    ? "projected"
+                                        : "image";
+  return dir + "/kubernetes.io~" + kind + "/" + string_of(v.name());
+}
+
 class Preparation {
  public:
   Preparation(const Object& pod, const std::string& dir, const PodFacts& facts,
@@ -171,7 +184,7 @@ class Preparation {
   Result<std::string> path_of(const Volume& v, const std::string& state_dir) {
     if (const auto* host = v.host_path())
       return host_path(on_node(string_of(host->path()), state_dir), string_of(host->type()));
-    std::string path = dir_ + "/" + string_of(v.name());
+    std::string path = volume_directory(dir_, v);
     if (v.image()) return path;
     Status s = no_support("this kind of volume");
     if (v.empty_dir()) s = make_empty(*v.empty_dir(), path);
@@ -361,6 +374,21 @@ void volume_references(const Object& pod, std::set<RefKey>* out) {
   }
 }
 
+std::string volume_directory(const std::string& dir, const Volume& volume) {
+  std::string old = dir + "/" + string_of(volume.name());
+  return exists(old) ? old : usual_directory(dir, volume);
+}
+
+Status show_old_empty_dirs(const Object& pod, const std::string& dir) {
+  if (!volumes_of(pod)) return {};
+  for (const Volume* v : *volumes_of(pod)) {
+    if (!v->empty_dir()) continue;
+    std::string now = volume_directory(dir, *v), usual = usual_directory(dir, *v);
+    if (Status s = now == usual ? Status() : show_directory(now, usual); !s) return s;
+  }
+  return {};
+}
+
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
     const TokenLookup& tokens, bool secrets_in_memory, const std::string& state_dir) {
@@ -454,12 +482,10 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
   return {};
 }
 
-void remove_volumes(const std::string& dir) {
-  // The kernel lists mounts without links. The files in one that stayed would be deleted too.
-  std::error_code code;
-  fs::path real = fs::weakly_canonical(dir, code);
-  unmount_below(code ? dir : real.string());
-  fs::remove_all(dir, code);
+Status remove_volumes(const std::string& dir) {
+  if (remove_outside_mounts(dir)) return {};
+  Status unmounted = unmount_below(dir), removed = remove_outside_mounts(dir);
+  return unmounted ? removed : unmounted;
 }
 
 }  // namespace kubus::kubelet

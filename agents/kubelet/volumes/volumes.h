@@ -33,6 +33,13 @@ std::optional<VolumeGroup> volume_group_of(const Object& pod);
 // Adds the ConfigMaps, Secrets and claims that the Pod's volumes refer to.
 void volume_references(const Object& pod, std::set<RefKey>* out);
 
+// Returns the directory of a volume that belongs to the Pod alone: `dir`/KIND/NAME as in
+// Kubernetes, or `dir`/NAME if an earlier release has created it there.
+std::string volume_directory(const std::string& dir, const core::v1::Volume& volume);
+// Mounts the emptyDirs of an earlier release where new ones are. They can't move: one may be a
+// mount point, or be named by a container that is about to start.
+Status show_old_empty_dirs(const Object& pod, const std::string& dir);
+
 // Creates the Pod's other volumes below `dir` or updates those that exist; all files of a volume
 // change at once. Returns the path of each volume by name. kInvalid: an unsupported kind of volume,
 // or a hostPath of another type; kNotFound: a source or key is missing; kUnavailable: a token is
@@ -63,8 +70,8 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
 // Whether the Pod has volumes with generated content, which may change while it runs.
 bool follows_sources(const Object& pod);
 
-// Unmounts and removes `dir` and everything below it without following symbolic links. Directories
-// of hostPath volumes are elsewhere.
-void remove_volumes(const std::string& dir);
+// Unmounts and removes `dir` and everything below it without following symbolic links. A mount that
+// stays is an error, and keeps its files. Directories of hostPath volumes are elsewhere.
+Status remove_volumes(const std::string& dir);
 
 }  // namespace kubus::kubelet

@@ -84,6 +84,15 @@ TEST_F(Volumes, AnEmptyDirKeepsItsFiles) {
   EXPECT_EQ(read(*path + "/kept"), "x");
 }
 
+TEST_F(Volumes, OnlyThoseOfAnEarlierReleaseAreOutsideTheDirectoryOfTheirKind) {
+  const std::string config = R"("configMap":{"name":"c"})", empty = R"("emptyDir":{})";
+  EXPECT_EQ(*prepare(empty), dir_ + "/v/kubernetes.io~empty-dir/v");
+  EXPECT_EQ(*prepare(config), dir_ + "/v/kubernetes.io~configmap/v");
+  fs::create_directory(dir_ + "/v/v");
+  EXPECT_EQ(*prepare(empty), dir_ + "/v/v");
+  EXPECT_EQ(*prepare(config), dir_ + "/v/v");
+}
+
 TEST_F(Volumes, AConfigMapFollowsItsSource) {
   auto path = prepare(R"("configMap":{"name":"c"})");
   ASSERT_TRUE(path) << path.error().message;
@@ -135,7 +144,7 @@ TEST_F(Volumes, AHostPathIsUsedAsItIsAndNeverRemoved) {
   EXPECT_EQ(*path, dir_ + "/made");
   auto own = prepare(R"("emptyDir":{})");
   fs::create_symlink(dir_ + "/made", *own + "/link");
-  remove_volumes(dir_ + "/v");
+  EXPECT_TRUE(remove_volumes(dir_ + "/v"));
   EXPECT_FALSE(fs::exists(dir_ + "/v"));
   EXPECT_TRUE(fs::is_directory(dir_ + "/made"));
 }

@@ -32,7 +32,10 @@ WebPages::WebPages(bus::Ports ports, Edges edges, Identity identity, Machine mac
       node_(identity.node),
       sandbox_image_(sandbox_image.empty() ? "pause" : std::move(sandbox_image)),
       snapshots_(ports, {edges_.runtime, edges_.gauges, [this] { return running_pods(); }},
-                 std::move(identity), std::move(machine)) {}
+                 std::move(identity), std::move(machine)),
+      volumes_(ports.clock, [this](const Object& pod, auto found) {
+        edges_.workers.mounts().locate_claims(pod, std::move(found));
+      }) {}
 
 WebPages::~WebPages() = default;
 
@@ -42,7 +45,16 @@ void WebPages::get(std::string_view method, std::string_view path, Done done) {
     std::string failure = edges_.pods.list_failure();
     return done(failure.empty() ? WebPage{200, "ok"} : WebPage{500, failure + "\n"});
   }
-  if (path == "/metrics") return done({200, own_metrics(), kPrometheusType});
+  if (path == "/metrics") {
+    if (metering_ >= kMaxMeasuring) return done({429, "too many requests wait for volumes\n"});
+    ++metering_;
+    return volumes_.measure(pods_with_containers(), [this, done](const VolumeUses& volumes) {
+      --metering_;
+      done({200, own_metrics() + volume_metrics(volumes), kPrometheusType});
+    });
+  }
+  if (path == "/metrics/probes")
+    return done({200, probe_metrics(running_pods(), edges_.workers.prober()), kPrometheusType});
   if (path == "/pods") return done({200, pod_list(), kJsonType});
   auto* report = path == "/metrics/cadvisor"   ? cadvisor_metrics
                  : path == "/metrics/resource" ? resource_metrics
@@ -51,7 +63,7 @@ void WebPages::get(std::string_view method, std::string_view path, Done done) {
   if (report == nullptr) {
     return done({404,
                  "not found; a node serves /healthz, /metrics, /metrics/cadvisor, "
-                 "/metrics/resource, /pods and /stats/summary\n"});
+                 "/metrics/probes, /metrics/resource, /pods and /stats/summary\n"});
   }
   if (measuring_ >= kMaxMeasuring) return done({429, "too many requests wait for the runtime\n"});
   ++measuring_;
@@ -74,6 +86,19 @@ std::vector<PodSnapshot> WebPages::running_pods() const {
       if (runs(c)) one.containers.push_back({c.id, c.name, noted(c, kImage), c.started_at});
     }
     out.push_back(std::move(one));
+  }
+  return out;
+}
+
+// A Pod's volumes are mounted before its first container starts. Simulated Pods have none.
+std::vector<Object> WebPages::pods_with_containers() const {
+  std::vector<Object> out;
+  if (!edges_.workers.identity().on_disk()) return out;
+  for (const auto& [name, pod] : edges_.pods.all()) {
+    PodWorkers::View view = edges_.workers.view(pod);
+    const SandboxStatus* sandbox = view.observed.sandbox();
+    if (sandbox != nullptr && sandbox->ready && !view.observed.containers.empty())
+      out.push_back(pod);
   }
   return out;
 }

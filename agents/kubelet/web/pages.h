@@ -8,6 +8,7 @@
 
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/web/snapshot.h"
+#include "agents/kubelet/web/volume_meter.h"
 #include "bus/kit/informer.h"
 #include "services/common/bytestream/stream.h"
 
@@ -25,7 +26,7 @@ class WebPages {
     Runtime& runtime;
     std::shared_ptr<Gauges> gauges;
     const kit::Informer& pods;
-    const PodWorkers& workers;
+    PodWorkers& workers;
   };
   using Done = std::function<void(WebPage)>;
 
@@ -44,13 +45,16 @@ class WebPages {
   struct Proxied;
   void on_proxied_bytes(const std::shared_ptr<Proxied>& proxied, std::string_view bytes);
   std::vector<PodSnapshot> running_pods() const;
+  std::vector<Object> pods_with_containers() const;
   std::string own_metrics() const;
   std::string pod_list() const;
 
   Edges edges_;
   std::string node_, sandbox_image_;
   SnapshotTaker snapshots_;
+  VolumeMeter volumes_;
   size_t measuring_ = 0;  // requests that wait for a snapshot
+  size_t metering_ = 0;   // and for volumes
   std::list<std::shared_ptr<Proxied>> proxied_;
 };
 

@@ -207,4 +207,40 @@ std::string resource_metrics(const NodeSnapshot& node) {
   return out.text();
 }
 
+std::string probe_metrics(const std::vector<PodSnapshot>& pods, const Prober& prober) {
+  SeriesText out(0);
+  for (const PodSnapshot& pod : pods) {
+    for (const ContainerSnapshot& c : pod.containers) {
+      for (const auto& [kind, results] : prober.results({pod.uid, c.name})) {
+        std::string labels = fmt::format(
+            "{},{},{},{},{}", prometheus_label("container", c.name),
+            prometheus_label("namespace", pod.ns), prometheus_label("pod", pod.name),
+            prometheus_label("pod_uid", pod.uid), prometheus_label("probe_type", name_of(kind)));
+        for (auto [result, count] : {std::pair("failed", results.failed),
+                                     {"successful", results.successful},
+                                     {"unknown", results.unknown}}) {
+          out.add("prober_probe_total", "Probes since the container's start.",
+                  labels + "," + prometheus_label("result", result), count);
+        }
+      }
+    }
+  }
+  return out.text();
+}
+
+std::string volume_metrics(const VolumeUses& volumes) {
+  SeriesText out(0);
+  for (const auto& [claim, use] : volumes) {
+    std::string l = prometheus_label("namespace", claim.first) + "," +
+                    prometheus_label("persistentvolumeclaim", claim.second);
+    out.add("kubelet_volume_stats_capacity_bytes", "Size of the file system.", l, use.capacity);
+    out.add("kubelet_volume_stats_available_bytes", "Room that is left.", l, use.available);
+    out.add("kubelet_volume_stats_used_bytes", "Room in use.", l, use.used);
+    out.add("kubelet_volume_stats_inodes", "Inodes of the file system.", l, use.inodes);
+    out.add("kubelet_volume_stats_inodes_free", "Inodes that are left.", l, use.inodes_free);
+    out.add("kubelet_volume_stats_inodes_used", "Inodes in use.", l, use.inodes_used);
+  }
+  return out.text();
+}
+
 }  // namespace kubus::kubelet

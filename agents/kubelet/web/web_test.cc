@@ -6,8 +6,10 @@
 #include <filesystem>
 #include <fstream>
 
+#include "agents/kubelet/testing.h"
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/web/reports.h"
+#include "bus/sim/world.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -120,6 +122,36 @@ TEST(Reports, HaveTheLabelsAndFieldsThatClientsSelect) {
   EXPECT_EQ(summary.at_pointer("/pods/0/podRef/uid"), "u1");
   EXPECT_EQ(summary.at_pointer("/pods/0/containers/0/memory/workingSetBytes"), 700);
   EXPECT_EQ(summary.at_pointer("/pods/0/network/txBytes"), 9);
+}
+
+TEST(VolumeMeter, ASilentVolumeIsLeftOutAndNotReadAgain) {
+  bus::sim::World world(1);
+  std::map<std::string, std::vector<std::promise<std::optional<VolumeUse>>>> reads;  // by path
+  VolumeMeter meter(
+      world.add_host("kubelet").ports().clock,
+      [](const Object&, const auto& found) {
+        found({{"near", "/disk"}, {"far", "/nfs"}});
+      },
+      [&](const std::string& path) { return reads[path].emplace_back().get_future().share(); });
+  Object pod = object_of("pods", R"({"metadata":{"namespace":"shop","name":"db"}})");
+  std::vector<std::string> answers;
+  auto measure = [&] {
+    meter.measure({pod, pod}, [&](const VolumeUses& uses) {
+      std::string& text = answers.emplace_back();
+      for (const auto& [claim, use] : uses) text += claim.second + std::to_string(use.used);
+    });
+  };
+  measure();
+  measure();
+  reads["/disk"].at(0).set_value(VolumeUse{.used = 1});
+  world.run_for(std::chrono::milliseconds(1100));
+  EXPECT_THAT(answers, testing::ElementsAre("near1", "near1"));
+  measure();
+  EXPECT_EQ(reads["/nfs"].size(), 1U);
+  reads["/disk"].at(1).set_value(VolumeUse{.used = 2});
+  reads["/nfs"].at(0).set_value(VolumeUse{.used = 3});
+  world.run_for(std::chrono::milliseconds(20));
+  EXPECT_THAT(answers, testing::ElementsAre("near1", "near1", "far3near2"));
 }
 
 }  // namespace

@@ -30,9 +30,6 @@ std::string bridge_name(const std::string& dir);
 std::string containerd_socket(const std::string& dir);
 std::vector<std::string> containerd_command(const std::string& dir);
 
-// Unmounts everything at and below `dir`.
-Status unmount_below(const std::string& dir);
-
 // Kills every container and shim that this containerd started, unmounts everything below `dir`, and
 // removes its network namespaces, its bridge and its NAT rules. Call it only after containerd
 // itself has stopped. Keeps images and configuration. Idempotent.

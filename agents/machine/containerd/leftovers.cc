@@ -7,8 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <iterator>
 #include <set>
@@ -18,6 +16,7 @@
 
 #include "agents/machine/containerd/containerd.h"
 #include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::agents {
@@ -75,19 +74,6 @@ void kill_and_wait(pid_t pid) {
   pollfd p{fd, POLLIN, 0};
   ::poll(&p, 1, kKillTimeoutMs);
   ::close(fd);
-}
-
-// Returns the mount points at and below a directory, deepest first.
-std::vector<std::string> mounts_below(const std::string& dir) {
-  std::vector<std::string> out;
-  for (const std::string& line : read_lines("/proc/self/mounts")) {
-    std::istringstream fields(line);
-    std::string device, point;
-    fields >> device >> point;
-    if (point == dir || point.rfind(dir + "/", 0) == 0) out.push_back(point);
-  }
-  std::sort(out.rbegin(), out.rend());
-  return out;
 }
 
 ino_t inode_of(const std::string& path) {
@@ -213,14 +199,6 @@ void remove_pod_cgroups(const std::string& pods_dir) {
   for (const auto& entry : fs::directory_iterator(pods_dir, code))
     paths.insert("/kubus/" + entry.path().filename().string());
   remove_cgroups(paths);
-}
-
-Status unmount_below(const std::string& dir) {
-  for (const std::string& point : mounts_below(dir)) {
-    if (::umount2(point.c_str(), MNT_DETACH) != 0 && errno != EINVAL && errno != ENOENT)
-      return Error(Code::kInternal, "cannot unmount " + point + ": " + std::strerror(errno));
-  }
-  return {};
 }
 
 Status remove_leftovers(const std::string& dir, const std::string&) {

@@ -1,11 +1,14 @@
 #include "agents/machine/setup/leftovers.h"
 
+#include <filesystem>
 #include <vector>
 
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/setup/usual_paths.h"
+#include "services/common/node/pod_directories.h"
 #include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 #include "services/common/os/programs.h"
 
 namespace kubus::machine {
@@ -33,14 +36,30 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
   return address ? routes : address;
 }
 
+// Deleting the state directory must not reach the files of local volumes elsewhere. Containers that
+// keep running have mounts of their own.
+Status unmount_claims(const Layout& layout) {
+  std::error_code code;
+  for (const auto& pod : std::filesystem::directory_iterator(layout.kubelet() + "/pods", code)) {
+    std::string dir = pod.path() / "volumes" / agents::kLocalVolumesDirectory;
+    if (Status s = unmount_below(dir); !s) return s;
+    // A backup agent would take an empty mount point for the volume.
+    if (Status s = remove_outside_mounts(dir); !s) return s;
+  }
+  return {};
+}
+
 Status stop_containers(const ClusterConfig& config, const Layout& layout) {
   if (Status s = stop_haproxy(layout); !s) return s;
-  if (!config.runtime_endpoint.empty()) return give_up_usual_paths(layout);
+  if (!config.runtime_endpoint.empty()) {
+    Status claims = unmount_claims(layout), paths = give_up_usual_paths(layout);
+    return claims ? paths : claims;
+  }
   if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
   agents::remove_pod_cgroups(layout.kubelet() + "/pods");
   if (Status s = give_up_usual_paths(layout); !s) return s;
   // Volumes in memory, which no container uses any more.
-  return agents::unmount_below(layout.kubelet());
+  return unmount_below(layout.kubelet());
 }
 
 }  // namespace

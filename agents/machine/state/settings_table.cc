@@ -10,6 +10,7 @@
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/os/addresses.h"
 #include "services/common/os/files.h"
@@ -206,6 +207,15 @@ Status accept_dashboard_url(C* c) {
   return {};
 }
 
+Status accept_subscription_source(C* c) {
+  constexpr size_t kMaxBytes = 256;
+  const std::string& uri = c->subscription_source;
+  bool valid = uri.size() <= kMaxBytes && consists_of_alnum_and("-._~:/@+=", uri);
+  return unless(!valid, fmt::format("takes a URI such as /kubus/shop-eu, of up to {} letters, "
+                                    "digits and -._~:/@+=, not \"{}\"",
+                                    kMaxBytes, uri));
+}
+
 Status accept_queues_server(C* c) {
   if (!c->queues_server.empty()) c->queues_server = std::filesystem::absolute(c->queues_server);
   return {};
@@ -296,6 +306,14 @@ std::vector<Setting> control_plane() { return {
    "Loopback, link-local and machines' addresses to which Subscriptions may send, as FIRST-LAST or "
    "a CIDR; several are separated by commas. off: none", 0, 0, {},
    accept_range<&C::subscription_addresses>},
+  {"subscription-proxy", "subscriptionProxy", field<&C::subscription_proxy>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether Subscriptions reach targets outside the cluster through the proxies in HTTPS_PROXY and "
+   "HTTP_PROXY (default: off)", 0, 0, {"on", "off"}},
+  {"subscription-source", "subscriptionSource", field<&C::subscription_source>(), kCluster,
+   kWithRestart, "URI",
+   "Source of the CloudEvents that Subscriptions send (default for a new cluster: /kubus/NAME/ and "
+   "a random number)", 0, 0, {}, accept_subscription_source},
   {"dashboard-url", "dashboardURL", field<&C::dashboard_url>(), kCluster, kWithRestart, "URL",
    "Address at which people reach the API, for links to the dashboard, such as "
    "https://kubus.example.com. auto (default): the one in users' kubeconfigs; off: no links", 0, 0,

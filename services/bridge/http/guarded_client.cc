@@ -46,7 +46,7 @@ class GuardedClient final : public HttpClient {
  public:
   explicit GuardedClient(const Network& network) : network_(network) {}
 
-  Status open(boost::asio::io_context& loop, const std::string& ca_pem) {
+  Status open(boost::asio::io_context& loop, const std::string& ca_pem, Proxies proxies) {
     using Authority = http::DownloadOptions::Authority;
     http::DownloadOptions options;
     options.authority = ca_pem.empty() ? Authority::kSystem : Authority::kGiven;
@@ -56,6 +56,11 @@ class GuardedClient final : public HttpClient {
     options.permits = [this](const std::string& address) {
       was_inside_ = was_inside_ || network_.is_inside(address);
       return network_.permits(address);
+    };
+    options.proxy_for = [this, proxies = std::move(proxies)](const http::Destination& to) {
+      auto proxy = proxies.choose(to);
+      bool direct = (proxy && !proxy->has_value()) || network_.is_local(to.address);
+      return direct ? std::optional<http::Proxy>() : proxy;
     };
     auto client = http::Downloader::create(loop, std::move(options));
     if (!client) return Error(Code::kInvalid, client.error().message);
@@ -133,9 +138,10 @@ class GuardedClient final : public HttpClient {
 
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
-                                                        const std::string& ca_pem) {
+                                                        const std::string& ca_pem,
+                                                        Proxies proxies) {
   auto client = std::make_unique<GuardedClient>(network);
-  if (Status s = client->open(loop, ca_pem); !s) return s.error();
+  if (Status s = client->open(loop, ca_pem, std::move(proxies)); !s) return s.error();
   return std::unique_ptr<HttpClient>(std::move(client));
 }
 

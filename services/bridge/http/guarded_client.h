@@ -8,6 +8,7 @@
 
 #include "services/bridge/http/http_client.h"
 #include "services/bridge/http/network.h"
+#include "services/bridge/http/proxies.h"
 
 namespace boost::asio {
 class io_context;
@@ -16,9 +17,10 @@ class io_context;
 namespace kubus::bridge {
 
 // `network` must outlive the client. `ca_pem`: the authorities to trust; "" for the system's.
-// Returns kInvalid if `ca_pem` has no certificate.
+// Returns kInvalid if `ca_pem` has no certificate. Local addresses never use `proxies`.
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
-                                                        const std::string& ca_pem);
+                                                        const std::string& ca_pem,
+                                                        Proxies proxies = {});
 
 }  // namespace kubus::bridge

@@ -39,6 +39,17 @@ ip::Address unmapped(const ip::Address& address) {
   return address;
 }
 
+// Returns "" for an ordinary address.
+std::string_view special_use_of(const ip::Address& address) {
+  static const auto kLoopback = known_ranges("127.0.0.0/8,::1/128");
+  // With the IPv6 address of Amazon's metadata service, which isn't link-local as elsewhere.
+  static const auto kLinkLocal = known_ranges("169.254.0.0/16,fe80::/10,fd00:ec2::254/128");
+  static const auto kNoHost = known_ranges("0.0.0.0/8,::/128,224.0.0.0/3,ff00::/8");
+  if (is_in(kLoopback, address)) return "a loopback address";
+  if (is_in(kLinkLocal, address)) return "a link-local address";
+  return is_in(kNoHost, address) ? "an unspecified or multicast address" : "";
+}
+
 void add_address(const json::value& text, std::vector<ip::Address>* out) {
   auto address = text.is_string() ? ip::parse_address(text.get_string()) : std::nullopt;
   if (address) out->push_back(unmapped(*address));
@@ -177,14 +188,8 @@ bool Network::is_machine(const ip::Address& address) const {
 }
 
 std::string_view Network::objection(const ip::Address& address) const {
-  static const auto kLoopback = known_ranges("127.0.0.0/8,::1/128");
-  // With the IPv6 address of Amazon's metadata service, which isn't link-local as elsewhere.
-  static const auto kLinkLocal = known_ranges("169.254.0.0/16,fe80::/10,fd00:ec2::254/128");
-  static const auto kNoHost = known_ranges("0.0.0.0/8,::/128,224.0.0.0/3,ff00::/8");
   if (is_in(allowed_, address)) return "";
-  if (is_in(kLoopback, address)) return "a loopback address";
-  if (is_in(kLinkLocal, address)) return "a link-local address";
-  if (is_in(kNoHost, address)) return "an unspecified or multicast address";
+  if (std::string_view why = special_use_of(address); !why.empty()) return why;
   return is_machine(address) ? "an address of one of the cluster's machines" : "";
 }
 
@@ -223,6 +228,11 @@ bool Network::is_inside(const std::string& address) const {
   };
   return is_machine(dialled) || std::ranges::any_of(pod_ranges_, in_range) ||
          std::ranges::any_of(services_, in_service) || std::ranges::any_of(slices_, in_slice);
+}
+
+bool Network::is_local(const std::string& address) const {
+  auto parsed = ip::parse_address(address.substr(0, address.find('%')));
+  return parsed && (!special_use_of(unmapped(*parsed)).empty() || is_inside(address));
 }
 
 Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& named,

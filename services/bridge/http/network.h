@@ -37,6 +37,9 @@ class Network {
   Status permits(const std::string& address) const;
   // Returns whether it is an address of a Pod, a Service, an endpoint or a machine.
   bool is_inside(const std::string& address) const;
+  // Returns whether a proxy would reach something else at this address, or nothing: it is inside,
+  // or needs the administrator's exception.
+  bool is_local(const std::string& address) const;
   // Returns a ready endpoint for "[HOSTNAME.]NAME.NAMESPACE.svc[.cluster.local]", and nullopt for
   // other hosts. `turn` selects among several. Returns kUnavailable if there is none.
   Result<std::optional<Endpoint>> find_service(const Endpoint& named, size_t turn) const;

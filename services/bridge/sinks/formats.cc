@@ -182,8 +182,7 @@ Proto log_record(const Message& m, int64_t now_ns) {
 
 }  // namespace
 
-std::string cloudevent_of(const Message& message, size_t max_bytes) {
-  std::string source = cloudevents::source_of(message.cluster);
+std::string cloudevent_of(const Message& message, std::string_view source, size_t max_bytes) {
   json::object values = json_of(message);
   if (!message.event) {
     return json::serialize(json::object{{"specversion", "1.0"},

@@ -13,7 +13,7 @@ using Messages = std::span<const Message>;
 
 // Returns the CloudEvent of cloudevents::encode with the message in data.message; without the
 // object if it would have more than `max_bytes`. Not for kLost.
-std::string cloudevent_of(const Message& message, size_t max_bytes);
+std::string cloudevent_of(const Message& message, std::string_view source, size_t max_bytes);
 
 // A chat message has a line for each of the first messages, and counts the others.
 inline constexpr size_t kChatLines = 10;

@@ -99,8 +99,9 @@ Result<Endpoint> endpoint_for(const targets::Target& target, const SecretData& s
   return out;
 }
 
-std::string cloudevent_text(const Item& item, const Message& message, size_t max_bytes) {
-  if (message.type != Message::Type::kLost) return cloudevent_of(message, max_bytes);
+std::string cloudevent_text(const Item& item, const Message& message, std::string_view source,
+                            size_t max_bytes) {
+  if (message.type != Message::Type::kLost) return cloudevent_of(message, source, max_bytes);
   boost::json::value loss = boost::json::parse(item.text);
   loss.at("data").as_object()["message"] = json_of(message);
   return boost::json::serialize(loss);
@@ -215,7 +216,7 @@ class HttpTarget : public MessageSink {
     cloudevents::Loss loss{Revision(refused.revision.value() - 1), refused.revision,
                            context().ports.clock.wall_ns(),
                            fmt::format("{}/{}", context().ns, context().name), "refused"};
-    Item item{loss.until, {}, cloudevents::encode(loss, cloudevents::source_of(refused.cluster))};
+    Item item{loss.until, {}, cloudevents::encode(loss, context().source)};
     Message gap = loss_message(item.text, refused.cluster);
     std::string skipped = fmt::format("the change of revision {} was skipped: {}",
                                       loss.until.value(), failed.problem.error().message);
@@ -254,8 +255,9 @@ class HttpTarget : public MessageSink {
     if (target_.body) return template_body(messages.front(), *target_.body);
     std::vector<std::string> events;
     for (size_t i = 0; i < messages.size(); ++i) {
-      events.push_back(items.empty() ? cloudevent_of(messages[i], max_event_bytes)
-                                     : cloudevent_text(*items[i], messages[i], max_event_bytes));
+      events.push_back(items.empty() ? cloudevent_of(messages[i], context().source, max_event_bytes)
+                                     : cloudevent_text(*items[i], messages[i], context().source,
+                                                       max_event_bytes));
     }
     return target_.batch > 1 ? cloudevents::batch(events) : std::move(events.front());
   }
@@ -433,7 +435,7 @@ class NatsTarget final : public MessageSink {
     if (tests_.size() > 1) return;
     Item item{{},
               {"kubus.io", "subscriptions", context().ns, context().name, ""},
-              cloudevent_of(sample(), SIZE_MAX)};
+              cloudevent_of(sample(), context().source, SIZE_MAX)};
     samples_->deliver({std::make_shared<const Item>(std::move(item))}, [this](const Delivery& d) {
       for (const auto& each : std::exchange(tests_, {})) each(d.problem);
     });
@@ -454,9 +456,9 @@ class NatsTarget final : public MessageSink {
   void send(const Items& items, Messages messages, Done done) override {
     Items encoded;
     for (size_t i = 0; i < items.size(); ++i) {
-      encoded.push_back(std::make_shared<const Item>(
-          Item{items[i]->revision, items[i]->object,
-               cloudevent_text(*items[i], messages[i], events_->most_event_bytes())}));
+      encoded.push_back(std::make_shared<const Item>(Item{
+          items[i]->revision, items[i]->object,
+          cloudevent_text(*items[i], messages[i], context().source, events_->most_event_bytes())}));
     }
     events_->deliver(std::move(encoded), std::move(done));
   }

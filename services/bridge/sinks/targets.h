@@ -33,6 +33,7 @@ struct TargetContext {
   // Called from the loop when TargetSink::trouble() has changed.
   std::function<void()> on_trouble = {};
   std::string dashboard = {};  // "https://HOST:PORT/ui/"; "": messages have no links
+  std::string source = {};     // of CloudEvents
 };
 
 class TargetSink : public Sink {

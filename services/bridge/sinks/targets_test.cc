@@ -71,6 +71,7 @@ struct TargetsTest : ::testing::Test {
     };
     context.on_trouble = [this] { ++troubles; };
     context.dashboard = dashboard;
+    context.source = "/kubus/c";
     return make_target(std::move(context), json::parse(target), secret);
   }
   void start(const char* target, const SecretData& secret = {}) {

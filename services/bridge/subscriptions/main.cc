@@ -11,6 +11,7 @@ int main(int argc, char** argv) {
                        "FIRST-LAST or a CIDR; several are separated by commas");
   program.options.text("machines", "FILE", "The machines of a replicated control plane");
   program.options.text("dashboard", "URL", "The dashboard to which messages link, up to /ui/");
+  program.options.text("source", "URI", "The source of CloudEvents (default: /kubus/CLUSTER)");
   bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   std::string text = program.values().text("allow-addresses");
@@ -25,11 +26,15 @@ int main(int argc, char** argv) {
                                     .actor = Actor(credentials.actor)});
   bridge::ClusterNetwork network(host.ports(), client, *std::move(allowed),
                                  program.values().text("machines"));
+  // The supervisor passes these variables on only with `kubus up --subscription-proxy on`.
+  const auto proxies = bridge::Proxies::from_environment();
   auto http = [&](const std::string& ca_pem) {
-    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem);
+    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem, proxies);
   };
+  bridge::SubscriptionsOptions options;
+  options.source = program.values().text("source");
   bridge::Subscriptions subscriptions(
-      host.ports(), client, bus::as_candidate(program, bridge::SubscriptionsOptions()),
+      host.ports(), client, bus::as_candidate(program, options),
       [&](bridge::TargetContext context, const boost::json::value& target,
           const bridge::SecretData& secret) {
         context.http = http;

@@ -102,7 +102,7 @@ std::vector<uint16_t> numbers_of(const subscriptions::Filter& filter) {
 
 }  // namespace
 
-// Passes a delivery to the target after a check of the rights.
+// Passes a delivery to the target after a check of the rights; a large one when it has its turn.
 class Runner::Gate final : public Sink {
  public:
   Gate(Runner& runner, std::unique_ptr<TargetSink> sink)
@@ -114,6 +114,24 @@ class Runner::Gate final : public Sink {
     return sink_->encode(event, source);
   }
   void deliver(Items items, Done done) override {
+    size_t bytes = 0;
+    for (const auto& item : items) bytes += item->text.size();
+    auto ended = [this, done = std::move(done)](const Delivery& delivery) {
+      turn_.reset();
+      failing_ = !delivery.problem;
+      done(delivery);
+    };
+    if (!Turns::is_large(bytes)) return check_and_deliver(std::move(items), ended);
+    Turns& turns = failing_ ? runner_.shared_.retries : runner_.shared_.first_attempts;
+    turn_ = turns.wait(
+        bytes, [this, items = std::move(items), ended] { check_and_deliver(items, ended); });
+  }
+  size_t most_items() const override { return sink_->most_items(); }
+  size_t most_event_bytes() const override { return sink_->most_event_bytes(); }
+  std::string target() const override { return sink_->target(); }
+
+ private:
+  void check_and_deliver(Items items, Done done) {
     runner_.check([this, alive = std::weak_ptr(alive_), items = std::move(items),
                    done = std::move(done)](const Status& allowed) {
       if (alive.expired()) return;
@@ -131,17 +149,15 @@ class Runner::Gate final : public Sink {
       });
     });
   }
-  size_t most_items() const override { return sink_->most_items(); }
-  size_t most_event_bytes() const override { return sink_->most_event_bytes(); }
-  std::string target() const override { return sink_->target(); }
 
- private:
   Runner& runner_;
   std::unique_ptr<TargetSink> sink_;
+  std::unique_ptr<Turns::Turn> turn_;
+  bool failing_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-Runner::Runner(const Shared& shared, Object subscription)
+Runner::Runner(Shared& shared, Object subscription)
     : shared_(shared), object_(std::move(subscription)), status_(table_of(object_, "status")) {
   position_ = Revision(static_cast<uint64_t>(number_in(status_, "position")));
   if (!position_) position_ = object_.revision();
@@ -241,7 +257,8 @@ Status Runner::start_route(SecretData secret) {
   options.filter = filter.events;
   options.wanted = [filter](const kit::EventView& event) { return is_wanted(filter, event); };
   options.reads_restored_history = true;
-  options.source = cloudevents::source_of(shared_.client.options().cluster.value());
+  options.share = [this](Item item) { return shared_.items.share(std::move(item)); };
+  options.source = shared_.source;
   options.most_waiting_bytes = std::clamp(kAllQueuesBytes / std::max<size_t>(shared_.count, 1),
                                           kMinQueueBytes, kMaxQueueBytes);
   TargetContext context{.ports = shared_.ports,
@@ -250,7 +267,8 @@ Status Runner::start_route(SecretData secret) {
                         .name = std::string(object_.name()),
                         .uid = std::string(object_.uid()),
                         .filter = options.filter,
-                        .also = options.wanted};
+                        .also = options.wanted,
+                        .source = options.source};
   // A target that lists objects does so outside of deliveries.
   context.call = [this](wire::RequestT request, kit::Client::Done<kit::Answer> done) {
     if (request.operations.front()->verb != wire::Verb::List)

@@ -9,6 +9,7 @@
 
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/targets.h"
+#include "services/bridge/subscriptions/shared_memory.h"
 
 namespace kubus::bridge {
 
@@ -22,12 +23,16 @@ class Runner : private Positions {
     bus::Ports ports;
     kit::Client& client;
     TargetFactory make_target;
+    std::string source;  // of CloudEvents
     kit::Fence fence = {};
     size_t count = 0;  // of Subscriptions, which share the memory for queues
+    SharedItems items = {};
+    // Targets that fail have turns of their own, so their retries delay nobody else.
+    Turns first_attempts{ports.clock}, retries{ports.clock};
   };
 
   // Continues at the position in the status. `shared` outlives the runner.
-  Runner(const Shared& shared, Object subscription);
+  Runner(Shared& shared, Object subscription);
   Runner(const Runner&) = delete;
 
   // Starts again if the words in spec.kinds name other kinds now.
@@ -58,7 +63,7 @@ class Runner : private Positions {
   void report_within(bus::Duration delay);
   void report();
 
-  const Shared& shared_;
+  Shared& shared_;
   Object object_;
   Revision position_;            // while there is no route
   std::vector<uint16_t> kinds_;  // the numbers of those in spec.kinds

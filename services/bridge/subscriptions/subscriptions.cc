@@ -9,7 +9,9 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
     : bus_(ports.bus),
       shared_{{bus_, ports.clock, ports.random, ports.log, ports.workers, ports.kinds},
               client,
-              std::move(make_target)},
+              std::move(make_target),
+              options.source.empty() ? cloudevents::source_of(client.options().cluster.value())
+                                     : options.source},
       kinds_(ports, client),
       objects_(ports, client, {.kind = &subscriptions::kind()}),
       election_(

@@ -6,6 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
@@ -27,13 +29,19 @@ struct Receiver {
   std::vector<std::string> names;      // of the objects, in order of arrival; "lost" for a loss
   int samples = 0;
   SecretData secret;
+  bus::Duration delay = milliseconds(5);         // of each answer
+  std::set<std::shared_ptr<const Item>> copies;  // of all items that were offered
+  size_t open = 0, max_open = 0;                 // deliveries
 };
 
 class ReceiverSink final : public TargetSink {
  public:
   ReceiverSink(bus::Clock& clock, Receiver& receiver) : clock_(clock), receiver_(receiver) {}
   void deliver(Items items, Done done) override {
-    delivery_ = clock_.after(milliseconds(5), [this, items, done] {
+    receiver_.copies.insert(items.begin(), items.end());
+    receiver_.max_open = std::max(receiver_.max_open, ++receiver_.open);
+    delivery_ = clock_.after(receiver_.delay, [this, items, done] {
+      --receiver_.open;
       std::string why = receiver_.status == 0 ? "refused"
                                               : fmt::format("the target answers {}: request {}",
                                                             receiver_.status, ++receiver_.requests);
@@ -93,6 +101,19 @@ struct SubscriptionsTest : ::testing::Test {
         parse(fmt::format(
             R"({{"metadata":{{"name":"s"{}}},"spec":{{{},"target":{{"type":"Webhook"{}}}}}}})",
             meta, filter, target)));
+  }
+  void subscribe_many(size_t count) {
+    subscribe(kMaps);
+    for (size_t i = 1; i < count; ++i) {
+      c.store.put(
+          subscriptions::kind(), "d",
+          parse(fmt::format(
+              R"({{"metadata":{{"name":"s{}"}},"spec":{{{},"target":{{"type":"Webhook"}}}}}})", i,
+              kMaps)));
+    }
+  }
+  void put_large(std::string_view name) {
+    put(name, "d", fmt::format(R"("a":"{}")", std::string(900'000, 'x')));
   }
   Revision put(std::string_view name, std::string_view ns = "d", std::string_view data = "") {
     return c.put("configmaps", ns,
@@ -179,14 +200,7 @@ TEST_F(SubscriptionsTest, OneOnEverythingComesToRest) {
 
 TEST_F(SubscriptionsTest, ManySubscriptionsSaveTheirProgressLessOften) {
   constexpr size_t kCount = 30, kChanges = 20;
-  subscribe(kMaps);
-  for (size_t i = 1; i < kCount; ++i) {
-    c.store.put(
-        subscriptions::kind(), "d",
-        parse(fmt::format(
-            R"({{"metadata":{{"name":"s{}"}},"spec":{{{},"target":{{"type":"Webhook"}}}}}})", i,
-            kMaps)));
-  }
+  subscribe_many(kCount);
   start();
   size_t before = status_writes();
   Revision last;
@@ -202,6 +216,35 @@ TEST_F(SubscriptionsTest, ManySubscriptionsSaveTheirProgressLessOften) {
   receiver.down = true;
   c.world.run_for(seconds(2));
   EXPECT_EQ(status("state"), "Failing");
+}
+
+TEST_F(SubscriptionsTest, ALargeChangeIsQueuedOnceAndDeliveredInTurns) {
+  subscribe_many(40);
+  start();
+  receiver.delay = milliseconds(200);
+  put_large("live");
+  put_large("from-the-history");
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(receiver.names.size(), 80U);
+  EXPECT_EQ(receiver.copies.size(), 2U);
+  EXPECT_EQ(receiver.max_open, 10U);
+  put("small");
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(receiver.max_open, 40U);
+}
+
+TEST_F(SubscriptionsTest, ASilentTargetHasItsTurnForASecond) {
+  subscribe_many(40);
+  start();
+  receiver.delay = seconds(10);
+  put_large("large");
+  c.world.run_for(milliseconds(1500));
+  EXPECT_EQ(receiver.open, 20U);
+  // Some of them have a turn, and some wait for one.
+  for (int i = 1; i < 40; i += 2)
+    c.store.erase({&subscriptions::kind(), "d", fmt::format("s{}", i)});
+  c.world.run_for(seconds(12));
+  EXPECT_EQ(receiver.names.size(), 20U);
 }
 
 TEST_F(SubscriptionsTest, AFailingTargetComesToRest) {

@@ -15,6 +15,7 @@
 #include <limits>
 #include <optional>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/http/name_lookup.h"
 #include "services/common/pki/chains.h"
@@ -79,6 +80,16 @@ struct ClientConnection {
       : server(std::move(to)), stream(loop, tls) {}
   std::string server;
   beast::ssl_stream<beast::tcp_stream> stream;  // plain HTTP uses its lower layer
+  beast::flat_buffer buffer;
+  std::optional<tcp::endpoint> behind_proxy;  // the server's address, if the socket's is a proxy's
+};
+
+// The request for a connection through a proxy, and its answer.
+struct ProxyCall {
+  Proxy proxy;
+  std::vector<tcp::endpoint> servers;  // the first is being tried
+  beast::http::request<beast::http::string_body> request;
+  std::optional<beast::http::response_parser<beast::http::buffer_body>> answer;
   beast::flat_buffer buffer;
 };
 
@@ -186,6 +197,9 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
     request_.tls ? operation(connection_->stream) : operation(socket());
   }
   beast::tcp_stream& socket() { return connection_->stream.next_layer(); }
+  const std::string& dialled_host() const {
+    return request_.via_host.empty() ? request_.host : request_.via_host;
+  }
   std::string server() const {
     return request_.host + ":" + request_.port + (request_.tls ? "s " : " ") + request_.via_host;
   }
@@ -197,7 +211,16 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
   void refuse(const Error& error);
   void connect();
-  void connect_to(std::vector<tcp::endpoint> endpoints);
+  using Endpoints = std::vector<tcp::endpoint>;
+  void resolve(const std::string& host, const std::string& port, std::string step,
+               void (Transfer::*next)(Endpoints));
+  void connect_to(Endpoints endpoints);
+  Result<std::optional<Proxy>> proxy_for(const tcp::endpoint& endpoint) const;
+  void find_proxy();
+  void connect_to_proxy(Endpoints endpoints);
+  void ask_proxy();
+  void read_proxy();
+  void on_proxy_answer();
   void shake_hands();
   void send();
   void read_header();
@@ -215,6 +238,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   asio::steady_timer deadline_;
   ClientRequest request_;
   std::shared_ptr<ClientConnection> connection_;
+  std::unique_ptr<ProxyCall> proxy_call_;
   beast::http::request<beast::http::string_body> message_;
   std::optional<beast::http::response_parser<beast::http::buffer_body>> parser_;
   std::unique_ptr<char[]> piece_;
@@ -250,7 +274,8 @@ void Transfer::start(Result<ClientRequest> request) {
   connection_ = std::move(idle.back());
   idle.pop_back();
   error_code closed;
-  reused_ = permits(socket().socket().remote_endpoint(closed)).ok();
+  reused_ =
+      permits(connection_->behind_proxy.value_or(socket().socket().remote_endpoint(closed))).ok();
   reused_ ? send() : connect();
 }
 
@@ -261,22 +286,29 @@ void Transfer::connect() {
   asio::ip::make_address(request_.host, is_name);
   if (is_name && options_.authority != Authority::kAny)
     SSL_set_tlsext_host_name(connection_->stream.native_handle(), request_.host.c_str());
-  const std::string& host = request_.via_host.empty() ? request_.host : request_.via_host;
+  resolve(dialled_host(), request_.port, options_.steps.resolve + " " + dialled_host(),
+          &Transfer::connect_to);
+}
+
+void Transfer::resolve(const std::string& host, const std::string& port, std::string step,
+                       void (Transfer::*next)(Endpoints)) {
+  error_code is_name;
   auto address = asio::ip::make_address(host, is_name);
-  auto port = static_cast<uint16_t>(std::strtoul(request_.port.c_str(), nullptr, 10));
-  if (!is_name) return connect_to({tcp::endpoint(address, port)});
-  auto looked_up = [self = shared_from_this(), host, port](const NameLookup::Found& found) {
+  auto number = static_cast<uint16_t>(std::strtoul(port.c_str(), nullptr, 10));
+  if (!is_name) return (this->*next)({tcp::endpoint(address, number)});
+  auto looked_up = [self = shared_from_this(), step = std::move(step), number,
+                    next](const NameLookup::Found& found) {
     self->lookup_.reset();
-    if (found.error) return self->fail(self->options_.steps.resolve + " " + host, found.error);
-    std::vector<tcp::endpoint> endpoints;
+    if (found.error) return self->fail(step, found.error);
+    Endpoints endpoints;
     endpoints.reserve(found.addresses.size());
-    for (const auto& each : found.addresses) endpoints.emplace_back(each, port);
-    self->connect_to(std::move(endpoints));
+    for (const auto& each : found.addresses) endpoints.emplace_back(each, number);
+    (self.get()->*next)(std::move(endpoints));
   };
   lookup_.emplace(owner_->loop, host, std::move(looked_up));
 }
 
-void Transfer::connect_to(std::vector<tcp::endpoint> endpoints) {
+void Transfer::connect_to(Endpoints endpoints) {
   Status refusal;
   std::erase_if(endpoints, [&](const tcp::endpoint& endpoint) {
     Status s = permits(endpoint);
@@ -284,8 +316,72 @@ void Transfer::connect_to(std::vector<tcp::endpoint> endpoints) {
     return !s;
   });
   if (endpoints.empty() && !refusal) return refuse(refusal.error());
+  // The first address decides. Others that would take another way are left out.
+  auto proxy = endpoints.empty() ? std::optional<Proxy>() : proxy_for(endpoints.front());
+  if (!proxy) return refuse(proxy.error());
+  std::erase_if(endpoints, [&](const tcp::endpoint& endpoint) {
+    auto own = proxy_for(endpoint);
+    return !own || own->has_value() != proxy->has_value();
+  });
+  if (proxy->has_value()) {
+    proxy_call_ = std::make_unique<ProxyCall>();
+    proxy_call_->proxy = **proxy;
+    proxy_call_->servers = std::move(endpoints);
+    return find_proxy();
+  }
   limit_silence();
   socket().async_connect(endpoints, then(options_.steps.connect, &Transfer::shake_hands));
+}
+
+Result<std::optional<Proxy>> Transfer::proxy_for(const tcp::endpoint& endpoint) const {
+  if (!options_.proxy_for) return std::optional<Proxy>();
+  return options_.proxy_for(
+      {request_.tls, dialled_host(), endpoint.address().to_string(), request_.port});
+}
+
+void Transfer::find_proxy() {
+  const Proxy& proxy = proxy_call_->proxy;
+  resolve(proxy.host, proxy.port, "resolving the proxy's name", &Transfer::connect_to_proxy);
+}
+
+void Transfer::connect_to_proxy(Endpoints endpoints) {
+  limit_silence();
+  socket().async_connect(endpoints, then("connecting to the proxy", &Transfer::ask_proxy));
+}
+
+void Transfer::ask_proxy() {
+  ProxyCall& call = *proxy_call_;
+  const tcp::endpoint& first = call.servers.front();
+  std::string server = ip::with_port(first.address().to_string(), first.port());
+  call.request = {beast::http::verb::connect, server, kHttp11};
+  call.request.set("Host", server);
+  if (!call.proxy.authorization.empty())
+    call.request.set("Proxy-Authorization", call.proxy.authorization);
+  limit_silence();
+  beast::http::async_write(socket(), call.request,
+                           then("sending to the proxy", &Transfer::read_proxy));
+}
+
+void Transfer::read_proxy() {
+  ProxyCall& call = *proxy_call_;
+  call.buffer.clear();
+  call.answer.emplace().skip(true);
+  limit_silence();
+  beast::http::async_read_header(socket(), call.buffer, *call.answer,
+                                 then("waiting for the proxy", &Transfer::on_proxy_answer));
+}
+
+void Transfer::on_proxy_answer() {
+  ProxyCall& call = *proxy_call_;
+  unsigned status = call.answer->get().result_int();
+  if (status / 100 == 2) {
+    connection_->behind_proxy = call.servers.front();
+    return shake_hands();
+  }
+  call.servers.erase(call.servers.begin());
+  if (!call.servers.empty()) return find_proxy();
+  finish(Error(Code::kUnavailable, "the proxy answers " + std::to_string(status) + " to CONNECT " +
+                                       std::string(call.request.target())));
 }
 
 void Transfer::shake_hands() {

@@ -13,6 +13,19 @@
 
 namespace kubus::http {
 
+// A proxy that accepts CONNECT.
+struct Proxy {
+  std::string host, port;
+  std::string authorization;  // the value of Proxy-Authorization; "": none
+};
+// One address of the server that a request is for.
+struct Destination {
+  bool tls = false;
+  std::string host, address, port;
+};
+// Returns nullopt if the encoding is malformed.
+std::optional<std::string> percent_decoded(std::string_view text);
+
 struct DownloadOptions {
   std::string ca_file;                     // of the servers' authority
   std::string certificate_file, key_file;  // shown to the servers; "" : none
@@ -35,6 +48,9 @@ struct DownloadOptions {
   // addresses, only permitted ones are tried. Not set: all are permitted.
   std::function<Status(const std::string& address)> permits = {};
   std::string certificate_pem = {}, key_pem = {};  // instead of the files
+  // Returns the proxy for a permitted address; nullopt: none. The proxy gets the address instead of
+  // the name, so it connects to nothing that `permits` hasn't seen.
+  std::function<Result<std::optional<Proxy>>(const Destination&)> proxy_for = {};
 };
 
 struct ClientRequest {

@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/http/download.h"
 
 namespace kubus::http {
 namespace {
@@ -38,6 +39,11 @@ bool split(std::string_view text, char by, F&& part) {
 }
 
 }  // namespace
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string out;
+  return decode(text, false, &out) ? std::optional(std::move(out)) : std::nullopt;
+}
 
 bool parse_target(std::string_view target, HttpRequest* out) {
   out->target = target;

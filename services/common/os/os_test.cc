@@ -1,9 +1,12 @@
 #include <gtest/gtest.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 
 #include "services/common/os/files.h"
+#include "services/common/os/mounts.h"
 #include "services/common/os/programs.h"
 
 namespace kubus {
@@ -23,6 +26,27 @@ struct Files : ::testing::Test {
   std::string dir = ::testing::TempDir() + "kubus-os-XXXXXX";
   mode_t old_umask = ::umask(077);
 };
+
+TEST_F(Files, ARemovalEntersNoMountAndFollowsNoLink) {
+  if (::geteuid() != 0) GTEST_SKIP() << "mounts need root";
+  std::string data = dir + "/data", pod = dir + "/a pod", point = pod + "/in/view";
+  for (const std::string& each : {data, point, pod + "/own/deep"}) {
+    ASSERT_TRUE(make_directories(each));
+    ASSERT_TRUE(write_file(each + "/file", "x"));
+  }
+  std::filesystem::create_symlink(data, pod + "/link");
+  ASSERT_EQ(::mount(data.c_str(), point.c_str(), nullptr, MS_BIND, nullptr), 0);
+  EXPECT_TRUE(is_mount_root(point));
+  EXPECT_FALSE(is_mount_root(data));
+  EXPECT_FALSE(remove_outside_mounts(point));
+  EXPECT_FALSE(remove_outside_mounts(pod));
+  EXPECT_FALSE(exists(pod + "/own") || exists(pod + "/link"));
+  EXPECT_TRUE(unmount_below(pod));
+  EXPECT_TRUE(remove_outside_mounts(pod));
+  EXPECT_FALSE(exists(pod));
+  EXPECT_TRUE(remove_outside_mounts(pod + "/absent"));
+  EXPECT_EQ(read_or_empty(data + "/file"), "x");
+}
 
 TEST_F(Files, OnlyAnAtomicWriteReplacesTheInodeAndOnlyAnExactModeIgnoresTheUmask) {
   std::string path = dir + "/a";

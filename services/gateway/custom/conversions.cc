@@ -79,6 +79,8 @@ Status restore_metadata(const json::value& original, std::string_view version,
   return {};
 }
 
+}  // namespace
+
 Result<json::array> converted_in(const Result<reach::Answer>& answer, const json::object& review) {
   constexpr int kFirstSuccess = 200, kLastSuccess = 206;
   if (!answer) return answer.error();
@@ -114,8 +116,6 @@ Result<json::array> converted_in(const Result<reach::Answer>& answer, const json
   }
   return converted;
 }
-
-}  // namespace
 
 void Conversions::convert(json::array objects, const schema::KindInfo& to, Done done) {
   auto finish = [&to, from = string_in(objects.front(), "apiVersion"),

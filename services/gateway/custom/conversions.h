@@ -13,6 +13,10 @@
 
 namespace kubus::gateway {
 
+// Returns the objects in a webhook's answer to the ConversionReview, as convert() describes them.
+Result<boost::json::array> converted_in(const Result<reach::Answer>& answer,
+                                        const boost::json::object& review);
+
 class Conversions {
  public:
   using Done = std::function<void(Result<boost::json::array>)>;

@@ -61,11 +61,12 @@ void Commits::commit(State::Done done, Buffer note) {
   OpenBatch finished = builder_.finish();
   const Batch& batch = *finished.batch;
   applier_.count_bytes(static_cast<int64_t>(batch.bytes));
+  // Monotonic: a request that is repeated after a jump of the wall clock must not run again.
+  int64_t now_ns = context_.ports.clock.now().ns;
   for (const ChangeNote& change : finished.changes) {
-    if (!change.request.empty())
-      requests_.add(change.request, change.revision, batch.time_ns, false);
+    if (!change.request.empty()) requests_.add(change.request, change.revision, now_ns, false);
   }
-  requests_.expire(batch.time_ns);
+  requests_.expire(now_ns);
   JournalEntry entry{batch.first, batch.last, batch.time_ns, {}, std::move(finished.records)};
   for (ByteView part : finished.arena->parts()) entry.parts.emplace_back(part, finished.arena);
   if (!note.empty()) entry.note = Payload(std::move(note));
@@ -122,19 +123,20 @@ void Commits::add_received(std::shared_ptr<Batch> batch, const Chain& chain,
   batch->chain = context_.chain = chain;
   context_.committed = context_.latest;
   ++context_.stats.batches;
+  int64_t received_ns = context_.ports.clock.now().ns;
   for (const OverlayPut& put : batch->puts) {
     if (put.space != Keyspace::kJournal) continue;
     Record record = *decode_record(put.value);
     const auto* event = flatbuffers::GetRoot<wire::Event>(record.event.data());
     std::string request =
         RequestMemory::key_of(text_of(event->actor()), text_of(event->request_id()));
-    if (!request.empty()) requests_.add(request, Revision(event->revision()), batch->time_ns, true);
+    if (!request.empty()) requests_.add(request, Revision(event->revision()), received_ns, true);
     ++context_.stats.changes;
     learn_from_change(context_.ports, record.header.kind, record.event);
     if (const schema::KindInfo* kind = context_.ports.kinds.by_number(record.header.kind))
       following.change(*kind, Revision(event->revision()));
   }
-  requests_.expire(batch->time_ns);
+  requests_.expire(received_ns);
   applier_.count_bytes(static_cast<int64_t>(batch->bytes));
   applier_.add(std::move(batch));
 }

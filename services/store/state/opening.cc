@@ -133,7 +133,8 @@ void Opening::remember_requests(RequestMemory* requests) const {
   const StateOptions& options = context_.options;
   const Tables& tables = context_.tables;
   uint64_t limit = context_.committed.number;
-  int64_t oldest = context_.ports.clock.wall_ns() - options.remember_requests.count();
+  const int64_t now_ns = context_.ports.clock.now().ns, keep_ns = options.remember_requests.count();
+  int64_t later_ns = context_.ports.clock.wall_ns(), age_ns = 0;
   Merged at = tables.merged(Keyspace::kJournal, limit);
   for (at.seek_below(revision_key(context_.latest.revision.next())); at.valid(); at.prev()) {
     auto record = decode_record(at.value());
@@ -141,11 +142,14 @@ void Opening::remember_requests(RequestMemory* requests) const {
     Payload bytes =
         tables.event_of(Revision(read_u64(at.key(), 0)), tables.payload_of(at), *record, limit);
     const auto* event = flatbuffers::GetRoot<wire::Event>(bytes.data());
-    if (event->time() < oldest) break;
+    // A long step between two times may be a jump of the clock, so it counts only in part.
+    age_ns += std::clamp<int64_t>(later_ns - event->time(), 0, keep_ns / 3);
+    later_ns = event->time();
+    if (age_ns > keep_ns) break;
     if (event->actor() == nullptr || event->request_id() == nullptr) continue;
     past.push_back(
         {RequestMemory::key_of(event->actor()->string_view(), event->request_id()->string_view()),
-         Revision(event->revision()), event->time()});
+         Revision(event->revision()), now_ns - age_ns});
   }
   for (auto p = past.rbegin(); p != past.rend(); ++p)
     requests->add(p->request, p->revision, p->time_ns, true);

@@ -331,6 +331,10 @@ TEST_F(StateTest, requests_are_remembered_after_a_crash) {
   EXPECT_TRUE(state_->remembered("tester", "r1")->committed);
   EXPECT_FALSE(state_->remembered("other", "r1"));
   EXPECT_FALSE(state_->remembered("tester", ""));
+  world_->clock.set_wall(world_->clock.wall_ns() + 48 * 3600 * std::nano::den);
+  commit({add("after-the-jump", "1")});
+  settle();
+  EXPECT_TRUE(state_->remembered("tester", "r1"));
   reopen();
   ASSERT_TRUE(state_->remembered("tester", "r1"));
   EXPECT_EQ(state_->remembered("tester", "r1")->revisions, (std::vector{Revision(1), Revision(2)}));

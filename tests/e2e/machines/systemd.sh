@@ -1,66 +1,15 @@
 #!/usr/bin/env bash
-# A machine joins, boots, crashes, is upgraded and shuts down under the package's service. Its systemd has processes, cgroups, /etc, /run
-# and /root of its own, and no other unit.
+# A machine joins, boots, crashes, is upgraded and shuts down under the package's service.
 [[ $EUID == 0 && -x /lib/systemd/systemd ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
 source "$here/lab.sh"
-trap 'end_lab power_off' EXIT
+source "$here/boot.sh"
 
-# Prints the mount point of each cgroup hierarchy, and b's directory in it, below this process's.
-cgroups() {
-  local controllers path point
-  while IFS=: read -r _ controllers path; do
-    point=/sys/fs/cgroup/${controllers#name=}
-    [[ -n $controllers || ! -d $point/unified ]] || point+=unified
-    echo "$point $point$path/lab-${work##*.}"
-  done </proc/self/cgroup
-}
-cgroups >"$work/cgroups"
-cat >"$work/boot" <<'SH'
-set -eu
-cd "$1"
-# systemd makes the file system that holds the hierarchies read-only, in all namespaces that share it.
-mount -t tmpfs cgroups cgroup
-while read -r point own; do
-  mkdir "$own"
-  case $point in */cpuset) for file in cpuset.cpus cpuset.mems; do cat "$own/../$file" >"$own/$file"; done ;; esac
-  echo 0 >"$own/cgroup.procs"
-  mkdir -p "${point#/sys/fs/}"
-  mount --bind "$own" "${point#/sys/fs/}"
-done <cgroups
-umount -R /sys/fs/cgroup
-mount --move cgroup /sys/fs/cgroup
-mount -t tmpfs run /run
-for dir in /etc /usr /var; do
-  mkdir -p "/run/upper$dir" "/run/work$dir"
-  mount -t overlay overlay -o "lowerdir=$dir,upperdir=/run/upper$dir,workdir=/run/work$dir" $dir
-done
-mount --bind home /root
-mount --bind /dev/null /dev/console
-for dir in /proc/sys/fs /proc/sys/kernel /proc/sys/vm; do mount --bind -o ro $dir $dir; done
-ln -sf "$1/b.kubus/bin/kubus" /usr/bin/kubus
-exec unshare --cgroup setpriv --bounding-set -sys_time,-sys_module,-sys_boot env -i container=lab \
-  SYSTEMD_UNIT_PATH="$1/units:/run/systemd/transient:/run/systemd/system" SYSTEMD_GENERATOR_PATH=/nonexistent /lib/systemd/systemd --unit=multi-user.target
-SH
-power_on() {
-  on b unshare --mount --pid --ipc --fork --mount-proc sh "$work/boot" "$work" &
-  eventually 30 running in_b systemctl is-system-running
-}
-init_of_b() { pgrep -x systemd | grep -xFf <(processes_of b); }
-in_b() { nsenter -a -t "$(init_of_b)" env -i HOME=/root PATH=/usr/sbin:/usr/bin "$@"; }
-power_off() {
-  local init own
-  if init=$(init_of_b); then kill -KILL "$init"; fi
-  wait
-  while read -r _ own; do [[ ! -d $own ]] || find "$own" -depth -type d -delete; done <"$work/cgroups"
-}
 supervisor() { cat "$work/home/.kubus/default/run/supervisor.pid"; }
 watched() { [[ $(in_b systemctl show -p MainPID --value kubus) == "$(supervisor)" ]] && in_b kubus status; }
 
-mkdir "$work"/{home,units,cgroup}
 cp "$here/../../../compose/debian/kubus.service" "$work/units"
-for target in sysinit basic; do echo "[Unit]" >"$work/units/$target.target"; done
 printf '[Unit]\nWants=kubus.service\n' >"$work/units/multi-user.target"
 printf '[Unit]\nDefaultDependencies=no\n' >"$work/units/shutdown.target"
 make_lan a b

@@ -123,8 +123,8 @@ void JobRules::check_end() {
 
 // ---- CronJobs ----
 
-CronJobRules::CronJobRules(Chronicle& chronicle, Story& story)
-    : chronicle_(chronicle), story_(story) {
+CronJobRules::CronJobRules(const Cluster& cluster, Chronicle& chronicle, Story& story)
+    : cluster_(cluster), chronicle_(chronicle), story_(story) {
   chronicle.listen([this](const kit::EventView& event, const Object&) {
     auto object = event.object();
     if (object && event->type() == wire::EventType::Added && object->kind().resource == "jobs" &&
@@ -135,6 +135,7 @@ CronJobRules::CronJobRules(Chronicle& chronicle, Story& story)
 
 // A Job's name ends with its scheduled time in minutes.
 void CronJobRules::on_job(const Object& job) {
+  if (cluster_.clock_jumps > 0) return;
   std::string name(job.name()), owner(controller_of(job).name);
   int64_t minute = std::atoll(name.substr(name.rfind('-') + 1).c_str());
   if (!starts_[owner].emplace(minute, job.uid()).second)

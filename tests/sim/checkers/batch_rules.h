@@ -30,15 +30,17 @@ class JobRules {
   std::map<std::string, Successes, std::less<>> successes_;  // by the Job's uid
 };
 
-// A CronJob starts one Job for each minute of its schedule, within its deadline.
+// A CronJob starts one Job for each minute of its schedule, within its deadline. Applies until a
+// clock jumps.
 class CronJobRules {
  public:
-  CronJobRules(Chronicle& chronicle, Story& story);
+  CronJobRules(const Cluster& cluster, Chronicle& chronicle, Story& story);
   void check_end();
 
  private:
   void on_job(const Object& job);
 
+  const Cluster& cluster_;
   Chronicle& chronicle_;
   Story& story_;
   std::map<std::string, std::map<int64_t, std::string>> starts_;  // by name: minutes and Jobs' uids

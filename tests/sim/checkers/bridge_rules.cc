@@ -16,7 +16,7 @@ namespace {
 namespace json = boost::json;
 using To = RouteSpec::To;
 
-constexpr size_t kOneOf = 4;  // one in this many is compared with the original event
+constexpr size_t kComparedOneIn = 4;  // one in this many is compared with the original event
 
 uint64_t sequence_of(const json::object& event) {
   return std::stoull(std::string(event.at("sequence").as_string()));
@@ -38,6 +38,7 @@ BridgeRules::BridgeRules(Cluster& cluster, Chronicle& chronicle, Story& story)
 void BridgeRules::on_event(const kit::EventView& event) {
   for (Route& route : routes_) {
     const RouteSpec& spec = *route.spec;
+    if (spec.to == To::kSubscription && !chronicle_.find(subscription_of(spec))) continue;
     if (text_of(event->resource()) == spec.kind->resource &&
         text_of(event->group()) == spec.kind->group &&
         (spec.ns.empty() || text_of(event->namespace_()) == spec.ns))
@@ -72,6 +73,14 @@ BridgeRules::Arrivals BridgeRules::arrived(const Route& route) {
   if (route.spec->to == To::kBatches || route.spec->to == To::kEach)
     return bridge_targets.webhooks[route.spec->name].events;
   Arrivals out;
+  if (route.spec->to == To::kSubscription) {
+    out = bridge_targets.webhooks[route.spec->name].events;
+    // The message has old values only while the history has them.
+    for (json::object& event : out) {
+      if (event.at("data").as_object().erase("message") == 0) wrong(route, "got no message");
+    }
+    return out;
+  }
   if (route.spec->to == To::kSubjects) {
     for (const std::string& text : bridge_targets.heard)
       out.push_back(json::parse(text).as_object());
@@ -107,7 +116,7 @@ void BridgeRules::check_end() {
   for (const Route& route : routes_) {
     Arrivals arrivals = arrived(route);
     for (size_t i = 0; i < arrivals.size(); ++i) {
-      if (!is_loss(arrivals[i]) && i % kOneOf == 0) check_true(route, arrivals[i]);
+      if (!is_loss(arrivals[i]) && i % kComparedOneIn == 0) check_true(route, arrivals[i]);
     }
     if (route.spec->to != To::kSubjects) check(route, arrivals, horizon);
   }

@@ -3,6 +3,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/custom_info.h"
 
 namespace kubus::sim {
 namespace {
@@ -11,12 +12,19 @@ constexpr const char* kTypes[] = {"creates", "changes", "deletes", "tells of"};
 
 }  // namespace
 
-std::string name_of(const wire::Event& e) {
+ObjectKey key_of(const wire::Event& e) {
+  std::string_view group = text_of(e.group()), resource = text_of(e.resource());
+  std::string ns(text_of(e.namespace_()));
   const schema::KindInfo* kind =
-      schema::builtin_registry().by_resource(text_of(e.group()), text_of(e.resource()));
-  if (!kind) return std::string(text_of(e.resource())) + "?";
-  return ObjectKey{kind, std::string(text_of(e.namespace_())), std::string(text_of(e.name()))}
-      .str();
+      e.kind_number() < schema::kFirstCustomNumber
+          ? schema::builtin_registry().by_resource(group, resource)
+          : &schema::sketched_kind(e.kind_number(), group, text_of(e.kind_version()), resource,
+                                   text_of(e.kind()), !ns.empty());
+  return {kind, std::move(ns), std::string(text_of(e.name()))};
+}
+
+std::string name_of(const wire::Event& e) {
+  return key_of(e).str();
 }
 
 Chronicle::Chronicle(Cluster& cluster, Story& story)
@@ -33,17 +41,13 @@ void Chronicle::on_event(const kit::EventView& event) {
     story_.wrong("revisions", "event " + std::to_string(event.revision().value()) + " follows " +
                                   std::to_string(expected.value() - 1));
   }
-  const schema::KindInfo* kind =
-      schema::builtin_registry().by_resource(text_of(event->group()), text_of(event->resource()));
-  if (!kind)
+  ObjectKey key = key_of(event.event());
+  if (!key.kind)
     return story_.wrong("events", "an event of an unknown kind: " + name_of(event.event()));
-  ObjectKey key{kind, std::string(text_of(event->namespace_())),
-                std::string(text_of(event->name()))};
-  auto found = state_.find(key);
-  Object before = found == state_.end() ? Object() : found->second;
+  Object before = find(key);
   if (event->type() == wire::EventType::Added && before)
     story_.wrong("events", key.str() + " is created, but it exists");
-  if (event->type() != wire::EventType::Added && !before && !kind->confidential)
+  if (event->type() != wire::EventType::Added && !before && !key.kind->confidential)
     story_.wrong("events", key.str() + " is changed, but it doesn't exist");
   events_.push_back(event);
   if (event->type() == wire::EventType::Deleted) {
@@ -74,6 +78,11 @@ void Chronicle::tell(const kit::EventView& event, const Object& before) {
     for (const auto* path : *event->changed()) line += " " + path->str();
   }
   story_.log(text_of(event->actor()), line);
+}
+
+Object Chronicle::find(const ObjectKey& key) const {
+  auto found = state_.find(key);
+  return found == state_.end() ? Object() : found->second;
 }
 
 std::vector<Object> Chronicle::all(std::string_view resource, std::string_view ns) const {

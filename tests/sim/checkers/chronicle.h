@@ -29,6 +29,7 @@ class Chronicle {
   void listen(Listener listener) { listeners_.push_back(std::move(listener)); }
   const std::vector<kit::EventView>& events() const { return events_; }
   const State& state() const { return state_; }
+  Object find(const ObjectKey& key) const;  // empty if it doesn't exist
   // Returns all objects of a kind, by resource name.
   std::vector<Object> all(std::string_view resource, std::string_view ns = "") const;
   Revision position() const { return feed_.position(); }
@@ -46,6 +47,8 @@ class Chronicle {
   std::vector<Listener> listeners_;
 };
 
+// Returns the key of the object of an event. Its kind is null if it is unknown.
+ObjectKey key_of(const wire::Event& event);
 // Names the object of an event: "pods/default/web".
 std::string name_of(const wire::Event& event);
 

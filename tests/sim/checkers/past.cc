@@ -7,11 +7,6 @@
 
 namespace kubus::sim {
 
-ObjectKey Past::key_of(const wire::Event& event) {
-  return {schema::builtin_registry().by_resource(text_of(event.group()), text_of(event.resource())),
-          std::string(text_of(event.namespace_())), std::string(text_of(event.name()))};
-}
-
 void Past::catch_up() {
   const auto& events = chronicle_.events();
   for (; done_ < events.size(); ++done_)

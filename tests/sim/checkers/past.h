@@ -37,7 +37,6 @@ class Past {
   bool may_be_gone(const std::vector<std::pair<ObjectKey, const kit::EventView*>>& versions);
   // Returns whether `told` equals the original event, except for values that may have been pruned.
   bool is_true(ByteView told, Revision revision);
-  static ObjectKey key_of(const wire::Event& event);
 
  private:
   using Revisions = std::vector<uint64_t>;

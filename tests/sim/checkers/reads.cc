@@ -66,7 +66,7 @@ void check_reads(Cluster& cluster, Chronicle& chronicle, Past& past, Story& stor
   }
   check_namespaces(chronicle, story);
   bool compacts = cluster.spec().keep_revisions < chronicle.events().size();
-  if (compacts || cluster.spec().keep_kib > 0) return;  // a part was compacted
+  if (compacts || cluster.spec().limits_size()) return;  // a part was compacted
   size_t at = 0;
   while (at < chronicle.events().size() && check_page(cluster, chronicle, past, story, &at) > 0) {
   }

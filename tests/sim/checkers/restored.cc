@@ -115,7 +115,7 @@ class Restored {
   void check_lanes() {
     std::map<LaneKey, std::vector<uint64_t>> lanes;
     for (uint64_t r = view().compacted().value() + 1; r <= view().revision().value(); ++r) {
-      ObjectKey key = Past::key_of(past_.event(Revision(r)).event());
+      ObjectKey key = key_of(past_.event(Revision(r)).event());
       lanes[{key.kind, ""}].push_back(r);
       if (!key.ns.empty()) lanes[{key.kind, key.ns}].push_back(r);
     }

@@ -7,6 +7,7 @@
 #include "services/bridge/sinks/file.h"
 #include "services/bridge/sinks/nats_subjects.h"
 #include "services/bridge/sinks/webhook.h"
+#include "services/bridge/subscriptions/subscriptions.h"
 
 namespace kubus::sim {
 namespace {
@@ -26,6 +27,7 @@ class BridgeProgram {
   Status start(const std::vector<RouteSpec>& routes) {
     std::vector<bridge::Bridge::Leg> legs;
     for (const RouteSpec& route : routes) {
+      if (route.to == RouteSpec::To::kSubscription) continue;
       auto sink = make_sink(route);
       if (!sink) return sink.error();
       bridge::RouteOptions options;
@@ -104,6 +106,29 @@ std::shared_ptr<void> make_bridge(bus::Ports ports, kit::ClientOptions client,
     return nullptr;
   }
   return program;
+}
+
+std::shared_ptr<void> make_subscriptions(bus::Ports ports, kit::ClientOptions client,
+                                         const std::string& identity,
+                                         BridgeTargets& bridge_targets) {
+  struct Program {
+    Program(bus::Ports p, kit::ClientOptions options, const std::string& name,
+            bridge::TargetFactory make)
+        : client(p, std::move(options)),
+          subscriptions(p, client, {.identity = name}, std::move(make)) {}
+    kit::Client client;
+    bridge::Subscriptions subscriptions;
+  };
+  auto make = [ports, &bridge_targets](bridge::TargetContext context,
+                                       const boost::json::value& target,
+                                       const bridge::SecretData& secret) {
+    context.http = [ports, &webhook = bridge_targets.webhooks[context.name]](const std::string&) {
+      return std::unique_ptr<bridge::HttpClient>(
+          std::make_unique<bridge::testing::FakeClient>(ports, webhook));
+    };
+    return bridge::make_target(std::move(context), target, secret);
+  };
+  return std::make_shared<Program>(ports, std::move(client), identity, make);
 }
 
 }  // namespace kubus::sim

@@ -27,9 +27,17 @@ struct BridgeTargets {
   std::unique_ptr<bus::Subscription> subjects_;
 };
 
+inline ObjectKey subscription_of(const RouteSpec& route) {
+  return {&schema::builtin_kind("kubus.io", "subscriptions"), "default", route.name};
+}
+
 // Starts the bridge. Returns null if a route can't start.
 std::shared_ptr<void> make_bridge(bus::Ports ports, kit::ClientOptions client,
                                   const std::vector<RouteSpec>& routes,
                                   BridgeTargets& bridge_targets);
+// Starts a process that runs Subscriptions. Each delivers to the webhook with its name.
+std::shared_ptr<void> make_subscriptions(bus::Ports ports, kit::ClientOptions client,
+                                         const std::string& identity,
+                                         BridgeTargets& bridge_targets);
 
 }  // namespace kubus::sim

@@ -106,11 +106,20 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
     add("kubelet-" + machine.name,
         [this, &machine](bus::Ports ports) { return make_kubelet(ports, machine); });
   }
-  if (spec_.routes.empty()) return;
+  if (!spec_.routes.empty()) add_bridges();
+}
+
+void Cluster::add_bridges() {
   bridge_targets_ = std::make_unique<BridgeTargets>(*this, directory_ + "/bridge-targets");
   add("bridge", [this](bus::Ports ports) {
     return make_bridge(ports, client_options("bridge"), spec_.routes, *bridge_targets_);
   });
+  if (std::ranges::count(spec_.routes, RouteSpec::To::kSubscription, &RouteSpec::to) == 0) return;
+  for (const char* name : {"subscriptions-0", "subscriptions-1"}) {
+    add(name, [this, name](bus::Ports ports) {
+      return make_subscriptions(ports, client_options("subscriptions"), name, *bridge_targets_);
+    });
+  }
 }
 
 Cluster::~Cluster() {
@@ -137,6 +146,7 @@ void Cluster::choose_from_ranges() {
 
 void Cluster::add_stores() {
   if (spec_.members == 0) {
+    if (spec_.disk_mib > 0) tables_->disk_bytes = static_cast<uint64_t>(spec_.disk_mib) << 20;
     // A part of the store's last writes may survive its crash.
     log_->tear([this] { return world.random().next(); });
     return add("store", [this](bus::Ports ports) { return make_store(ports); });
@@ -149,6 +159,12 @@ void Cluster::add_stores() {
 store::Store* Cluster::store() const {
   MemberMachine* leader = members_ ? members_->leader() : nullptr;
   return leader != nullptr ? &leader->member->store() : store_;
+}
+
+uint64_t Cluster::free_disk_bytes() const {
+  return store::open_memory(members_ ? members_->machines().back().tables : tables_)
+      ->usage()
+      .disk_free;
 }
 
 void Cluster::add(const std::string& name, Process::Make make) {
@@ -228,6 +244,7 @@ store::StoreOptions Cluster::store_options() {
     options.state.keep_bytes = static_cast<uint64_t>(spec_.keep_kib) << 10;
     options.state.keep_least = ClusterSpec::kKeepLeast;
   }
+  if (spec_.disk_mib > 0) options.state.keep_least_bytes = 512 << 10;  // as small as the room
   options.state.read_keys = [this] { return Result<secrets::KeyRing>(keys); };
   return options;
 }

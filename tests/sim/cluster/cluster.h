@@ -34,7 +34,8 @@ class Members;
 
 // Where the bridge sends the events of a kind.
 struct RouteSpec {
-  enum class To : uint8_t { kEach, kBatches, kSubjects, kFile };  // kEach: one event per request
+  // kEach: one event per request. kSubscription: to a webhook, by the Subscription of that name.
+  enum class To : uint8_t { kEach, kBatches, kSubjects, kFile, kSubscription };
   std::string name;
   const schema::KindInfo* kind = nullptr;
   std::string ns;  // "": all namespaces
@@ -55,6 +56,9 @@ struct ClusterSpec {
   // default.
   int keep_kib = 0;
   static constexpr uint64_t kKeepLeast = 100;
+  // The size of the store's disk, or of the last member's; 0: it has room for everything.
+  int disk_mib = 0;
+  bool limits_size() const { return keep_kib > 0 || disk_mib > 0; }
   // The time that each reading of the store's clock takes; 0: the store's processing takes no time.
   bus::Duration store_cost{}, store_cost_most{};
 };
@@ -81,8 +85,8 @@ class Cluster {
   ~Cluster();
 
   void start();
-  // "store" or "store-0", "scheduler-0", "controllers-1", "gateway-0", "kubelet-n1" and "bridge",
-  // in this order.
+  // "store" or "store-0", "scheduler-0", "controllers-1", "gateway-0", "kubelet-n1", "bridge" and
+  // "subscriptions-0", in this order.
   const std::vector<std::unique_ptr<Process>>& processes() const { return processes_; }
   void add(const std::string& name, Process::Make make);
   Process& process(const std::string& name);
@@ -103,6 +107,7 @@ class Cluster {
   store::StoreOptions store_options();
   Members* members() const { return members_.get(); }  // null with a single store
   store::MemoryLog& disk() { return *log_; }
+  uint64_t free_disk_bytes() const;  // of the disk that ClusterSpec::disk_mib limits
   BridgeTargets* bridge_targets() { return bridge_targets_.get(); }  // null without a bridge
   const std::string& directory() const { return directory_; }        // for files on the real disk
   const ClusterSpec& spec() const { return spec_; }
@@ -112,11 +117,13 @@ class Cluster {
   secrets::KeyRing all_keys() const;
 
   bus::sim::World world;
-  secrets::KeyRing keys;  // the content of the store's key file
+  secrets::KeyRing keys;                  // the content of the store's key file
+  int clock_jumps = 0, wrong_clocks = 0;  // so far, corrections included; at present
 
  private:
   void choose_from_ranges();
   void add_stores();
+  void add_bridges();
   std::shared_ptr<void> make_store(bus::Ports ports);
   std::shared_ptr<void> make_kubelet(bus::Ports ports, Machine& machine);
   void equip(Machine& machine);

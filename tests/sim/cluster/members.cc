@@ -89,6 +89,8 @@ std::unique_ptr<store::RaftLog> Members::open_log(MemberMachine& machine) {
 
 std::shared_ptr<void> Members::run(MemberMachine& machine, bus::Ports store_ports) {
   constexpr size_t kEntryBytes = 2048;  // many records take several entries
+  if (int mib = cluster_.spec().disk_mib; mib > 0 && &machine == &machines_.back())
+    machine.tables->disk_bytes = static_cast<uint64_t>(mib) << 20;
   auto running = std::make_shared<Running>(cluster_.world, machine);
   bus::Ports replica_ports = machine.replica_host->ports();
   store::MemberPorts member_ports{store_ports, replica_ports, post_to(store_ports),

@@ -84,6 +84,7 @@ std::vector<Process*> Injector::processes(const std::string& which, bool running
 
 void Injector::strike(const Step& step) {
   if (step.word == "kill") return kill(step);
+  if (step.word == "clock" && step.name() == "all") return jump_all(step);
   if (step.word == "power-off") return power_off(step);
   if (step.word == "unplug") return unplug(step);
   if (step.word == "firewall") return filter_probes(step);
@@ -131,6 +132,18 @@ void Injector::on_host(const Step& step) {
   // Of a member: its store, its Replica, or both.
   MemberMachine* member = cluster_.members() ? cluster_.members()->find(name) : nullptr;
   uint64_t part = member != nullptr ? ports().random.below(3) : 0;
+  if (step.word == "clock") {
+    // The clock is the machine's, so it is also that of its containers or of its Replica.
+    auto machine = std::ranges::find_if(
+        cluster_.machines(), [&](const auto& m) { return "kubelet-" + m->name == name; });
+    bus::sim::Host* runtime = machine != cluster_.machines().end() ? &(*machine)->host : nullptr;
+    return jump(step, [host, member, runtime, lives](bus::Duration by) {
+      if (runtime != nullptr) runtime->jump_wall_clock(by);
+      if (!lives()) return;
+      host->jump_wall_clock(by);
+      if (member != nullptr) member->replica_host->jump_wall_clock(by);
+    });
+  }
   if (part != 1) afflict(step, *host, lives);
   if (part != 0) afflict(step, *member->replica_host, lives);
 }
@@ -144,7 +157,6 @@ void Injector::afflict(const Step& step, bus::sim::Host& victim, std::function<b
     }
   };
   if (step.word == "overrun") return host->overrun();
-  if (step.word == "clock") return jump(step, *host);
   if (step.word == "slow-disk") slow_disk(step.range("by", "500ms").second);
   if (step.word == "pause") host->pause();
   if (step.word == "cut") host->cut(true);
@@ -159,11 +171,24 @@ void Injector::afflict(const Step& step, bus::sim::Host& victim, std::function<b
   });
 }
 
-void Injector::jump(const Step& step, bus::sim::Host& host) {
+void Injector::jump(const Step& step, const std::function<void(bus::Duration)>& move) {
   auto [least, most] = step.range("by", "1h");
   auto by = static_cast<int64_t>(ports().random.below(static_cast<uint64_t>(2 * most.count()))) -
             most.count();
-  host.jump_wall_clock(bus::Duration(by));
+  auto change = [this, move, by](int direction) {
+    story_.log("faults",
+               "the clock jumps by " + std::to_string(direction * by / std::nano::den) + " s");
+    ++cluster_.clock_jumps;
+    cluster_.wrong_clocks += direction;
+    move(bus::Duration(direction * by));
+  };
+  change(1);
+  if (step.has("for")) repair_later(step, [change] { change(-1); });
+}
+
+void Injector::jump_all(const Step& step) {
+  count(step, "all");
+  jump(step, [this](bus::Duration by) { cluster_.world.jump_wall_clock(by); });
 }
 
 void Injector::restart_bus(const Step& step) {

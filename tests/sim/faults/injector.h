@@ -47,7 +47,8 @@ class Injector {
   void restart_bus(const Step& step);
   void target(const Step& step);
   void slow_down(const Step& step, unsigned permille);
-  void jump(const Step& step, bus::sim::Host& host);
+  void jump(const Step& step, const std::function<void(bus::Duration)>& move);
+  void jump_all(const Step& step);
   void afflict(const Step& step, bus::sim::Host& host, std::function<bool()> lives);
 
   MemberMachine* pick_member();

@@ -44,6 +44,13 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"machines", {P::kWorkload, {"every"}, {}}},
       {"rekey", {P::kWorkload, {"every"}, {}}},
       {"pods", {P::kWorkload, {"every", "life"}, {"most"}}},
+      {"webhook", {P::kWorkload, {"every"}, {}}},
+      {"policy", {P::kWorkload, {"every"}, {}}},
+      {"definition", {P::kWorkload, {"every"}, {}}},
+      {"subscriber", {P::kWorkload, {"every"}, {}}},
+      {"undo", {P::kWorkload, {"every"}, {}}},
+      {"timestamps", {P::kWorkload, {"every"}, {}}},
+      {"fill", {P::kWorkload, {"every"}, {"kib"}}},
       {"kill", {P::kFault, {"every", "for"}, {}}},
       {"pause", {P::kFault, {"every", "for"}, {}}},
       {"cut", {P::kFault, {"every", "for"}, {}}},
@@ -63,7 +70,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"restart", {P::kFault, {"every"}, {}}},
       {"replace", {P::kFault, {"every", "for"}, {}}},
       {"target", {P::kFault, {"every", "for"}, {}}},
-      {"clock", {P::kFault, {"every", "by"}, {}}},
+      {"clock", {P::kFault, {"every", "for", "by"}, {}}},
       {"lose", {P::kFault, {}, {"permille"}}},
       {"double", {P::kFault, {}, {"permille"}}},
       {"slow", {P::kFault, {"for"}, {"permille"}}},
@@ -179,6 +186,7 @@ Status read_cluster(const Step& step, ClusterSpec* out) {
                                                           {"gateways", &out->gateways},
                                                           {"cpus", &out->cpus},
                                                           {"members", &out->members},
+                                                          {"disk-mib", &out->disk_mib},
                                                           {"keep-kib", &out->keep_kib}};
   for (const auto& [key, value] : step.options) {
     Status read;
@@ -203,10 +211,12 @@ Status read_cluster(const Step& step, ClusterSpec* out) {
 // "route changes resource=pods namespace=default to=batches"
 Status read_route(const Step& step, ClusterSpec* out) {
   using To = RouteSpec::To;
-  static const std::map<std::string, To, std::less<>> targets = {{"each", To::kEach},
-                                                                 {"batches", To::kBatches},
-                                                                 {"subjects", To::kSubjects},
-                                                                 {"file", To::kFile}};
+  static const std::map<std::string, To, std::less<>> targets = {
+      {"each", To::kEach},
+      {"batches", To::kBatches},
+      {"subjects", To::kSubjects},
+      {"file", To::kFile},
+      {"subscription", To::kSubscription}};
   for (const auto& [key, value] : step.options) {
     if (key != "group" && key != "resource" && key != "namespace" && key != "to")
       return at(step.line, "route has no option " + key);
@@ -217,7 +227,8 @@ Status read_route(const Step& step, ClusterSpec* out) {
   if (route.kind == nullptr)
     return at(step.line, "there is no resource \"" + step.text("resource") + "\"");
   auto target = targets.find(step.text("to", "each"));
-  if (target == targets.end()) return at(step.line, "to: each, batches, subjects or file");
+  if (target == targets.end())
+    return at(step.line, "to: each, batches, subjects, file or subscription");
   route.to = target->second;
   out->routes.push_back(std::move(route));
   return {};
@@ -237,6 +248,11 @@ Status take(Step step, Scenario* out) {
   if (Status s = check_step(step, found->second); !s) return s;
   if (step.word == "machines" && out->cluster.members < 2)
     return at(step.line, "machines needs a cluster with several members");
+  auto is_subscribed = [&](const RouteSpec& r) {
+    return r.name == step.name() && r.to == RouteSpec::To::kSubscription;
+  };
+  if (step.word == "subscriber" && std::ranges::none_of(out->cluster.routes, is_subscribed))
+    return at(step.line, "subscriber needs the name of a route with to=subscription");
   auto& list = found->second.place == Word::Place::kSetup      ? out->setup
                : found->second.place == Word::Place::kWorkload ? out->workload
                : found->second.place == Word::Place::kFault    ? out->faults

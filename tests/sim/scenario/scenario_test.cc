@@ -96,7 +96,7 @@ TEST(Scenario, ABridgeHasRoutes) {
   EXPECT_EQ(problem("route x resource=stars\n"), "line 1: there is no resource \"stars\"");
   EXPECT_EQ(problem("route resource=pods\n"), "line 1: the route has no name");
   EXPECT_EQ(problem("route x resource=pods to=mars\n"),
-            "line 1: to: each, batches, subjects or file");
+            "line 1: to: each, batches, subjects, file or subscription");
 }
 
 TEST(Scenario, ErrorsNameTheLine) {

@@ -3,6 +3,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "services/controllers/owners.h"
 #include "tests/sim/workload/user.h"
 #include "tests/sim/workload/variety.h"
 
@@ -45,14 +46,20 @@ class JobUser : public User {
   int count_ = 0;
 };
 
-// Creates a CronJob that starts a Job each minute, and suspends it in the end.
+// Creates a CronJob that starts a Job each minute, and suspends it at its first start after the
+// faults.
 class CronJobUser : public User {
  public:
   CronJobUser(Stage& stage, const Step& step) : User(stage, "user-" + step.name(), step) { act(); }
   void stop() override {
     User::stop();
     ++owed_;
-    suspend();
+    stage_.chronicle.listen(
+        [this, seen = false](const kit::EventView& event, const Object& before) mutable {
+          bool starts = !before && event.builtin_resource() == "jobs" &&
+                        controllers::controller_of(*event.object()).name == step_.name();
+          if (starts && !std::exchange(seen, true)) suspend();
+        });
   }
 
  private:

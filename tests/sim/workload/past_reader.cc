@@ -65,7 +65,7 @@ class PastReader : public User {
     uint64_t known = past().known().value();
     uint64_t from = oldest_.value() - std::min(oldest_.value(), kBelowHorizon) + 1;
     uint64_t at = from + below(known - std::min(from, known) + 1);
-    read->key = Past::key_of(past().event(Revision(1 + below(known))).event());
+    read->key = key_of(past().event(Revision(1 + below(known))).event());
     read->oldest = oldest_;
     read->known = Revision(known);
     switch (below(10)) {
@@ -103,7 +103,7 @@ class PastReader : public User {
   }
 
   // Then a time can belong to several revisions.
-  bool clocks_jumped() const { return stage_.cluster.world.counts().count("clock jump") != 0; }
+  bool clocks_jumped() const { return stage_.cluster.clock_jumps > 0; }
 
   void send(const Shared& read) {
     wire::RequestT request = kit::request_for(read->verb, read->key);
@@ -209,6 +209,7 @@ class PastReader : public User {
     oldest_ = std::max(oldest_, oldest);
     const ClusterSpec& spec = stage_.cluster.spec();
     uint64_t kept = spec.keep_kib > 0 ? ClusterSpec::kKeepLeast : spec.keep_revisions;
+    if (spec.disk_mib > 0) kept = 1;
     if (oldest.value() > 0 && oldest.value() + kept > outcome.revision())
       wrong("the horizon is at " + told + " of " + std::to_string(outcome.revision()) + ", and " +
             std::to_string(kept) + " must be kept");
@@ -221,7 +222,7 @@ class PastReader : public User {
 
   // Doesn't apply if clocks were changed, or if the size limits the history.
   void judge_age(Revision oldest) {
-    bool by_age = stage_.cluster.spec().keep_kib == 0 && !clocks_jumped();
+    bool by_age = !stage_.cluster.spec().limits_size() && !clocks_jumped();
     if (!oldest || oldest > past().known() || !by_age) return;
     int64_t age = ports_.clock.wall_ns() - past().event(oldest)->time();
     if (age < stage_.cluster.spec().keep_time.count())

@@ -2,7 +2,11 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "tests/sim/workload/variety.h"
 
 namespace kubus::sim {
@@ -85,6 +89,34 @@ void User::get(const ObjectKey& k, Then then) {
     --under_way_;
     then(answer);
   });
+}
+
+void User::call(wire::RequestT request, kit::Client::Done<kit::Answer> then) {
+  ++under_way_;
+  client_.call(std::move(request), [this, then = std::move(then)](Result<kit::Answer> answer) {
+    --under_way_;
+    for (size_t i = 0; answer && i < answer->reply().outcomes()->size(); ++i) {
+      if (Status s = kit::status_of(answer->outcome(i)); !s) answer = s.error();
+    }
+    if (!answer) stage_.story.log(name_, answer.error().message);
+    then(std::move(answer));
+  });
+}
+
+wire::RequestT User::apply_request(const std::vector<std::pair<ObjectKey, std::string>>& objects) {
+  wire::RequestT out;
+  out.atomic = objects.size() > 1;
+  for (const auto& [k, text] : objects) {
+    json::object object = json::parse(text).as_object();
+    object["apiVersion"] = k.kind->api_version();
+    object["kind"] = k.kind->kind;
+    make_object(object, "metadata")["name"] = k.name;
+    std::string whole = json::serialize(object);
+    out.operations.push_back(std::move(kit::request_for(wire::Verb::Apply, k).operations[0]));
+    out.operations.back()->patch.assign(whole.begin(), whole.end());
+    out.operations.back()->field_manager = "kubectl";
+  }
+  return out;
 }
 
 json::value pod_template(const std::string& app, const std::string& image, const std::string& cpu) {

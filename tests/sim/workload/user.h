@@ -53,6 +53,11 @@ class User {
              Then then = {});
   void remove(const ObjectKey& key, std::function<void(Status)> then = {});
   void get(const ObjectKey& key, Then then);
+  // Sends a request. `then` gets the first error of its outcomes in place of the answer.
+  void call(wire::RequestT request, kit::Client::Done<kit::Answer> then);
+  // Returns an atomic request that applies objects, which are in JSON.
+  static wire::RequestT apply_request(
+      const std::vector<std::pair<ObjectKey, std::string>>& objects);
   static ObjectKey key(std::string_view group, std::string_view resource, const std::string& ns,
                        const std::string& name);
   // The StatefulSet or DaemonSet of that name in the namespace "default", or else the Deployment.
@@ -103,6 +108,17 @@ std::unique_ptr<User> make_job_user(Stage& stage, const Step& step);
 std::unique_ptr<User> make_labeller(Stage& stage, const Step& step);
 // A user with a CronJob, which is suspended in the end.
 std::unique_ptr<User> make_cron_job_user(Stage& stage, const Step& step);
+// A user that changes a webhook, a policy or a definition, and checks the writes that it applies
+// to.
+std::unique_ptr<User> make_rule_user(Stage& stage, const Step& step);
+// A user with the Subscription of a route, who loses and regains the right to it.
+std::unique_ptr<User> make_subscriber(Stage& stage, const Step& step);
+// A user that undoes its commands while the same objects get other changes.
+std::unique_ptr<User> make_undoer(Stage& stage, const Step& step);
+// A user that checks the times of its objects while all clocks are right.
+std::unique_ptr<User> make_time_checker(Stage& stage, const Step& step);
+// A user that writes more than the store's disk can hold.
+std::unique_ptr<User> make_disk_filler(Stage& stage, const Step& step);
 // A user that executes a setup step: it creates a workload.
 std::unique_ptr<User> make_setup(Stage& stage, const Step& step);
 

@@ -287,6 +287,12 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "machines") out.push_back(make_machine_administrator(stage, step));
   if (step.word == "rekey") out.push_back(make_locksmith(stage, step));
   if (step.word == "backup") out.push_back(make_saver(stage, step));
+  if (step.word == "webhook" || step.word == "policy" || step.word == "definition")
+    out.push_back(make_rule_user(stage, step));
+  if (step.word == "subscriber") out.push_back(make_subscriber(stage, step));
+  if (step.word == "undo") out.push_back(make_undoer(stage, step));
+  if (step.word == "timestamps") out.push_back(make_time_checker(stage, step));
+  if (step.word == "fill") out.push_back(make_disk_filler(stage, step));
   for (int i = 1; step.word == "past" && i <= step.number("clients", 1); ++i)
     out.push_back(make_past_reader(stage, step, i));
   for (int i = 1; step.word == "people" && i <= step.number("clients", 2); ++i)
