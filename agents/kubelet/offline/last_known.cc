@@ -16,6 +16,17 @@ constexpr uintmax_t kLargest = 16 << 20;
 
 constexpr secrets::Place kKeptByNode{.cluster = "node"};
 
+// Earlier releases kept the directory of every namespace.
+void remove_empty_namespaces(const std::string& dir) {
+  std::error_code code, not_empty;
+  fs::recursive_directory_iterator at(dir, code), end;
+  for (; !code && at != end; at.increment(code)) {
+    if (at.depth() == 0) continue;
+    at.disable_recursion_pending();
+    if (at->is_directory(not_empty)) fs::remove(at->path(), not_empty);
+  }
+}
+
 }  // namespace
 
 LastKnown::LastKnown(bus::Ports ports, std::string dir, std::string key_file)
@@ -23,6 +34,7 @@ LastKnown::LastKnown(bus::Ports ports, std::string dir, std::string key_file)
       dir_(std::move(dir)),
       key_file_(key_file.empty() ? dir_ + ".key" : std::move(key_file)) {
   if (dir_.empty()) return;
+  remove_empty_namespaces(dir_);
   auto keys = secrets::KeyRing::parse(agents::read_kept_file(key_file_, kLargest).value_or(""));
   if (keys) keys_ = *std::move(keys);
   for (const Object& secret : all(schema::builtin_kind("", "secrets"))) {
@@ -89,8 +101,12 @@ void LastKnown::flush() {
   fs::permissions(dir_, fs::perms::owner_all, code);
   Status trouble;
   for (const auto& [key, object] : pending_) {
-    if (!object) fs::remove(path_of(key), code);
-    if (!object) continue;
+    if (!object) {
+      fs::path file = path_of(key);
+      fs::remove(file, code);
+      fs::remove(file.parent_path(), code);  // only if it is empty
+      continue;
+    }
     Status s = key.kind->confidential
                    ? write_secret(path_of(key), as_text(object.bytes()))
                    : agents::write_kept_file(path_of(key), as_text(object.bytes()));

@@ -132,5 +132,17 @@ TEST_F(LastKnownTest, SecretsAreEncryptedAlsoThoseOfAnEarlierRelease) {
   EXPECT_FALSE(known_->find(secret.key()));
 }
 
+TEST_F(LastKnownTest, EmptyDirectoriesOfNamespacesAreRemoved) {
+  Object a = config("a", "1");
+  known_->keep(a);
+  fs::create_directories(dir() + "/configmaps/earlier");
+  start();
+  EXPECT_FALSE(fs::exists(dir() + "/configmaps/earlier"));
+  EXPECT_TRUE(known_->find(a.key()));
+  known_->drop(a.key());
+  world_.run_for(seconds(1));
+  EXPECT_FALSE(fs::exists(dir() + "/configmaps/d"));
+}
+
 }  // namespace
 }  // namespace kubus::kubelet
