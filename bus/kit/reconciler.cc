@@ -11,7 +11,7 @@
 namespace kubus::kit {
 namespace {
 
-constexpr size_t kRevisionsKept = 4;
+constexpr size_t kRevisionsKept = 4, kMinKeysSwept = 16;
 constexpr bus::Duration kRetryAfterTimeout = std::chrono::seconds(1);
 
 // Errors that are retried without a warning.
@@ -149,14 +149,19 @@ struct Reconciler::Impl {
     return !state.own_writes.empty();
   }
 
-  void forget_if_idle(const std::string& key) {
-    auto at = keys.find(key);
-    if (at == keys.end()) return;
-    const KeyState& s = at->second;
-    if (s.revisions.empty() && !s.by_event && !s.by_start && !s.failures && s.own_writes.empty() &&
-        !s.deferred) {
-      keys.erase(at);
-    }
+  static bool is_idle(const KeyState& s) {
+    return s.revisions.empty() && !s.by_event && !s.by_start && !s.failures &&
+           s.own_writes.empty() && !s.deferred;
+  }
+
+  // A key whose last pass has written may never run again, as after a deletion. Such keys are
+  // dropped whenever the number of keys has doubled.
+  void drop_idle(const std::string& key) {
+    if (is_idle(keys[key])) keys.erase(key);
+    if (keys.size() < sweep_at) return;
+    for (auto at = keys.begin(); at != keys.end();)
+      at = !must_wait(at->second) && is_idle(at->second) ? keys.erase(at) : std::next(at);
+    sweep_at = std::max(kMinKeysSwept, 2 * keys.size());
   }
 
   bus::Ports ports;
@@ -166,6 +171,7 @@ struct Reconciler::Impl {
   Reconcile reconcile;
   WorkQueue queue;
   std::unordered_map<std::string, KeyState> keys;
+  size_t sweep_at = kMinKeysSwept;
   std::vector<std::string> parked;  // keys that wait until the informers show their own writes
   std::unordered_map<std::string, std::shared_ptr<Run>> running;
   std::unique_ptr<bus::Timer> room_timer;
@@ -392,7 +398,7 @@ void Reconciler::Impl::on_finished(Run& run) {
     state.failures = 0;
     queue.done(key);
     if (run.again()) queue.add_after(key, *run.again());
-    forget_if_idle(key);
+    drop_idle(key);
   }
   queue.wake();
 }

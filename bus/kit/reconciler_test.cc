@@ -8,6 +8,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/kit/testing/cluster.h"
+#include "bus/kit/testing/heap.h"
 #include "schemas/bus/event_generated.h"
 
 namespace kubus::kit {
@@ -333,6 +334,19 @@ TEST_F(ReconcilerTest, MayBeDestroyedAtAnyMoment) {
   c.world.run_for(seconds(5));
   EXPECT_EQ(passes.size(), 1u);
   EXPECT_EQ(c.store.writes().size(), 1u);
+}
+
+TEST_F(ReconcilerTest, DropsKeysWhoseLastPassHasWritten) {
+  start();
+  for (int i = 0; i < 500; ++i) {
+    std::string name = "p" + std::to_string(i);
+    pod(name, "1");
+    c.world.run_for(milliseconds(100));
+    c.erase("pods", "d", name);
+    c.world.run_for(milliseconds(100));
+  }
+  EXPECT_EQ(c.store.writes().size(), 1000u);
+  EXPECT_LT(testing::bytes_freed_by(std::move(reconciler)), 20'000);
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ constexpr size_t kMaxWaitingEvents = 1024;  // while the store is busy, more are
 constexpr bus::Duration kGather = std::chrono::milliseconds(100);
 constexpr bus::Duration kInterval = std::chrono::seconds(1);
 constexpr bus::Duration kSameFor = std::chrono::minutes(10);
+constexpr bus::Duration kSweepEvery = std::chrono::minutes(1);
 constexpr size_t kMessageBytes = 1024;
 constexpr int64_t kNanoseconds = 1'000'000'000;
 
@@ -66,26 +67,35 @@ struct Recorder::Impl {
 
   Impl(bus::Ports p, Client& c, RecorderOptions o) : ports(p), client(c), options(std::move(o)) {}
 
-  bool allowed(const std::string& uid) {
-    bus::Instant now = ports.clock.now();
-    auto [at, fresh] = buckets.try_emplace(uid, Bucket{static_cast<double>(options.burst), now});
-    Bucket& bucket = at->second;
+  double tokens_of(const Bucket& bucket, bus::Instant now) const {
     double gained = static_cast<double>((now - bucket.at).count()) /
                     static_cast<double>(options.interval.count());
-    bucket.tokens = std::min<double>(options.burst, bucket.tokens + gained);
-    bucket.at = now;
+    return std::min<double>(options.burst, bucket.tokens + gained);
+  }
+
+  bool allowed(const std::string& uid) {
+    bus::Instant now = ports.clock.now();
+    if (now - swept_at >= kSweepEvery || buckets.size() > kMaxOccurrences) drop_expired(now);
+    Bucket& bucket =
+        buckets.try_emplace(uid, Bucket{static_cast<double>(options.burst), now}).first->second;
+    bucket = {tokens_of(bucket, now), now};
     bool ok = bucket.tokens >= 1;
     if (ok) bucket.tokens -= 1;
-    if (fresh && buckets.size() > kMaxOccurrences) drop_full_buckets();
     return ok;
   }
 
-  // Drops full buckets, which are the same as new ones; if there are none, drops all.
-  void drop_full_buckets() {
-    bus::Instant now = ports.clock.now();
-    bus::Duration refill = options.interval * options.burst;
-    std::erase_if(buckets, [&](const auto& b) { return now - b.second.at >= refill; });
+  // Drops occurrences that are too old to be repeated, and full buckets, which are the same as new
+  // ones. If too many buckets remain, drops all.
+  void drop_expired(bus::Instant now) {
+    swept_at = now;
+    std::erase_if(buckets,
+                  [&](const auto& b) { return tokens_of(b.second, now) >= options.burst; });
     if (buckets.size() > kMaxOccurrences) buckets.clear();
+    while (!occurrences.empty()) {
+      const Occurrence& oldest = occurrences.back();
+      if (now - oldest.last < kSameFor || oldest.waiting || oldest.busy) break;
+      drop(std::prev(occurrences.end()));
+    }
   }
 
   void record(Type type, const Object& about, std::string_view reason, std::string_view message,
@@ -287,6 +297,7 @@ struct Recorder::Impl {
   std::deque<std::string> waiting;                     // keys of occurrences, for the next request
   bool sending = false;                                // a request is under way
   bus::Instant next_at;                                // when the next request may leave
+  bus::Instant swept_at;
   std::unique_ptr<bus::Timer> timer;
   Stats stats;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);

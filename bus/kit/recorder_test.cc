@@ -5,6 +5,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/kit/testing/cluster.h"
+#include "bus/kit/testing/heap.h"
 
 namespace kubus::kit {
 namespace {
@@ -160,6 +161,20 @@ TEST_F(RecorderTest, ALongMessageIsCutBetweenCharacters) {
   recorder.normal(pod, "Long", text + "ü");
   finish();
   EXPECT_EQ(events("d")[0]["message"].as_string(), text);
+}
+
+TEST_F(RecorderTest, DropsWhatNoLongerAffectsNewEvents) {
+  auto own = std::make_unique<Recorder>(ports, client, RecorderOptions{.component = "x"});
+  for (int i = 0; i < 500; ++i) {
+    std::string name = "p" + std::to_string(i);
+    c.put("pods", "d", R"({"metadata":{"name":")" + name + "\"}}");
+    own->normal(c.store.find(testing::key("pods", "d", name)), "Pulled", "here");
+  }
+  c.world.run_for(std::chrono::minutes(11));
+  own->normal(pod, "Pulled", "here");
+  finish();
+  EXPECT_EQ(events("d").size(), 501u);
+  EXPECT_LT(testing::bytes_freed_by(std::move(own)), 30'000);
 }
 
 }  // namespace
