@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
@@ -13,6 +14,7 @@ namespace {
 
 constexpr size_t kRingBytes = 16 << 20;
 constexpr size_t kRingEvents = 10'000;
+constexpr bus::Duration kRingAge = std::chrono::minutes(5);
 // After an event for many watchers, further ones are collected for a moment. Each watcher then gets
 // several in one write, which costs the gateway and the client little more than one.
 constexpr size_t kManyWatchers = 32;
@@ -54,6 +56,19 @@ Object object_in(const kit::Answer& answer, const schema::KindInfo& kind) {
   if (!bytes) return {};
   auto object = Object::from(kind, answer.payload().part({bytes->data(), bytes->size()}));
   return object ? *object : Object();
+}
+
+// The content of a confidential kind is not part of its event.
+size_t ring_bytes_of(const SharedEvent& shared) {
+  const Object& object = shared.object();
+  return shared.event().payload().size() + (object.kind().confidential ? object.bytes().size() : 0);
+}
+
+// Watchers get older events from the store, except those of a confidential kind. The difference is
+// negative after the clock was set back.
+bool is_too_old_for_ring(const SharedEvent& oldest, const kit::EventView& newest) {
+  return !oldest.object().kind().confidential &&
+         std::abs(newest.event().time() - oldest.event().event().time()) > kRingAge.count();
 }
 
 }  // namespace
@@ -136,12 +151,13 @@ void WatchChannel::append(const kit::EventView& event, Object object) {
   // Watchers before this event can't receive it and must list again.
   if (!object) return skip_to(event.revision());
   position_ = event.revision();
-  ring_bytes_ += event.payload().size();
   ring_.push_back(std::make_shared<SharedEvent>(event, std::move(object)));
+  ring_bytes_ += ring_bytes_of(*ring_.back());
   undelivered_.push_back(ring_.back());
-  while (ring_.size() > kRingEvents || ring_bytes_ > kRingBytes) {
+  while (ring_.size() > kRingEvents || ring_bytes_ > kRingBytes ||
+         is_too_old_for_ring(*ring_.front(), event)) {
     base_ = ring_.front()->revision();
-    ring_bytes_ -= ring_.front()->event().payload().size();
+    ring_bytes_ -= ring_bytes_of(*ring_.front());
     ring_.pop_front();
   }
   if (!pause_) deliver();
