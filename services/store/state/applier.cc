@@ -11,6 +11,7 @@ constexpr bus::Duration kRetry = std::chrono::seconds(1);
 constexpr bus::Duration kRecheck = std::chrono::seconds(30);
 constexpr bus::Duration kStepPause = std::chrono::milliseconds(50);
 constexpr bus::Duration kRoomCheck = std::chrono::seconds(1);
+constexpr bus::Duration kEventsCached = std::chrono::minutes(1);
 
 // Any write may need a new segment of 32 MiB, and a journal that can't create one stops.
 constexpr uint64_t kDiskDeletesOnly = 128 << 20, kDiskFull = 48 << 20;  // bytes free
@@ -173,7 +174,10 @@ void Applier::on_done(ApplyJob& job) {
   context_.stats.applied_changes += context_.jumps.count(applied.revision, job.applied.revision);
   context_.tables.advance(std::move(job.after), job.applied, job.compacted);
   drop_batches(job);
-  if (job.rewrites) context_.tables.clear_events();
+  // The cache serves reads that follow each other, and would otherwise fill up with old events.
+  bool expired =
+      applied.time_ns / kEventsCached.count() != job.applied.time_ns / kEventsCached.count();
+  if (job.rewrites || expired) context_.tables.clear_events();
   re_encrypter_.on_done(job.re_encryption);
   purger_.on_done(job.purge);
   pruner_.on_done(job.pruning);

@@ -145,5 +145,16 @@ TEST_F(DeltasTest, EffectsAreFoundUntilTheyAreCompacted) {
   EXPECT_TRUE(state_->committed().effects(Revision(1), 10).empty());
 }
 
+TEST_F(DeltasTest, UnpackedEventsAreCachedForAMinute) {
+  write(3);
+  Payload first = state_->committed().event(Revision(2));
+  EXPECT_EQ(state_->committed().event(Revision(2)).data(), first.data());
+  world_->clock.advance(std::chrono::minutes(1));
+  commit({add("other", "1")});
+  apply();
+  EXPECT_NE(state_->committed().event(Revision(2)).data(), first.data());
+  check(1, 3);
+}
+
 }  // namespace
 }  // namespace kubus::store::testing
