@@ -132,7 +132,8 @@ TEST_F(KubeletSources, WithoutAStoreTheEncryptedCopyOfATokenIsUsed) {
   ASSERT_TRUE(waits_for("a", "no service account token"));
   world_.run_for(seconds(1));
   kubelet_.reset();
-  std::string copy = std::filesystem::path(volume("a")).replace_filename(".tokens/0").string();
+  std::string copy =
+      dir_ + "/pods/" + std::string(store_.find(pod("a")).uid()) + "/volumes/.tokens/0";
   ASSERT_TRUE(LastKnown(host_.ports(), dir_ + "/known").write_secret(copy, "t1"));
   host_.set_connected(false);
   start();
