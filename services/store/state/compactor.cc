@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "schemas/bus/event_generated.h"
+#include "services/store/state/clock_resets.h"
+
 namespace kubus::store {
 namespace {
 
@@ -93,6 +96,21 @@ uint64_t Compactor::target_position() const {
   return std::min(target, applied);
 }
 
+uint64_t Compactor::end_of_future_times(uint64_t after, int64_t before_ns) const {
+  View view = context_.committed_view();
+  auto time_of = [&](Revision revision) {
+    Payload event = view.event(revision);
+    return event.empty() ? before_ns : flatbuffers::GetRoot<wire::Event>(event.data())->time();
+  };
+  Revision first(context_.jumps.revision_of(position_of(after) + 1));
+  std::vector<Revision> resets = clock_resets_in(view.note(kClockResetsNote).view());
+  std::erase_if(resets, [&](Revision reset) { return reset <= first; });
+  if (resets.empty() || time_of(first) <= context_.ports.clock.wall_ns()) return 0;
+  auto is_old = [&](Revision reset) { return time_of(reset) < before_ns; };
+  if (std::ranges::none_of(resets, is_old)) return 0;
+  return view.last_change_at(Revision(resets.front().value() - 1)).value();
+}
+
 // Compaction touches pages all over the tables, so writers have priority: a job with many changes
 // compacts nothing, unless the history is over its limits.
 void Compactor::plan(ApplyJob* job) const {
@@ -100,7 +118,9 @@ void Compactor::plan(ApplyJob* job) const {
   uint64_t changes =
       context_.jumps.count(context_.tables.applied().revision, job->applied.revision);
   job->compact_before = context_.ports.clock.wall_ns() - options.keep_time.count();
-  job->compact_anyway = context_.jumps.revision_of(target_at_any_age());
+  job->compact_anyway =
+      std::max(context_.jumps.revision_of(target_at_any_age()),
+               end_of_future_times(context_.tables.compacted().revision, job->compact_before));
   if (changes >= options.apply_changes / 4 && !is_pressing()) return;
   uint64_t step = std::max<uint64_t>(options.compact_step, 2 * changes);
   uint64_t end = position_of(context_.tables.compacted().revision) + step,

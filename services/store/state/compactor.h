@@ -31,6 +31,11 @@ class Compactor {
   // Whether less than kFreeBytes + `more_bytes` are left on the disk of any member.
   bool is_short_of_disk(uint64_t more_bytes = 0) const;
 
+  // Changes from a clock that was ahead never look old, but they are older than the changes after
+  // its correction. Returns the last such change that directly follows `after` and was written
+  // before `before_ns`, or 0.
+  uint64_t end_of_future_times(uint64_t after, int64_t before_ns) const;
+
   // Plans the job's step of compaction; `job.applied` must be set.
   void plan(ApplyJob* job) const;
 

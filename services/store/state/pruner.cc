@@ -82,6 +82,10 @@ void Pruner::plan(ApplyJob* job) {
   step.after = std::max(pruned_to(context_, kind), context_.tables.compacted().revision);
   step.to = applied;
   step.before_ns = context_.ports.clock.wall_ns() - options.keep_kinds.at(kind).count();
+  if (uint64_t end = compactor_.end_of_future_times(step.after, step.before_ns); end > 0) {
+    step.to = std::min(step.to, end);
+    step.before_ns = INT64_MAX;
+  }
   step.to = end_of_pruning(context_, step);
 }
 

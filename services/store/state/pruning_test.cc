@@ -99,6 +99,19 @@ TEST_F(PruningTest, AChangeFromAClockThatWasBehindAgesNoEarlierOnes) {
   EXPECT_EQ(state_->stats().pruned, 256u);
 }
 
+TEST_F(PruningTest, ChangesFromAClockThatWasAheadAgeWithTheNextOne) {
+  int64_t right = world_->clock.wall_ns();
+  world_->clock.set_wall(right + bus::Duration(hours(48)).count());
+  write(300);
+  world_->clock.set_wall(right);
+  write(1);
+  age(minutes(50));
+  EXPECT_EQ(state_->stats().pruned, 0u);
+  write(10);
+  age(minutes(20));
+  EXPECT_EQ(state_->stats().pruned, 256u);
+}
+
 TEST_F(PruningTest, KeepsWhoChangedWhatWhenAndWhy) {
   commit({add("cause", "x")});
   Transaction t = state_->begin();

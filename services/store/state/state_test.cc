@@ -641,6 +641,29 @@ TEST_F(StateTest, compaction_by_size_waits_for_age_but_not_beyond_the_maximum) {
   EXPECT_TRUE(state_->verify().ok());
 }
 
+TEST_F(StateTest, changes_from_a_clock_that_was_ahead_are_compacted_with_the_next_one) {
+  options_.keep_revisions = 1;
+  options_.keep_time = std::chrono::hours(1);
+  reopen();
+  auto compacted_after = [&](int minutes) {
+    world_->clock.advance(std::chrono::minutes(minutes));
+    for (int i = 0; i < 5; ++i) apply();
+    return state_->committed().compacted().value();
+  };
+  const int64_t right = world_->clock.wall_ns();
+  for (int hours : {72, 73, 48, 0}) {
+    world_->clock.set_wall(right + int64_t{hours} * 3600 * std::nano::den);
+    commit({add("a" + std::to_string(hours), "1")});
+  }
+  EXPECT_EQ(compacted_after(50), 0u);
+  commit({add("b", "1"), add("c", "1")});
+  EXPECT_EQ(compacted_after(20), 4u);
+  // To a clock that is behind, right times look like the future.
+  world_->clock.set_wall(right - int64_t{48} * 3600 * std::nano::den);
+  commit({add("d", "1")});
+  EXPECT_EQ(compacted_after(5), 4u);
+}
+
 TEST_F(StateTest, history_is_limited_by_size_at_any_age) {
   options_.keep_bytes = 60'000;
   options_.keep_least = 20;
