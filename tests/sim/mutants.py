@@ -75,6 +75,8 @@ MUTANTS = [
      "context_.ports.clock.wall_ns() - options.keep_kinds.at(kind).count();", "context_.ports.clock.wall_ns();"),
     ("keeps the time of a clock that was ahead", "services/store/state/batch_builder.cc", "wrong-clocks", 5,
      "open_->clock_ns = context_.ports.clock.wall_ns();", "open_->clock_ns = std::max(context_.ports.clock.wall_ns(), latest.time_ns);"),
+    ("stops compacting at a time in the future", "services/store/state/compactor.cc", "wrong-clock-member", 10,
+     "  if (std::ranges::none_of(resets, is_old)) return 0;", "  if (std::ranges::none_of(resets, is_old) || after > 0) return 0;"),
     ("forgets requests when the clock jumps", "services/store/state/commits.cc", "wrong-clocks", 200,
      "  int64_t now_ns = context_.ports.clock.now().ns;", "  int64_t now_ns = batch.time_ns;"),
     ("compacts without regard to the disk", "services/store/state/compactor.cc", "small-disk", 2,

@@ -1,6 +1,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/controllers/owners.h"
+#include "services/store/store.h"
 #include "tests/sim/checkers/checkers.h"
 
 namespace kubus::sim {
@@ -24,6 +25,16 @@ bool reports_node_status(const wire::Event& event) {
 bool writes_problem(const wire::Event& event) {
   return text_of(event.resource()).ends_with("problems") &&
          text_of(event.actor()).starts_with("controllers");
+}
+
+// Call it kRestTime after `written` was the latest revision.
+void check_compacted(const Cluster& cluster, uint64_t written, Story& story) {
+  const ClusterSpec& spec = cluster.spec();
+  if (spec.keep_time > kRestTime / 4 || written <= spec.keep_revisions) return;
+  story.count("compaction by age");
+  uint64_t horizon = cluster.store()->state().committed().compacted().value();
+  if (horizon + spec.keep_revisions < written)
+    story.wrong("retention", "compaction has stopped at revision " + std::to_string(horizon));
 }
 
 }  // namespace
@@ -61,6 +72,7 @@ void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story) {
     return story.wrong("rest", describe_write(event));
   }
   if (std::string why = unsettled(chronicle); !why.empty()) story.wrong("rest", why);
+  check_compacted(cluster, first, story);
   story.count("rest");
 }
 
