@@ -42,9 +42,12 @@ class Planner {
       : source_(source), plan_(*plan), start_(plan->request.front().revision().value() - 1) {}
 
   Status run() {
-    for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_changes,
+    // Edits come late: searching for dependents takes a request for each kind, and any change of an
+    // edited object after it was read outdates the plan.
+    for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_deletions,
                        &Planner::add_content, &Planner::add_instances, &Planner::add_dependents,
-                       &Planner::add_claims, &Planner::add_rollouts, &Planner::add_missing_needs}) {
+                       &Planner::add_claims, &Planner::add_edits, &Planner::add_rollouts,
+                       &Planner::add_missing_needs}) {
       if (Status s = (this->*stage)(); !s) return s;
     }
     for (UndoStep& step : plan_.steps) {
@@ -129,12 +132,20 @@ class Planner {
            "; use the release of the cluster";
   }
 
-  Status add_changes() {
-    for (Events& changes : changes_) {
-      std::ranges::sort(changes, {}, &kit::EventView::revision);
-      auto step = step_of(changes);
+  Status add_deletions() {
+    for (Events& changes : changes_) std::ranges::sort(changes, {}, &kit::EventView::revision);
+    plan_.steps.resize(changes_.size());
+    return add_changes(true);
+  }
+
+  Status add_edits() { return add_changes(false); }  // creations too
+
+  Status add_changes(bool deletions) {
+    for (size_t i = 0; i < changes_.size(); ++i) {
+      if (deletes(changes_[i].back()) != deletions) continue;
+      auto step = step_of(changes_[i]);
       if (!step) return step.error();
-      plan_.steps.push_back(*std::move(step));
+      plan_.steps[i] = *std::move(step);
     }
     return {};
   }

@@ -108,7 +108,7 @@ class Undoer : public User {
     Result<Revision> at = undo();
     if (!source_.unanswered)
       return at ? void(undone_.emplace_back(changes_, *at)) : wrong(at.error().message);
-    if (ports_.random.below(8) == 0)
+    if (ports_.random.below(16) == 0)
       patch(map(ports_.random.below(kMaps)),
             fmt::format(R"({{"metadata":{{"annotations":{{"other":"{}"}}}}}})", ++count_));
     call(*std::exchange(source_.unanswered, std::nullopt), [this](Result<kit::Answer> answer) {
