@@ -86,7 +86,7 @@ refuse "invalid, expired or revoked" kubus ui --kubeconfig "$work/ann.yaml" --no
 say "a remote write names its own field manager"
 kubus patch namespace shop -p '{"metadata": {"labels": {"a": "b"}}}' --kubeconfig "$KUBUS_STATE/kubeconfig" >/dev/null
 equal 200 with_certificate "$server/api/v1/namespaces/shop"
-expect '"manager":"kubus-remote:kubus-admin"' cat "$work/answer"
+expect '"manager":"kubus-remote"' cat "$work/answer"
 
 say "an export whose server dies"
 kubus export "$work/export.kubus" >/dev/null

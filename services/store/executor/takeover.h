@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/ownership.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
@@ -14,22 +16,26 @@ namespace kubus::store {
 
 inline constexpr std::string_view kCliApplyManager = "kubus", kRemoteCliManager = "kubus-remote";
 
-// Returns the manager of the caller's edits with the CLI; "" if the user's name can't be part of
-// one.
-inline std::string cli_manager_of(const Scope& s) {
-  if (s.caller.identity == nullptr) return std::string(s.caller.actor);
-  constexpr size_t kMaxUser = 100;
-  std::string_view user = text_of(s.caller.identity->user());
-  bool plain = std::ranges::all_of(user, [](char c) { return c >= ' ' && c <= '~'; });
-  if (!plain || user.size() > kMaxUser) return "";
-  return std::string(kRemoteCliManager).append(":").append(user);
-}
-
-// All remote CLIs send one name. Adds the user to it, so each user's fields have their own entry.
-inline patch::Manager with_remote_user(const Scope& s, patch::Manager who) {
-  if (who.name != kRemoteCliManager || s.caller.identity == nullptr) return who;
-  if (std::string own = cli_manager_of(s); !own.empty()) who.name = std::move(own);
-  return who;
+// All remote CLIs write as one manager, so only the history tells their users apart. Returns the
+// managers of the target just before the caller's latest run of remote edits: after somebody else's
+// last one, or in the oldest version that was read. Returns an error if that version is gone.
+inline Result<std::vector<patch::Manager>> managers_before_own_edits(const Scope& s) {
+  constexpr size_t kMaxVersions = 1000, kMaxBytes = size_t{4} << 20U;
+  const View view = s.view();
+  Revision before;
+  for (const Payload& bytes :
+       view.history(*s.kind, s.ns, s.name, {}, kMaxVersions, kMaxBytes).events) {
+    if (bytes.empty()) break;
+    const auto* event = flatbuffers::GetRoot<wire::Event>(bytes.data());
+    before = Revision(event->revision());
+    if (text_of(event->manager()) == kRemoteCliManager && text_of(event->user()) != s.origin.user)
+      break;
+    if (event->type() == wire::EventType::Added) return std::vector<patch::Manager>();
+  }
+  auto version = view.find_at(*s.kind, s.ns, s.name, before);
+  if (!before || !version || !*version) return Error(Code::kExpired, "the version is gone");
+  return patch::managers_of(
+      codec::to_value(*s.kind, version->bytes.view(), s.memory, patch::FieldsForm::kOpaque));
 }
 
 // Gives `who` the fields of kubectl's last manifest that nobody has changed since, and the
@@ -81,13 +87,22 @@ inline Result<json::value> apply_over_own_edits(const Scope& s, const schema::Ki
                                                 const json::value& live, const json::value& applied,
                                                 const patch::Manager& who,
                                                 std::vector<patch::Manager>* managers) {
-  const std::string own = cli_manager_of(s);
-  auto is_own = [&](const patch::Manager& m) { return !m.apply && m.name == own; };
-  if (own.empty() || std::ranges::none_of(*managers, is_own))
-    return patch::apply(kind, live, applied, who, false, managers);
+  const bool remote = s.caller.identity != nullptr;
+  const std::string_view cli = remote ? kRemoteCliManager : s.caller.actor;
+  auto is_cli = [&](const patch::Manager& m) { return !m.apply && m.name == cli; };
+  auto plain = [&] { return patch::apply(kind, live, applied, who, false, managers); };
+  if (std::ranges::none_of(*managers, is_cli)) return plain();
+  patch::FieldSet foreign;
+  if (remote) {
+    auto earlier = managers_before_own_edits(s);
+    if (!earlier) return plain();
+    for (const patch::Manager& m : *earlier) {
+      if (is_cli(m)) foreign = foreign.united(m.fields.set());
+    }
+  }
   std::vector<patch::Manager> others = *managers;
   for (patch::Manager& m : others) {
-    if (is_own(m)) m.fields = {};
+    if (is_cli(m)) m.fields = m.fields.set().common(foreign);
   }
   if (auto trial = patch::apply(kind, live, applied, who, false, &others); !trial) return trial;
   return patch::apply(kind, live, applied, who, true, managers);

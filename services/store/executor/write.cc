@@ -14,7 +14,6 @@
 #include "services/store/executor/audit.h"
 #include "services/store/executor/emit.h"
 #include "services/store/executor/phases.h"
-#include "services/store/executor/takeover.h"
 #include "services/store/executor/token_secret.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/indexed.h"
@@ -400,7 +399,7 @@ void own_fields(Scope& s, Draft* draft) {
     draft->managers = managers_before(*draft);
     patch::Manager who = writer_of(s, *draft->kind);
     auto note = draft->rollback ? patch::note_rollback : patch::note_update;
-    note(*draft->kind, std::move(made), with_remote_user(s, who), &draft->managers);
+    note(*draft->kind, std::move(made), who, &draft->managers);
     draft->manager = who.name;
   } else if (draft->before && made.changed.empty() && made.removed.empty()) {
     keep_times(draft);

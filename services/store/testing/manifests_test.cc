@@ -227,6 +227,15 @@ TEST(Manifests, OnlyTheCallersOwnEditsAreNoConflict) {
   ASSERT_TRUE(w.call(config_write(wire::Verb::Patch, "", {{"a", "4"}})));
   EXPECT_EQ(w.as("ann", applied()).code(), Code::kConflict);
   EXPECT_EQ(w.call(applied()).message(), "");
+
+  // Two users share the one manager.
+  ASSERT_TRUE(w.as("bob", config_write(wire::Verb::Patch, "kubus-remote", {{"c", "bob"}})));
+  got = w.as("ann", config_write(wire::Verb::Patch, "kubus-remote", {{"a", "ann"}}));
+  EXPECT_NE(json::serialize(got.at("metadata")).find(R"("manager":"kubus-remote")"),
+            std::string::npos);
+  EXPECT_EQ(w.as("ann", config_write(wire::Verb::Apply, "kubus", {{"c", "3"}})).code(),
+            Code::kConflict);
+  EXPECT_EQ(w.as("ann", applied()).message(), "");
 }
 
 TEST(Manifests, UnknownFieldsComeBeforeDuplicateOnes) {
