@@ -62,6 +62,7 @@ class Store {
   Executor& executor() { return *executor_; }
   Intake& intake() { return *intake_; }
 
+  DefinitionKeeper& definition_keeper() { return *definition_keeper_; }
   State& state() { return *state_; }
   const ExecutorStats& stats() const { return executor_->stats(); }
   const IntakeStats& intake_stats() const { return intake_->stats(); }

@@ -13,8 +13,7 @@ namespace {
 constexpr bus::Duration kSweepPause = std::chrono::milliseconds(10);
 // A request may have been refused, for example on a full disk.
 constexpr bus::Duration kSweepAgain = std::chrono::seconds(5);
-// Gateways of earlier releases need the addresses until their machines are upgraded too.
-constexpr bus::Duration kUpgradeOfMembers = std::chrono::minutes(15);
+constexpr bus::Duration kUpgradeCheck = std::chrono::milliseconds(500);
 constexpr size_t kDeletesAtOnce = 128;
 
 }  // namespace
@@ -22,11 +21,15 @@ constexpr size_t kDeletesAtOnce = 128;
 void DefinitionKeeper::start() {
   running_ = true;
   schedule(kSweepPause);
-  if (!state_.is_replicated()) return hide_webhooks();
-  hide_timer_ = ports_.clock.after(kUpgradeOfMembers, [this] { hide_webhooks(); });
+  hide_timer_ = ports_.clock.after(kUpgradeCheck, [this] { hide_webhooks(); });
 }
 
+// Gateways of earlier releases need the addresses until their machines are upgraded too.
 void DefinitionKeeper::hide_webhooks() {
+  if (all_upgraded_ && !all_upgraded_()) {
+    hide_timer_ = ports_.clock.after(kUpgradeCheck, [this] { hide_webhooks(); });
+    return;
+  }
   for (Payload& request : hide_conversion_webhooks(state_.latest(), ports_.random.uuid()))
     intake_.push_own(std::move(request));
 }

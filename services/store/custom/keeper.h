@@ -3,6 +3,7 @@
 // thread only.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -18,6 +19,8 @@ class DefinitionKeeper {
   DefinitionKeeper(bus::Ports ports, State& state, Intake& intake)
       : ports_(ports), state_(state), intake_(intake) {}
 
+  // Tells whether no member runs an earlier release. Not set in a single store.
+  void set_all_upgraded(std::function<bool()> f) { all_upgraded_ = std::move(f); }
   // Only the leader runs it.
   void start();
   void stop();
@@ -40,6 +43,7 @@ class DefinitionKeeper {
   State& state_;
   Intake& intake_;
   std::map<std::string, Sweep> sweeps_;  // by the uid of the definition
+  std::function<bool()> all_upgraded_;
   std::unique_ptr<bus::Timer> timer_, hide_timer_;
   bool running_ = false, due_ = false;
 };

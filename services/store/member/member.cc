@@ -4,6 +4,7 @@
 
 #include "bus/member_subjects.h"
 #include "schemas/bus/members.h"
+#include "services/store/custom/keeper.h"
 
 namespace kubus::store {
 namespace {
@@ -46,6 +47,7 @@ void Member::start() {
   store_->executor().set_members_outdated([this] { return members_outdated(); });
   store_->state().set_written_everywhere([this] { return written_everywhere(); });
   store_->state().set_members_room([this] { return smallest_room(); });
+  store_->definition_keeper().set_all_upgraded([this] { return all_upgraded(); });
   receiver_ = std::make_unique<TablesReceiver>(ports_.store, subjects_, name_, ports_.open_copy,
                                                std::bind_front(&Member::end, this));
   passed_reads_ = std::make_unique<PassedReads>(ports_.store, subjects_, name_, *store_, statuses_);
@@ -183,6 +185,13 @@ uint64_t Member::smallest_room() const {
     if (status->history_room != 0 && !status->copying) room = std::min(room, status->history_room);
   }
   return room;
+}
+
+// Members of earlier releases report no room.
+bool Member::all_upgraded() const {
+  auto [own, listed] = listed_statuses();
+  return own != nullptr && listed.size() == own->members.size() &&
+         std::ranges::all_of(listed, [](const MemberStatus* s) { return s->history_room != 0; });
 }
 
 std::vector<std::string> Member::members_behind() const {

@@ -66,6 +66,7 @@ class Member {
   std::pair<const MemberStatus*, std::vector<const MemberStatus*>> listed_statuses() const;
   uint64_t written_everywhere() const;
   uint64_t smallest_room() const;
+  bool all_upgraded() const;
   std::vector<std::string> members_behind() const;
   std::vector<std::string> members_outdated() const;
 

@@ -6,6 +6,7 @@
 #include "schemas/lib/patch/fieldset.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "services/store/check/tables.h"
+#include "services/store/custom/keeper.h"
 #include "services/store/replay/testing/archived.h"
 #include "services/store/restore/rules.h"
 #include "services/store/state/upgrade.h"
@@ -264,6 +265,11 @@ TEST(CustomKinds, HaveNoAddressOfAConversionWebhook) {
   ASSERT_TRUE(w.patch("customkinds", "", kWidgets, of_earlier_release, "", "store"));
   ASSERT_NE(conversion(), hidden);
   w.restart();
+  bool upgraded = false;
+  w.store().definition_keeper().set_all_upgraded([&] { return upgraded; });
+  w.world.run_for(std::chrono::minutes(20));
+  EXPECT_NE(conversion(), hidden);
+  upgraded = true;
   EXPECT_TRUE(w.comes_to_rest());
   EXPECT_EQ(conversion(), hidden);
   EXPECT_TRUE(w.custom("widgets").custom->conversion);
