@@ -94,7 +94,7 @@ volume() { as_scraper "$node/metrics" | sed -n "s/^kubelet_volume_stats_\(.*\){n
 eventually 20 some probes failed
 equal none probes successful
 equal "available_bytes=1048576 capacity_bytes=1048576 inodes=100 inodes_free=99 inodes_used=1 used_bytes=0" volume small
-expect "capacity_bytes=$(kubus exec collector -- stat -f -c '%b %S' /own | awk '{ printf "%.0f", $1 * $2 }') " volume own
+expect "capacity_bytes=$(stat -f -c '%b %S' "$KUBUS_STATE" | awk '{ printf "%.0f", $1 * $2 }') " volume own
 kubus exec collector -- dd if=/dev/zero of=/small/file bs=1024 count=1024 2>/dev/null
 eventually 20 some probes successful
 kill_component kubelet
