@@ -41,6 +41,8 @@ TEST(LogText, TimesInAnyZone) {
   EXPECT_EQ(parse_log_time("1970-01-01T00:00:01Z"), kSecond);
   EXPECT_EQ(parse_log_time("1970-01-01T01:00:00.5+01:00"), kSecond / 2);
   EXPECT_EQ(parse_log_time("1969-12-31T23:59:59.000000001Z"), -kSecond + 1);
+  EXPECT_LT(parse_log_time("1010-01-01T00:00:00Z"), parse_log_time("1700-01-01T00:00:00Z"));
+  EXPECT_GT(parse_log_time("9999-01-01T00:00:00Z"), parse_log_time("2260-01-01T00:00:00Z"));
   for (const char* bad : {"", "1970-13-01T00:00:00Z", "1970-01-01 00:00:00Z", "1970-01-01T00:00:00",
                           "1970-01-01T00:00:00+1", "1970-02-30T00:00:00Z"})
     EXPECT_FALSE(parse_log_time(bad)) << bad;

@@ -1,5 +1,6 @@
 #include "agents/kubelet/stream/log_text.h"
 
+#include <algorithm>
 #include <chrono>
 #include <vector>
 
@@ -82,7 +83,10 @@ std::optional<int64_t> parse_log_time(std::string_view t) {
   auto zone = take_zone(t);
   if (!zone) return std::nullopt;
   int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  return (days * 86400 + hour * 3600 + minute * 60 + second - *zone) * kNsPerSecond + ns;
+  // Nanoseconds end before the year 1678 and after 2262.
+  constexpr int64_t kMaxSeconds = INT64_MAX / kNsPerSecond - 1;
+  int64_t seconds = days * 86400 + hour * 3600 + minute * 60 + second - *zone;
+  return std::clamp(seconds, -kMaxSeconds, kMaxSeconds) * kNsPerSecond + ns;
 }
 
 size_t LogFormatter::add_all(std::string_view entries, std::string* out) {
