@@ -4,7 +4,6 @@
 
 #include <ext/stdio_sync_filebuf.h>
 #include <iostream>
-#include <utility>
 
 #include "schemas/lib/base/printable.h"
 #include "services/common/os/files.h"
@@ -24,10 +23,9 @@ ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
 }
 
 // What this allocates is never freed: the C and C++ libraries flush it after all destructors.
-void replace_stream(int descriptor, int buffering, std::FILE** file, std::ostream* stream) {
+void replace_stream(EscapingStream* target, int buffering, std::FILE** file, std::ostream* stream) {
   std::fflush(*file);
-  std::FILE* escaping = ::fopencookie(new EscapingStream{descriptor}, "w",
-                                      {nullptr, write_escaped, nullptr, nullptr});
+  std::FILE* escaping = ::fopencookie(target, "w", {nullptr, write_escaped, nullptr, nullptr});
   if (escaping == nullptr) return;
   std::setvbuf(escaping, nullptr, buffering, 0);
   *file = escaping;
@@ -37,11 +35,13 @@ void replace_stream(int descriptor, int buffering, std::FILE** file, std::ostrea
 }  // namespace
 
 void escape_standard_output() {
-  static bool done = false;
-  if (std::exchange(done, true)) return;
-  replace_stream(STDOUT_FILENO, ::isatty(STDOUT_FILENO) == 1 ? _IOLBF : _IOFBF, &stdout,
-                 &std::cout);
-  replace_stream(STDERR_FILENO, _IONBF, &stderr, &std::cerr);
+  // A leak checker can't see the pointers in the C library's streams, but finds these.
+  static EscapingStream* volatile out = nullptr, * volatile errors = nullptr;
+  if (out != nullptr) return;
+  out = new EscapingStream{STDOUT_FILENO};
+  errors = new EscapingStream{STDERR_FILENO};
+  replace_stream(out, ::isatty(STDOUT_FILENO) == 1 ? _IOLBF : _IOFBF, &stdout, &std::cout);
+  replace_stream(errors, _IONBF, &stderr, &std::cerr);
 }
 
 void write_unescaped(std::FILE* to, std::string_view bytes) {
