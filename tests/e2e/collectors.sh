@@ -95,7 +95,7 @@ eventually 20 some probes failed
 equal none probes successful
 equal "available_bytes=1048576 capacity_bytes=1048576 inodes=100 inodes_free=99 inodes_used=1 used_bytes=0" volume small
 expect "capacity_bytes=$(stat -f -c '%b %S' "$KUBUS_STATE" | awk '{ printf "%.0f", $1 * $2 }') " volume own
-kubus exec collector -- dd if=/dev/zero of=/small/file bs=1024 count=1024 2>/dev/null
+head -c 1048576 /dev/zero >/var/lib/small/file
 eventually 20 some probes successful
 kill_component kubelet
 eventually 20 "available_bytes=0 capacity_bytes=1048576 inodes=100 inodes_free=98 inodes_used=2 used_bytes=1048576" volume small

@@ -20,8 +20,8 @@ void check_text(const std::string& text) {
 void check_passwords(kubus::ByteView file) {
   using namespace kubus;
   const schema::KindInfo& kind = schema::builtin_kind("", "secrets");
-  auto bytes =
-      codec::from_json(kind, R"({"data":{"auth":")" + codec::base64(file) + "\"}}", nullptr);
+  auto bytes = codec::from_json(
+      kind, R"({"metadata":{"name":"s"},"data":{"auth":")" + codec::base64(file) + "\"}}", nullptr);
   KUBUS_CHECK(bytes.ok());
   auto read = ingress::read_passwords(*Object::from(kind, Payload(*std::move(bytes))), false);
   KUBUS_CHECK(!read.users.empty() || !read.problem.empty());
