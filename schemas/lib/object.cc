@@ -153,7 +153,8 @@ std::optional<std::string> Object::field(std::string_view path) const {
     auto found = body->at(path);
     return found ? found->text() : std::nullopt;
   }
-  // Selectors have their own name for the successful Pods of a Job. A Job without a status has none.
+  // Selectors have their own name for the successful Pods of a Job. A Job without a status has
+  // none.
   if (path == "status.successful") return field("status.succeeded").value_or("0");
   // An Event's source is its component, which events.k8s.io has in another field.
   if (path == "source" && kind_->builtin_name() == "Event") {
