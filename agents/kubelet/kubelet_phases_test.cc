@@ -21,6 +21,11 @@ class KubeletPhases : public KubeletTest {
     node.at("metadata").as_object()["labels"] = labels;
     store_.put(kind("nodes"), "", node);
   }
+  void set_image(const std::string& name, const std::string& list, const char* image) {
+    json::value v = codec::to_value(kind("pods"), store_.find(pod(name)).bytes());
+    v.at("spec").at(list).at(0).at("image") = image;
+    store_.put(kind("pods"), "default", v);
+  }
   uint32_t attempt(const char* container) const { return runtime_.configs().at(container).attempt; }
   bool reaches(const char* container, uint32_t wanted) {
     auto reached = [&] {
@@ -153,6 +158,39 @@ TEST_F(KubeletPhases, ARuleRestartsAllContainersInOrder) {
   runtime_.end("other", 0);
   EXPECT_TRUE(becomes("a", "Succeeded")) << "the sidecar's last exit code restarts nothing";
   EXPECT_EQ(runtime_.sandboxes().size(), 1u);
+}
+
+// Tekton ends the sidecars of a task by giving them an image that exits at once.
+TEST_F(KubeletPhases, AChangedImageRunsWhateverTheRestartPolicy) {
+  create_with("a", "", R"("restartPolicy":"Never",)");
+  ASSERT_TRUE(becomes("a", "Running"));
+  runtime_.refuse_stops(true);
+  set_image("a", "containers", "nop:1");
+  world_.run_for(seconds(2));
+  EXPECT_EQ(container("a").at("image"), "web:1") << "the earlier image still runs";
+  runtime_.refuse_stops(false);
+  ASSERT_TRUE(waits_for("a", "ErrImagePull"));
+  EXPECT_TRUE(phase_is("a", "Running"));
+  runtime_.add_to_registry("nop:1");
+  ASSERT_TRUE(reaches("c", 1));
+  EXPECT_EQ(container("a").at("image"), "nop:1");
+  runtime_.end("c", 0);
+  EXPECT_TRUE(becomes("a", "Succeeded"));
+}
+
+TEST_F(KubeletPhases, AChangedImageRepeatsOnlyAnInitContainerThatHasNotCompleted) {
+  runtime_.add_image("web:2");
+  create_with("a", "",
+              R"("restartPolicy":"Never","initContainers":[{"name":"i","image":"web:1"}],)");
+  ASSERT_TRUE(reaches("i", 0));
+  set_image("a", "initContainers", "web:2");
+  ASSERT_TRUE(reaches("i", 1));
+  runtime_.end("i", 0);
+  ASSERT_TRUE(gets_ready("a"));
+  set_image("a", "initContainers", "web:1");
+  world_.run_for(seconds(30));
+  EXPECT_EQ(attempt("i"), 1u);
+  EXPECT_EQ(status("a").at_pointer("/initContainerStatuses/0/ready"), true);
 }
 
 TEST_F(KubeletPhases, AnInitContainerThatLostAProcessForMemoryHasFailed) {

@@ -60,7 +60,7 @@ std::string back_off(const DesiredPod& pod, const DesiredContainer& c, int64_t d
 json::object resting(const DesiredPod& pod, const DesiredContainer& c, const ContainerStatus& last,
                      const ContainerMemory& m, const std::string& runtime, int64_t now) {
   int64_t delay = restart_due(last) - last.finished_at;
-  if (delay > 0 && now < restart_due(last))
+  if (delay > 0 && now < restart_due(last) && !image_changed(c, last))
     return waiting("CrashLoopBackOff", back_off(pod, c, delay));
   if (!m.reason.empty()) return waiting(m.reason, m.message);
   return terminated(last, runtime);
@@ -68,6 +68,13 @@ json::object resting(const DesiredPod& pod, const DesiredContainer& c, const Con
 
 bool has(const json::object& state, const char* what) {
   return state.contains(what);
+}
+
+// Returns the image of the run that `state` describes: a changed image shows once it is in use.
+std::string image_in(const json::object& state, const DesiredContainer& c,
+                     const ContainerStatus* last) {
+  bool earlier = last && !has(state, "waiting") && image_changed(c, *last);
+  return earlier ? noted(*last, kImage) : c.image;
 }
 
 // What the node grants, and what the run has already.
@@ -135,13 +142,14 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
   out.ran_here = last && last->state != ContainerState::kCreated && sandbox &&
                  last->sandbox_id == sandbox->id && !outdated;
   bool passed = c.init && !c.sidecar && out.stage == Stage::kEndedWell;
+  std::string image = image_in(state, c, last);
   out.json = {
       {"name", c.name},
       {"state", std::move(state)},
       {"lastState", before && ended(*before) ? terminated(*before, runtime) : json::object()},
       {"ready", passed || (run && run->ready)},
       {"restartCount", static_cast<int64_t>(last ? last->attempt : 0)},
-      {"image", c.image},
+      {"image", image},
       {"imageID", last ? last->image_ref : ""}};
   if (last) out.json["containerID"] = full_id(runtime, last->id);
   out.json["started"] = run && run->started;

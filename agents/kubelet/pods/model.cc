@@ -153,7 +153,9 @@ bool wants_restart(const DesiredPod& pod, const DesiredContainer& container,
 bool runs_again(const DesiredPod& pod, const DesiredContainer& container,
                 const ContainerStatus& last, const PodMemory& memory) {
   const RunMemory* run = memory.of(container.name).of_run(last.id);
-  return (run && run->again) || wants_restart(pod, container, last);
+  bool passed = container.init && !container.sidecar && last.exit_code == 0;
+  return (run && run->again) || (!passed && image_changed(container, last)) ||
+         wants_restart(pod, container, last);
 }
 
 int streak_after(const ContainerStatus& last) {
@@ -214,8 +216,7 @@ bool is_outdated(const ContainerStatus& run, int round) {
 bool all_done(const DesiredPod& pod, const ObservedPod& observed, const PodMemory& memory) {
   int round = round_of(pod, observed);
   return work_is_over(pod, observed, [&](const DesiredContainer& c, const ContainerStatus& last) {
-    return !runs_again(pod, c, last, memory) && !image_changed(c, last) &&
-           !is_outdated(last, round);
+    return !runs_again(pod, c, last, memory) && !is_outdated(last, round);
   });
 }
 

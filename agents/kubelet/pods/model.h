@@ -174,7 +174,7 @@ bool ended(const ContainerStatus& c);
 // Whether the rules or the policy require another run after this one.
 bool wants_restart(const DesiredPod& pod, const DesiredContainer& container,
                    const ContainerStatus& last);
-// The same, or it was stopped to run again.
+// The same, or it was stopped to run again, or its image has changed.
 bool runs_again(const DesiredPod& pod, const DesiredContainer& container,
                 const ContainerStatus& last, const PodMemory& memory);
 // Whether the container's last run succeeded by itself in the present sandbox, and the Pod's
