@@ -191,7 +191,10 @@ void Catalog::remove_here(const std::string& key, const std::string& name,
 void Catalog::settle(const std::string& key, const std::string& state, const Status& status) {
   busy_.erase(key);
   if (status) settled_[key] = state;
-  if (!status) ports_.log.warn("images: " + status.error().message);
+  // containerd starts together with this agent.
+  bool starting = !status && status.error().code == Code::kUnavailable &&
+                  ports_.clock.now() - started_ < kRetryAfter;
+  if (!status && !starting) ports_.log.warn("images: " + status.error().message);
   reconciler_.add(key, {}, status ? bus::Duration() : kRetryAfter);
 }
 

@@ -51,6 +51,7 @@ class Catalog {
   void settle(const std::string& key, const std::string& state, const Status& status);
 
   bus::Ports ports_;
+  bus::Instant started_ = ports_.clock.now();
   LocalImages& local_;
   CatalogOptions options_;
   kit::Client client_;

@@ -26,6 +26,7 @@ class FakeImages final : public LocalImages {
   }
   void list(std::function<void(Result<std::vector<agents::NamedImage>>)> done) override {
     later([this, done] {
+      if (away) return done(Error(Code::kUnavailable, "no containerd"));
       std::vector<agents::NamedImage> out;
       for (const auto& [name, digest] : names) out.push_back({name, digest});
       done(out);
@@ -45,6 +46,7 @@ class FakeImages final : public LocalImages {
 
   std::map<std::string, std::string> names;
   std::set<std::string> complete;
+  bool away = false;
 
  private:
   void later(std::function<void()> f) { timers_.push_back(clock_.after(seconds(1), std::move(f))); }
@@ -89,6 +91,14 @@ struct CatalogTest : testing::Test {
   kit::testing::Cluster c{1};
   Node a{c, "a", "10.0.0.1:1"}, b{c, "b", "10.0.0.2:1"};
 };
+
+TEST_F(CatalogTest, AContainerdThatStartsLaterIsReportedOnlyIfItStaysAway) {
+  a.local.away = true;
+  put("sha256:1");
+  EXPECT_THAT(c.world.complaints(), IsEmpty());
+  c.world.run_for(seconds(10));
+  EXPECT_THAT(c.world.complaints(), ElementsAre(testing::HasSubstr("no containerd")));
+}
 
 TEST_F(CatalogTest, NodesOfferWhatTheyHave) {
   a.local.import(kName, "sha256:1");

@@ -178,6 +178,21 @@ TEST_F(KubeletTest, AnUnavailableRuntimeChangesNothing) {
   EXPECT_TRUE(phase_is("a", "Running"));
 }
 
+TEST_F(KubeletTest, ARuntimeThatStartsLaterIsReportedOnlyIfItStaysAway) {
+  auto warnings = [&] {
+    return std::ranges::count_if(world_.complaints(), [](const std::string& line) {
+      return line.find("the runtime is away") != std::string::npos;
+    });
+  };
+  kubelet_.reset();
+  runtime_.away(true);
+  start();
+  world_.run_for(seconds(5));
+  EXPECT_EQ(warnings(), 0);
+  world_.run_for(seconds(30));
+  EXPECT_EQ(warnings(), 1);
+}
+
 TEST_F(KubeletTest, FailedOperationsAreRepeated) {
   runtime_.fail_next("run sandbox", Error(Code::kInternal, "no address left"));
   create("a", kWeb);

@@ -45,6 +45,8 @@ Error error_of(const grpc::Status& status, const char* what) {
     default:
       break;
   }
+  // containerd gives this answer, without a code, while it loads its containers after a start.
+  if (status.error_message() == "server is not initialized yet") code = Code::kUnavailable;
   return Error(code, std::string(what) + ": " + status.error_message());
 }
 

@@ -145,6 +145,8 @@ TEST_F(CriRuntimeTest, PodLevelResourcesAreNotDroppedForASlice) {
 }
 
 TEST(GrpcErrors, ExhaustedResourcesLeaveTheOutcomeOpen) {
+  EXPECT_EQ(error_of({grpc::StatusCode::UNKNOWN, "server is not initialized yet"}, "list").code,
+            Code::kUnavailable);
   EXPECT_EQ(error_of({grpc::StatusCode::RESOURCE_EXHAUSTED, "busy"}, "stage").code,
             Code::kUnavailable);
 }

@@ -142,7 +142,9 @@ void UsageReporter::look() {
 void UsageReporter::on_look(UsageSample sample, Result<std::vector<Usage>> containers) {
   looking_ = false;
   if (containers) sample.containers = *std::move(containers);
-  if (!containers) ports_.log.warn("usage of containers: " + containers.error().message);
+  // The view of the runtime reports that it is unavailable.
+  if (!containers && containers.error().code != Code::kUnavailable)
+    ports_.log.warn("usage of containers: " + containers.error().message);
   drop_unneeded(sample.at, &past_);
   if (!past_.empty() && sample.at - past_.front().at >= kShortest) {
     answer(usage_report(past_, sample));

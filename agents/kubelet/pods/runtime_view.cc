@@ -5,6 +5,9 @@
 namespace kubus::kubelet {
 namespace {
 
+// The runtime starts together with the kubelet, so it may miss the first lists.
+constexpr uint64_t kListsDuringStart = 10;
+
 std::string uid_of(const Labels& labels) {
   auto found = labels.find(kPodUid);
   return found == labels.end() ? "" : found->second;
@@ -107,8 +110,10 @@ void RuntimeView::on_sandboxes(uint64_t number, Result<std::vector<SandboxStatus
 void RuntimeView::on_containers(uint64_t number, Result<std::vector<ContainerStatus>> found) {
   if (number != listing_.number) return;
   listing_.failed |= !found;
-  if (!found && !warned_) ports_.log.warn("listing the runtime: " + found.error().message);
-  warned_ = !found;
+  bool starting = !found && !synced_ && is_away(found.error()) && number <= kListsDuringStart;
+  bool failing = !found && !starting;
+  if (failing && !warned_) ports_.log.warn("listing the runtime: " + found.error().message);
+  warned_ = failing;
   if (found) listing_.containers = *std::move(found);
   if (--listing_.missing == 0) on_listed();
 }
