@@ -60,8 +60,9 @@ class CronPlanner {
   CronPlanner(const Observed& o, int64_t now)
       : o_(o), now_(now), spec_(object_in(o.value, "spec")), status_(object_in(o.value, "status")) {
     for (const Object& job : o.jobs) runs_.push_back(run_of(job));
-    std::sort(runs_.begin(), runs_.end(), [](const Run& a, const Run& b) {
-      return std::pair(a.started, a.job.name()) < std::pair(b.started, b.job.name());
+    // Jobs from a clock that was ahead are the oldest, or they would displace all new ones.
+    std::ranges::sort(runs_, {}, [&](const Run& r) {
+      return std::tuple(!is_ahead(r.started), r.started, r.job.name());
     });
   }
 
@@ -79,6 +80,12 @@ class CronPlanner {
   }
 
  private:
+  // A time far in the future is from a clock that was ahead.
+  bool is_ahead(int64_t time) const {
+    constexpr int64_t kMaxWait = 600;
+    return time > now_ + kMaxWait;
+  }
+
   void tell(bool warning, std::string reason, std::string message) {
     plan_.events.push_back({warning, std::move(reason), std::move(message)});
   }
@@ -115,10 +122,11 @@ class CronPlanner {
 
   void report_success() {
     auto known = parse_time_text(text_in(status_, "lastSuccessfulTime")), latest = known;
+    if (known && is_ahead(*known)) latest.reset();
     for (const Run& r : runs_) {
-      if (r.succeeded) latest = std::max(latest, r.completed);
+      if (r.succeeded && !is_ahead(r.completed.value_or(0))) latest = std::max(latest, r.completed);
     }
-    if (latest != known) changes_["lastSuccessfulTime"] = time_text(*latest);
+    if (latest && latest != known) changes_["lastSuccessfulTime"] = time_text(*latest);
   }
 
   // Deletes the oldest finished Jobs beyond the limit.
@@ -133,11 +141,11 @@ class CronPlanner {
 
   // ---- the schedule ----
 
-  // A time far in the future is from a clock that was ahead: the schedule continues with the
-  // present minute. After a small step back it waits, so that no start is repeated.
+  // After a clock that was ahead, the schedule continues with the present minute. After a small
+  // step back it waits, so that no start is repeated.
   int64_t unless_ahead(int64_t time) const {
-    constexpr int64_t kMaxWait = 600, kMinute = 60;
-    return time > now_ + kMaxWait ? now_ - kMinute : time;
+    constexpr int64_t kMinute = 60;
+    return is_ahead(time) ? now_ - kMinute : time;
   }
 
   void follow_schedule() {
