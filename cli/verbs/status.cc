@@ -10,6 +10,8 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/command/verb.h"
+#include "schemas/bus/store_disk.h"
+#include "schemas/lib/base/json_fields.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli::verb_status {
@@ -19,6 +21,14 @@ void print_component(const ChildState& c) {
   std::printf("  %-12s %-8s pid %-7d restarts %d%s%s\n", c.name.c_str(),
               c.pid != 0 ? "running" : "down", c.pid, c.restarts,
               c.last_end.empty() ? "" : ", last end: ", c.last_end.c_str());
+}
+
+void print_disk_note(Session& session) {
+  auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
+  auto disk = ns ? ns->annotation(wire::kStoreDiskAnnotation) : std::nullopt;
+  if (!disk) return;
+  std::printf("  note       the store's disk is nearly full, so %s; free some space\n",
+              *disk == wire::kStoreDiskFull ? "it accepts only deletes" : "the history gives way");
 }
 
 // Prints which history can be read. Its size includes present objects, so it can exceed the limit.
@@ -34,12 +44,12 @@ void print_history(const Layout& layout) {
               usage::number_in(store, "compacted") + 1, usage::number_in(store, "revision"),
               usage::number_in(store, "past_bytes") / kMebi,
               usage::number_in(store, "past_bytes_most") / kMebi);
-  const boost::json::value* kinds = store.as_object().if_contains("values_kept");
-  if (kinds == nullptr || !kinds->is_object() || kinds->as_object().empty()) return;
   std::string shown;
-  for (const auto& [kind, time] : kinds->as_object())
+  for (const auto& [kind, time] : object_in(store, "values_kept"))
     shown += (shown.empty() ? "" : ", ") + std::string(kind) + " " + time.as_string().c_str();
-  std::printf("             values of past versions: %s (--keep-kind)\n", shown.c_str());
+  if (!shown.empty())
+    std::printf("             values of past versions: %s (--keep-kind)\n", shown.c_str());
+  print_disk_note(**session);
 }
 
 Status print_components(const Layout& layout) {

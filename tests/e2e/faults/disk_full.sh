@@ -27,6 +27,7 @@ write_probe() { kubus apply -f - 2>&1 < <(config probe $((++probes))) || true; }
 probes=0
 eventually 20 "only deletes are accepted" write_probe
 refuse "only deletes are accepted" kubus create -f - < <(config late 1)
+eventually 20 "it accepts only deletes" kubus status
 expect deleted kubus delete configmap victim
 expect '"v": "1"' kubus get configmap before -o json
 refuse "not found" kubus get configmap late
