@@ -298,15 +298,15 @@ void NatsBus::Impl::connect() {
     natsConnection* connection = nullptr;
   };
   auto attempt = std::make_shared<Attempt>();
-  natsOptions* nats_options = nullptr;
-  natsStatus prepared = make_options(&nats_options);
+  natsOptions* made = nullptr;
+  natsStatus prepared = make_options(&made);
+  std::shared_ptr<natsOptions> nats_options(made, natsOptions_Destroy);  // the job may never run
   workers.run(
       "bus-connect",
       [attempt, nats_options, prepared] {
         attempt->status = prepared == NATS_OK
-                              ? natsConnection_Connect(&attempt->connection, nats_options)
+                              ? natsConnection_Connect(&attempt->connection, nats_options.get())
                               : prepared;
-        natsOptions_Destroy(nats_options);
         if (attempt->status == NATS_OK) end_when_silent(attempt->connection);
       },
       [self = shared_from_this(), attempt, mine = number] {
