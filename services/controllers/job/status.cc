@@ -87,7 +87,9 @@ void StatusDraft::decide(const Verdict& verdict, bool over) {
   if (!over) return;
   set_condition(verdict.success ? "Complete" : "Failed", true, verdict.reason, verdict.message);
   if (verdict.success) {
-    changes_["completionTime"] = now_;
+    // The store refuses an end before the start, which may be from a clock that was ahead. These
+    // texts sort like their times.
+    changes_["completionTime"] = std::max(now_, string_in(old_, "startTime"));
     events_.push_back({false, "Completed", "Job completed"});
   } else {
     events_.push_back({true, verdict.reason, verdict.message});
