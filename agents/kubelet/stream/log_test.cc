@@ -28,7 +28,8 @@ std::string shown(const LogOptions& options, const std::vector<std::string>& lin
 }
 
 TEST(LogText, EntriesAreParsed) {
-  auto e = parse_log_entry(entry("a text  with spaces"));
+  const std::string line = entry("a text  with spaces");
+  auto e = parse_log_entry(line);
   ASSERT_TRUE(e);
   EXPECT_EQ(e->text, "a text  with spaces");
   EXPECT_FALSE(e->partial);
