@@ -118,8 +118,11 @@ class Bus:
     async def _keep(self) -> None:
         while client := self._client:
             with contextlib.suppress(*_BROKEN):
-                while not await wait(self._lost, _PING_EVERY_S):
+                # flush() can swallow the cancellation by close().
+                while not self.failure and not await wait(self._lost, _PING_EVERY_S):
                     await client.flush(_ANSWER_WITHIN_S)
+            if self.failure:
+                return
             log.info("lost the connection to the bus")
             self._client = None
             self.spawn(_close(client))
