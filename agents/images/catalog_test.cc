@@ -95,9 +95,9 @@ struct CatalogTest : testing::Test {
 TEST_F(CatalogTest, AContainerdThatStartsLaterIsReportedOnlyIfItStaysAway) {
   a.local.away = true;
   put("sha256:1");
-  EXPECT_THAT(c.world.complaints(), IsEmpty());
+  EXPECT_THAT(c.host("a").complaints(), IsEmpty());
   c.world.run_for(seconds(10));
-  EXPECT_THAT(c.world.complaints(), ElementsAre(testing::HasSubstr("no containerd")));
+  EXPECT_THAT(c.host("a").complaints(), ElementsAre(testing::HasSubstr("no containerd")));
 }
 
 TEST_F(CatalogTest, NodesOfferWhatTheyHave) {

@@ -180,7 +180,7 @@ TEST_F(KubeletTest, AnUnavailableRuntimeChangesNothing) {
 
 TEST_F(KubeletTest, ARuntimeThatStartsLaterIsReportedOnlyIfItStaysAway) {
   auto warnings = [&] {
-    return std::ranges::count_if(world_.complaints(), [](const std::string& line) {
+    return std::ranges::count_if(host_.complaints(), [](const std::string& line) {
       return line.find("the runtime is away") != std::string::npos;
     });
   };
