@@ -26,10 +26,9 @@ void check_passwords(kubus::ByteView file) {
   auto read = ingress::read_passwords(*Object::from(kind, Payload(*std::move(bytes))), false);
   KUBUS_CHECK(!read.users.empty() || !read.problem.empty());
   for (const ingress::User& user : read.users) {
-    check_text(user.hash);
-    // A name may have letters beyond ASCII.
-    KUBUS_CHECK(
-        std::ranges::none_of(user.name, [](unsigned char c) { return c < 32 || c == 127; }));
+    // Names and plain passwords may have letters beyond ASCII.
+    KUBUS_CHECK(std::ranges::none_of(user.name + user.hash,
+                                     [](unsigned char c) { return c < 32 || c == 127; }));
   }
 }
 
