@@ -1,5 +1,5 @@
 add_subdirectory(checkers)
-component(sim_exchange SRCS cluster/exchange.cc DEPS kubus_gateway)
+component(sim_exchange SRCS cluster/exchange.cc cluster/webhook_server.cc DEPS kubus_gateway)
 component(sim_variety SRCS workload/variety.cc DEPS kubus_bus Boost::json)
 component(sim
   SRCS story.cc run.cc sieve.cc cluster/bridge_targets.cc cluster/cluster.cc cluster/members.cc cluster/process.cc scenario/scenario.cc
@@ -7,7 +7,7 @@ component(sim
        checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
        checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
-       cluster/webhook_server.cc workload/filler.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
+       workload/filler.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
   TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim
