@@ -18,6 +18,8 @@ if(KUBUS_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+# gcc collects its garbage less often, for about 100 MB more.
+add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=524288>)
 
 # Most of a file's compile time is its headers, so several files of a target are compiled as one. Batches are small enough
 # for a changed file to be linked within half a minute. In such a batch gcc takes every file for a header that exports names of

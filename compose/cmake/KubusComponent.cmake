@@ -55,6 +55,12 @@ function(component NAME)
   set_property(GLOBAL APPEND PROPERTY KUBUS_TESTS_NAMED ${named})
 endfunction()
 
+# test_tool(NAME SOURCE…): a program that tests or benchmarks run.
+function(test_tool NAME)
+  add_executable(${NAME} ${ARGN})
+  target_precompile_headers(${NAME} REUSE_FROM kubus_headers)
+endfunction()
+
 # Sets the variable to the sources to compile for these test files: batches of equal size (batch_tests.py), or else the files.
 function(batch_tests SOURCES NAME)
   list(LENGTH ARGN count)

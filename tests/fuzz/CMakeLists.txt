@@ -1,8 +1,9 @@
 # fuzz_target(NAME RUNS DEPS…): the program fuzz-NAME of NAME_fuzz.cc, and with our driver the test fuzz_NAME, which tries what
 # is kept in corpus/NAME and then so many mutations of it. With KUBUS_LIBFUZZER the engine is clang's: see run.
 option(KUBUS_LIBFUZZER "fuzz targets link libFuzzer" OFF)
+optimize_less()
 function(fuzz_target NAME RUNS)
-  add_executable(fuzz-${NAME} ${NAME}_fuzz.cc)
+  test_tool(fuzz-${NAME} ${NAME}_fuzz.cc)
   target_include_directories(fuzz-${NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(fuzz-${NAME} PRIVATE ${ARGN} kubus_schema)
   set_target_properties(fuzz-${NAME} PROPERTIES UNITY_BUILD OFF)

@@ -3,11 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace kubus {
@@ -48,35 +49,78 @@ struct Error {
   std::vector<Cause> causes;
   std::optional<int> retry_after_seconds;
 
-  Error() = default;
-  Error(Code c, std::string m) : code(c), message(std::move(m)) {}
-  Error(Code c, std::string m, std::vector<Cause> why)
-      : code(c), message(std::move(m)), causes(std::move(why)) {}
+  // Defined in result.cc: inline, they would be compiled again at every return of an error.
+  Error();
+  Error(Code c, std::string m);
+  Error(Code c, std::string m, std::vector<Cause> why);
+  Error(const Error&);
+  Error(Error&&) noexcept;
+  Error& operator=(const Error&);
+  Error& operator=(Error&&) noexcept;
+  ~Error();
 };
 
-// Either a T or an Error. Asking for the one that is not there is a broken invariant and aborts.
+[[noreturn]] void throw_bad_result_access();
+
+// Either a T or an Error. Asking for the one that is not there is a bug, and throws logic_error.
+// It is a union because std::variant costs the compiler a tenth of a second for each T and file.
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : v_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(Error error) : error_(std::move(error)), ok_(false) {}
+  Result(const Result& other) requires std::is_copy_constructible_v<T> { construct(other); }
+  Result(Result&& other) noexcept { construct(std::move(other)); }
+  Result& operator=(Result other) noexcept {
+    destroy();
+    construct(std::move(other));
+    return *this;
+  }
+  ~Result() { destroy(); }
 
-  bool ok() const { return v_.index() == 0; }
+  bool ok() const { return ok_; }
   explicit operator bool() const { return ok(); }
-  T& value() & { return std::get<0>(v_); }
-  const T& value() const& { return std::get<0>(v_); }
-  T&& value() && { return std::get<0>(std::move(v_)); }
+  T& value() & { return const_cast<T&>(std::as_const(*this).value()); }
+  const T& value() const& {
+    if (!ok_) throw_bad_result_access();
+    return value_;
+  }
+  T&& value() && { return std::move(value()); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
+  T&& operator*() && { return std::move(value()); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
-  Error& error() & { return std::get<1>(v_); }
-  const Error& error() const& { return std::get<1>(v_); }
-  Error&& error() && { return std::get<1>(std::move(v_)); }
+  Error& error() & { return const_cast<Error&>(std::as_const(*this).error()); }
+  const Error& error() const& {
+    if (ok_) throw_bad_result_access();
+    return error_;
+  }
+  Error&& error() && { return std::move(error()); }
 
  private:
-  std::variant<T, Error> v_;
+  template <class Other>
+  void construct(Other&& other) {
+    ok_ = other.ok_;
+    if (ok_) {
+      ::new (&value_) T(std::forward<Other>(other).value_);
+    } else {
+      ::new (&error_) Error(std::forward<Other>(other).error_);
+    }
+  }
+  void destroy() {
+    if (ok_) {
+      value_.~T();
+    } else {
+      error_.~Error();
+    }
+  }
+
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 template <>

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <charconv>
 #include <compare>
+#include <variant>
 
 #include "schemas/lib/jsonpath/jsonpath.h"
 #include "schemas/lib/jsonpath/syntax.h"
