@@ -163,8 +163,9 @@ void GarbageCollector::on_change(const kit::Informer::Change& change) {
   // A waiting owner is checked again whenever a dependent is deleted or drops its reference.
   for (std::string_view owner : owners_of(change.before)) {
     if (const ObjectKey* key = graph_.terminating(owner)) wake(*key, revision);
-    if (!of_unknown_kinds_.empty() && !graph_.has_dependents(owner))
-      of_unknown_kinds_.erase(std::string(owner));
+    if (graph_.has_dependents(owner)) continue;
+    of_unknown_kinds_.erase(std::string(owner));
+    absent_.erase(std::string(owner));
   }
 }
 
@@ -296,7 +297,7 @@ void GarbageCollector::on_found(const ObjectKey& dependent, const std::string& u
   bool absent = found ? found->uid() != uid : found.error().code == Code::kNotFound;
   if (absent) {
     if (absent_.size() >= kMaxAbsent) absent_.clear();
-    absent_.insert(uid);
+    if (graph_.has_dependents(uid)) absent_.insert(uid);
     wake_dependents(uid, {});
   } else {
     // It exists, or the store couldn't answer: retry with a newer cache.
