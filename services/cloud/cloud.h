@@ -35,6 +35,7 @@ class Cloud {
  public:
   Cloud(bus::Ports ports, Options options);
   Cloud(const Cloud&) = delete;
+  bool leads() const { return election_->leader(); }
 
  private:
   // The load balancers of this cluster.

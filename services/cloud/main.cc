@@ -1,6 +1,7 @@
 #include <filesystem>
 
 #include "bus/host/candidate.h"
+#include "bus/kit/standby.h"
 #include "bus/nats/nats_bus.h"
 #include "bus/nats/queue_config.h"
 #include "services/cloud/cloud.h"
@@ -74,6 +75,7 @@ int main(int argc, char** argv) {
     queues = host.connect(*admin);
     options.queues = queue_options(given, *admin, queues.get());
   }
-  cloud::Cloud cloud(host.ports(), bus::as_candidate(program, std::move(options)));
+  kit::RenewedStandby<cloud::Cloud, cloud::Options> cloud(
+      host.ports(), bus::as_candidate(program, std::move(options)));
   return host.run();
 }

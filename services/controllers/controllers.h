@@ -31,6 +31,7 @@ struct Options {
 class Controllers {
  public:
   Controllers(bus::Ports ports, Options options);
+  bool leads() const { return election_->leader(); }
 
  private:
   void set_fence(const std::optional<kit::Fence>& fence);

@@ -1,4 +1,5 @@
 #include "bus/host/candidate.h"
+#include "bus/kit/standby.h"
 #include "services/controllers/controllers.h"
 #include "services/controllers/nodelifecycle/socket_prober.h"
 
@@ -35,7 +36,7 @@ int main(int argc, char** argv) {
     std::erase(options.names, "problems");
   }
   bus::Host host(program.host_options());
-  controllers::Controllers controllers(host.ports(),
-                                       bus::as_candidate(program, std::move(options)));
+  kit::RenewedStandby<controllers::Controllers, controllers::Options> controllers(
+      host.ports(), bus::as_candidate(program, std::move(options)));
   return host.run();
 }

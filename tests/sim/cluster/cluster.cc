@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/kubelet.h"
+#include "bus/kit/standby.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/ip.h"
 #include "services/controllers/controllers.h"
@@ -86,10 +87,12 @@ Cluster::Cluster(uint64_t seed, ClusterSpec spec)
   for (int i = 0; i < spec_.controllers; ++i) {
     std::string name = "controllers-" + std::to_string(i);
     add(name, [this, name](bus::Ports ports) {
-      return std::make_shared<controllers::Controllers>(
-          ports, controllers::Options{.client = client_options("controllers"),
-                                      .identity = name,
-                                      .settings = {.prober = prober_.get()}});
+      return std::make_shared<kit::RenewedStandby<controllers::Controllers, controllers::Options>>(
+          ports,
+          controllers::Options{.client = client_options("controllers"),
+                               .identity = name,
+                               .settings = {.prober = prober_.get()}},
+          std::chrono::minutes(2));
     });
   }
   for (int i = 0; i < spec_.gateways; ++i) {
