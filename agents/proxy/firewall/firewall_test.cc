@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include <sys/wait.h>
 #include "agents/proxy/firewall/kernel.h"
 #include "agents/proxy/firewall/placement.h"
 #include "agents/proxy/firewall/pod_nat.h"
@@ -208,6 +209,19 @@ TEST(HostPorts, OnlyAddressesNumbersAndProtocolsAreTaken) {
   EXPECT_TRUE(ports(R"("HostPort":1,"Protocol":"tcp; flush ruleset")").empty());
   EXPECT_TRUE(ports(R"("HostPort":1,"Protocol":"tcp","HostIP":"x")").empty());
   EXPECT_TRUE(parse_host_ports("{").empty());
+}
+
+TEST_F(Node, TwoClustersCanStopAtTheSameTime) {
+  for (int round = 0; round < 10; ++round) {
+    ASSERT_TRUE(open_localnet("kubus-a") && open_localnet("kubus-b"));
+    pid_t child = ::fork();
+    if (child == 0) ::_exit(close_localnet("kubus-a") ? 0 : 1);
+    EXPECT_TRUE(close_localnet("kubus-b"));
+    int status = -1;
+    ::waitpid(child, &status, 0);
+    EXPECT_EQ(status, 0);
+    EXPECT_THAT(Nftables::list("list tables\n"), Not(HasSubstr("localnet")));
+  }
 }
 
 }  // namespace

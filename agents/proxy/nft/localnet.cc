@@ -51,7 +51,9 @@ Status close_localnet(const std::string& user) {
   if (left.find("chain kubus-") != std::string::npos) return {};
   if (left.find(std::string("chain ") + kChanged) != std::string::npos)
     change_setting(kSetting, "0");
-  return Nftables::run("delete table ip " + std::string(kTable) + "\n");
+  // Another cluster that stops at the same time may have deleted the table already.
+  const std::string table = "table ip " + std::string(kTable) + "\n";
+  return Nftables::run("add " + table + "delete " + table);
 }
 
 }  // namespace kubus::proxy
