@@ -1,4 +1,6 @@
 // Tests cascading deletion.
+#include "bus/kit/standby.h"
+#include "bus/kit/testing/heap.h"
 #include "tests/controllers/world.h"
 
 namespace kubus::controllers::testing {
@@ -213,6 +215,54 @@ TEST(Garbage, LostMessagesDeleteNoObjectWithAnOwner) {
     w.run(seconds(90));
     EXPECT_EQ(maps(w), (Names{"a", "c", "late", "x"})) << seed;
   }
+}
+
+// Creates and deletes 500 owners with a dependent each.
+void churn(World& w) {
+  for (int i = 0; i < 500; ++i) {
+    std::string name = "owner-" + std::to_string(i);
+    w.map(name);
+    w.map("of-" + name, w.owner(name));
+    ASSERT_TRUE(w.api.remove("configmaps", "default", name));
+    w.run(std::chrono::milliseconds(100));
+  }
+  w.run();
+  ASSERT_EQ(maps(w), Names{});
+}
+
+TEST(Garbage, KeepsNothingOfDeletedOwners) {
+  auto bytes_after = [](void (*work)(World&)) {
+    World w(1, {"gc"});
+    work(w);
+    return kit::testing::bytes_freed_by(std::move(w.process->all.front()));
+  };
+  EXPECT_LT(bytes_after(churn) - bytes_after([](World& w) { w.run(); }), 20'000);
+}
+
+TEST(Garbage, AStandbyKeepsNothingOfDeletedObjectsAndTakesOver) {
+  World w(1, {"gc"});
+  w.crash();
+  auto candidate = [&](const std::string& name) {
+    auto out = std::make_unique<kit::RenewedStandby<Controllers, Options>>(
+        w.api.host(name).ports(),
+        Options{.client = w.api.client_options("controllers"), .identity = name, .names = {"gc"}},
+        seconds(60));
+    w.run();
+    return out;
+  };
+  auto leader = candidate("leader"), measured = candidate("measured"), heir = candidate("heir");
+  int64_t fresh = kit::testing::bytes_freed_by(candidate("fresh"));
+  churn(w);
+  w.run(seconds(80));
+  EXPECT_LT(kit::testing::bytes_freed_by(std::move(measured)) - fresh, 40'000);
+  auto lease = w.api.get("leases", "kube-system", "kube-controller-manager");
+  EXPECT_EQ(lease.at("spec.leaseTransitions"), 1) << "the leader is not renewed";
+
+  family(w);
+  w.api.host("leader").set_connected(false);
+  ASSERT_TRUE(w.api.remove("configmaps", "default", "a"));
+  w.run(seconds(40));
+  EXPECT_EQ(maps(w), Names{"x"});
 }
 
 }  // namespace
