@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include <map>
 #include "bus/kit/requests.h"
 #include "bus/kit/work_queue.h"
 #include "bus/metrics/metrics.h"
@@ -13,6 +14,8 @@ namespace {
 
 constexpr size_t kRevisionsKept = 4, kMinKeysSwept = 16;
 constexpr bus::Duration kRetryAfterTimeout = std::chrono::seconds(1);
+constexpr bus::Duration kClockCheck = std::chrono::seconds(30),
+                        kClockJump = std::chrono::seconds(1);
 
 // Errors that are retried without a warning.
 bool transient(Code code) {
@@ -116,6 +119,23 @@ struct Reconciler::Impl {
     queue.wake();
   }
 
+  // Passes compute their delays from the wall clock, and timers follow the monotonic one. A key
+  // runs early if the difference between the clocks has changed since its pass. The new difference
+  // must last for two checks, so that nothing expires during a short jump ahead.
+  void check_clock_later() {
+    if (clock_timer || wall_leads.empty()) return;
+    clock_timer = ports.clock.after(kClockCheck, [this, before = wall_lead()] {
+      auto jumped = [now = wall_lead()](bus::Duration lead) {
+        return std::chrono::abs(now - lead) > kClockJump;
+      };
+      for (const auto& [key, lead] : wall_leads) {
+        if (jumped(lead) && !jumped(before)) queue.add(key);
+      }
+      clock_timer.reset();
+      check_clock_later();
+    });
+  }
+
   bool has_room();
   void on_ready();
   void on_finished(Run& run);
@@ -124,6 +144,10 @@ struct Reconciler::Impl {
 
   bool synced() const {
     return std::all_of(informers.begin(), informers.end(), [](Informer* i) { return i->synced(); });
+  }
+
+  bus::Duration wall_lead() const {
+    return bus::Duration(ports.clock.wall_ns() - ports.clock.now().ns);
   }
 
   bool runs() const { return enabled && !paused && synced(); }
@@ -174,7 +198,8 @@ struct Reconciler::Impl {
   size_t sweep_at = kMinKeysSwept;
   std::vector<std::string> parked;  // keys that wait until the informers show their own writes
   std::unordered_map<std::string, std::shared_ptr<Run>> running;
-  std::unique_ptr<bus::Timer> room_timer;
+  std::map<std::string, bus::Duration> wall_leads;  // at the passes that asked for a long delay
+  std::unique_ptr<bus::Timer> room_timer, clock_timer;
   std::optional<Fence> fence;
   bool paused = false, enabled = true;
   Stats stats;
@@ -256,6 +281,9 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
 
   void again_after(bus::Duration delay) override {
     again_ = again_ ? std::min(*again_, delay) : delay;
+    if (delay <= kClockCheck) return;
+    shell_.wall_leads[key_] = shell_.wall_lead();
+    shell_.check_clock_later();
   }
 
   // The pass has sent all its writes.
@@ -353,6 +381,7 @@ void Reconciler::Impl::on_ready() {
     state.revisions.clear();
     state.by_event = state.by_start = false;
     ++stats.passes;
+    wall_leads.erase(*key);
     auto run = std::make_shared<Run>(*this, *key, std::move(cause));
     running[*key] = run;
     reconcile(*run);

@@ -349,5 +349,23 @@ TEST_F(ReconcilerTest, DropsKeysWhoseLastPassHasWritten) {
   EXPECT_LT(testing::bytes_freed_by(std::move(reconciler)), 20'000);
 }
 
+TEST_F(ReconcilerTest, DelaysFollowACorrectedClockButNoShortJump) {
+  constexpr std::chrono::hours kWrong(48);
+  auto jump_briefly = [&](bus::Duration by) {
+    c.world.jump_wall_clock(by);
+    c.world.run_for(seconds(29));
+    c.world.jump_wall_clock(-by);
+    c.world.run_for(seconds(61));
+  };
+  on_pass = [&](Pass& pass) { pass.again_after(kWrong); };
+  pod("a", "1");
+  start();
+  jump_briefly(-kWrong);
+  EXPECT_EQ(passes.size(), 2u);
+  c.world.run_for(seconds(15));  // the next jump covers a check
+  jump_briefly(kWrong);
+  EXPECT_EQ(passes.size(), 2u);
+}
+
 }  // namespace
 }  // namespace kubus::kit
