@@ -90,6 +90,8 @@ void Calls::call(wire::RequestT request, Done done) {
   if (pending_.count(request.id)) {
     return fail_soon({Code::kConflict, "a request with this id is outstanding"}, std::move(done));
   }
+  // The store reports only deadlines that are too early, so a corrected clock would go unnoticed.
+  if (skew_ms_ != 0 && ports_.clock.now() - skew_learnt_ > std::chrono::minutes(1)) skew_ms_ = 0;
   int64_t now_ms = wall_ms();
   if (request.deadline_ms == 0) request.deadline_ms = now_ms + options_.timeout / milliseconds(1);
   bus::Duration left = milliseconds(std::max<int64_t>(0, request.deadline_ms - now_ms));
@@ -235,11 +237,12 @@ void Calls::on_reply(const wire::Reply& reply, const Payload& payload) {
 }
 
 // The store rejected the request as late although its deadline has not passed here: one of the
-// clocks is wrong. From now on deadlines follow the store's clock.
+// clocks is wrong. For a minute, deadlines follow the store's clock.
 bool Calls::correct_deadline(Pending& pending, int64_t store_ms) {
   int64_t left_ms = (pending.deadline - ports_.clock.now()) / milliseconds(1);
   if (left_ms <= 0 || std::exchange(pending.told_time, true)) return false;
   skew_ms_ += store_ms - wall_ms();
+  skew_learnt_ = ports_.clock.now();
   auto* request = flatbuffers::GetMutableRoot<flatbuffers::Table>(pending.bytes.data());
   return request->SetField<int64_t>(wire::Request::VT_DEADLINE_MS, store_ms + left_ms, 0);
 }

@@ -81,6 +81,7 @@ class Calls {
   std::unique_ptr<bus::Timer> failed_timer_;
   uint64_t next_serial_ = 1;
   int64_t skew_ms_ = 0;  // how far the store's clock is ahead of ours, once it complained
+  bus::Instant skew_learnt_;
   ClientStats stats_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   std::unique_ptr<bus::Subscription> replies_, states_, leaders_;

@@ -182,6 +182,9 @@ TEST(Requests, ClientsWithWrongClocksAreServed) {
     EXPECT_TRUE(w.get("namespaces", "", "default")) << wrong.count();
   }
   EXPECT_EQ(w.store().stats().late, 2u) << "each client corrects its deadlines after one error";
+  w.world.run_for(std::chrono::minutes(2));
+  EXPECT_TRUE(w.get("namespaces", "", "default"));
+  EXPECT_EQ(w.store().stats().late, 3u) << "a correction expires, as the clock may be right again";
 }
 
 TEST(Requests, OfAnotherVersionAreRefused) {
