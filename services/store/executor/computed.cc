@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/list_failure.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -25,9 +26,19 @@ constexpr Component kComponents[] = {{"scheduler", "kube-scheduler"},
                                      {"controller-manager", "kube-controller-manager"},
                                      {"etcd-0", ""}};
 
+// Prefers the store's own time of the renewal, because the leader's clock may differ. A time in the
+// future proves no more than an old one.
+int64_t seconds_since_renewal(const Scope& s, const Object& lease) {
+  bus::Duration renewed = std::chrono::microseconds(
+      lease.as<coordination::v1::Lease>()->spec()->renew_time().value_or(0));
+  if (Payload event = s.view().event(lease.revision()); !event.empty())
+    renewed = bus::Duration(flatbuffers::GetRoot<wire::Event>(event.view().data())->time());
+  return std::chrono::abs(bus::Duration(s.env.ports.clock.wall_ns()) - renewed) /
+         std::chrono::seconds(1);
+}
+
 // Returns why a component does no work; "": it works.
 std::string problem_of(const Scope& s, const Component& c) {
-  constexpr int64_t kMicroseconds = 1'000'000;
   static const schema::KindInfo& kLeases = schema::builtin_kind("coordination.k8s.io", "leases");
   if (c.lease.empty()) return "";
   Stored stored = s.find(kLeases, "kube-system", c.lease);
@@ -37,7 +48,7 @@ std::string problem_of(const Scope& s, const Component& c) {
   if (spec == nullptr || text_of(spec->holder_identity()).empty()) return "no process leads";
   if (auto failure = lease.annotation(bus::kListFailureAnnotation))
     return fmt::format("the leader {}", *failure);
-  int64_t age = s.env.ports.clock.wall_seconds() - spec->renew_time().value_or(0) / kMicroseconds;
+  int64_t age = seconds_since_renewal(s, lease);
   if (age <= spec->lease_duration_seconds().value_or(0)) return "";
   return "the leader's last sign of life is " + std::to_string(age) + " seconds old";
 }

@@ -79,5 +79,15 @@ TEST_F(Computed, ComponentsCanBeListedButNotWritten) {
             Code::kMethodNotAllowed);
 }
 
+TEST_F(Computed, HealthDoesNotDependOnTheLeadersClock) {
+  w.host("admin").jump_wall_clock(std::chrono::minutes(-30));
+  ASSERT_TRUE(w.create("leases", "kube-system", lease("kube-scheduler", "a")));
+  EXPECT_EQ(healthy("scheduler"), "True");
+  w.host("admin").jump_wall_clock(std::chrono::hours(48));
+  ASSERT_TRUE(w.create("leases", "kube-system", lease("kube-controller-manager", "a")));
+  w.world.run_for(std::chrono::seconds(20));
+  EXPECT_EQ(healthy("controller-manager"), "False");
+}
+
 }  // namespace
 }  // namespace kubus::store::testing
