@@ -145,8 +145,10 @@ void Commits::mark_all_lanes_moved() {
   Merged m = context_.tables.merged(Keyspace::kLanes, context_.committed.number);
   for (m.seek_from(""); m.valid(); m.next()) {
     std::string_view key = as_text(m.key());
-    moved_[std::string(key)] = {lane_of_key(key, context_.ports.kinds),
-                                Revision(decode_lane(m.value()).revision)};
+    // The lanes of deleted namespaces stay in the table, and there can be any number of them.
+    uint64_t head = decode_lane(m.value()).revision;
+    if (head <= context_.tables.compacted().revision) continue;
+    moved_[std::string(key)] = {lane_of_key(key, context_.ports.kinds), Revision(head)};
   }
 }
 

@@ -1,6 +1,7 @@
 // Tests that the history stays within its limit of bytes and within the disk.
 #include <random>
 
+#include <set>
 #include "services/store/state/state_fixture.h"
 
 namespace kubus::store::testing {
@@ -95,6 +96,19 @@ TEST_F(LargeChanges, compaction_goes_first_when_the_batches_do_not_fit) {
   EXPECT_EQ(state_->stats().overlay_changes, 1u);
   rest();
   EXPECT_EQ(state_->stats().overlay_changes, 0u);
+}
+
+TEST_F(LargeChanges, a_new_leader_announces_no_lane_whose_events_are_all_compacted) {
+  options_.keep_bytes = 100'000;
+  options_.keep_least_bytes = 50'000;
+  reopen();
+  commit({{ChangeType::kAdded, &maps_, "past", "m", "1"}});
+  change(40);
+  state_->take_moved_lanes();
+  state_->lead();
+  std::set<std::string> namespaces;
+  for (const auto& [lane, head] : state_->take_moved_lanes()) namespaces.insert(lane.ns);
+  EXPECT_EQ(namespaces, (std::set<std::string>{"", "default"}));
 }
 
 }  // namespace
