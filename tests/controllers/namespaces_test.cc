@@ -210,5 +210,20 @@ TEST(ClusterInfo, NamesTheApiUnlessAUserTakesItOver) {
   EXPECT_EQ(config_after(R"({"metadata":{"labels":null},"data":{"kubeconfig":"x"}})"), "x");
 }
 
+TEST(Namespaces, RestoreTheAuthorityAfterAllCopiesWereDeleted) {
+  World w;
+  w.run();
+  w.crash();
+  const auto names = {"default", "kube-system", "kube-public"};
+  for (const char* ns : names) ASSERT_TRUE(w.api.remove("configmaps", ns, "kube-root-ca.crt"));
+  w.start();
+  w.run();
+  for (const char* ns : names) {
+    EXPECT_EQ(boost::json::serialize(w.api.get("configmaps", ns, "kube-root-ca.crt").at("data")),
+              R"({"ca.crt":"the authority"})")
+        << ns;
+  }
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing

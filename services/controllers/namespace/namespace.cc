@@ -146,6 +146,10 @@ void Namespaces::on_content(const kit::Informer::Change& change) {
   if (!any || (change.now && change.before && same_lifecycle(change.before, change.now))) return;
   Object ns = namespaces_.find("", any.ns());
   if (!ns) return;
+  if (!change.before && any.ns() == "kube-system" && any.name() == kAuthority) {
+    for (const auto& [key, each] : namespaces_.all())
+      reconciler_.add(key.second, revision_of(change));
+  }
   bool companion = !change.now && (any.name() == kAccount || any.name() == kAuthority);
   if (ns.terminating() || companion) reconciler_.add(std::string(any.ns()), revision_of(change));
 }

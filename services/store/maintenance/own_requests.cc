@@ -254,6 +254,12 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
     if (!options.only_missing || repair.action == RoleRepair::Action::kCreate)
       add_role_repair(repair, &request);
   }
+  // The controllers restore the other copies if this one exists. A new namespace comes with its
+  // own.
+  if (!options.cluster_ca.empty() && view.find(core("namespaces"), "", "kube-system") &&
+      !view.find(core("configmaps"), "kube-system", kinds::kAuthorityMap))
+    add_create(core("configmaps"), "kube-system", {{"metadata", {{"name", kinds::kAuthorityMap}}}},
+               &request);
   ensure_extension_authentication(view, options, &request);
   ensure_service_cidr(view, options, &request);
   ensure(view, options, core("services"), api_service(options), &request);
