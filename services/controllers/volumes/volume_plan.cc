@@ -101,8 +101,12 @@ class VolumePlanner {
   }
 
   VolumePlan keep_or_remove() const {
-    int64_t until = std::min(storage::released_at(volume_), v_.now) + v_.keep_seconds;
+    constexpr int64_t kClockJump = 60;
+    int64_t released = v_.now - v_.released_for, until = released + v_.keep_seconds;
     if (!storage::is_kept(volume_) || !v_.node_exists || until <= v_.now) return remove();
+    // The next process has only the timestamp. One that is too early would cost the files.
+    if (released > storage::released_at(volume_) + kClockJump)
+      return only(patch_status(volume_, {{"lastPhaseTransitionTime", time_text(released)}}));
     VolumePlan out;
     out.kept_for = until - v_.now;
     std::string message = fmt::format(

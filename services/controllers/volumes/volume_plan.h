@@ -16,6 +16,7 @@ struct VolumeView {
   bool node_exists = true;   // that of the volume's directory
   int64_t now = 0;           // unix seconds
   int64_t keep_seconds = 0;  // for which files stay after their claim
+  int64_t released_for = 0;  // seconds, by the monotonic clock
 };
 
 struct VolumePlan : Plan {

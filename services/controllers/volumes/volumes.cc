@@ -10,6 +10,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
+#include "services/common/storage/kept.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
@@ -57,6 +58,7 @@ class Volumes : public Controller {
  private:
   void on_claim(const kit::Informer::Change& change);
   void on_volume(const kit::Informer::Change& change);
+  void note_release(const kit::Informer::Change& change);
   void on_node(const kit::Informer::Change& change);
   void on_pod(const kit::Informer::Change& change);
   void wake_unbound(const std::string* storage_class, Revision revision);
@@ -69,6 +71,10 @@ class Volumes : public Controller {
   void reconcile_pod(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& about, const Plan& plan);
   void report(const Object& about, const Report& report, const kit::Cause& cause);
+
+  int64_t monotonic_seconds() const {
+    return bus::Duration(ports_.clock.now().ns) / std::chrono::seconds(1);
+  }
 
   template <class F>
   auto held(F f) {
@@ -88,6 +94,7 @@ class Volumes : public Controller {
   std::map<std::string, std::string> gone_;     // uids of deleted claims, by their volume
   std::map<std::string, Revision> heads_;       // of the Pods' lane, by the claim to be released
   std::map<std::string, std::string> reported_;  // the last Event of each waiting object, by uid
+  std::map<std::string, int64_t> released_;      // seconds of the monotonic clock, by volume
   kit::Reconciler claim_reconciler_, volume_reconciler_, pod_reconciler_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
@@ -150,6 +157,7 @@ void Volumes::on_claim(const kit::Informer::Change& c) {
 void Volumes::on_volume(const kit::Informer::Change& c) {
   const Object& volume = c.now ? c.now : c.before;
   std::string claim = storage::claim_key_of(volume);
+  note_release(c);
   if (!c.now || !claim.empty()) binding_.erase(std::string(volume.name()));
   if (!c.now) {
     gone_.erase(key_of(volume));
@@ -163,6 +171,21 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
   } else if (c.now) {
     std::string storage_class = storage::class_of_volume(volume);
     wake_unbound(&storage_class, revision_of(c));
+  }
+}
+
+// Kept files expire by the monotonic clock, so that no jump of the wall clock deletes them. The
+// timestamp counts only for a release that this process didn't observe.
+void Volumes::note_release(const kit::Informer::Change& c) {
+  auto released = [](const Object& volume) {
+    return volume && storage::phase_of(volume) == "Released";
+  };
+  if (!released(c.now)) {
+    released_.erase(key_of(c.now ? c.now : c.before));
+  } else if (!released(c.before) ||
+             storage::claim_uid_of(c.before) != storage::claim_uid_of(c.now)) {
+    int64_t age = c.before ? 0 : ports_.clock.wall_seconds() - storage::released_at(c.now);
+    released_[key_of(c.now)] = monotonic_seconds() - std::max<int64_t>(age, 0);
   }
 }
 
@@ -249,10 +272,12 @@ void Volumes::reconcile_volume(kit::Pass& pass) {
   std::string claim_key = storage::claim_key_of(volume);
   Object claim = claim_key.empty() ? Object() : find(claims_, claim_key);
   auto gone = gone_.find(pass.key());
+  auto released = released_.find(pass.key());
   auto node = volume.label(storage::kHostname);
   VolumePlan plan = plan_volume(
       {volume, claim, gone != gone_.end() && gone->second == storage::claim_uid_of(volume),
-       !node || nodes_.find("", *node), ports_.clock.wall_seconds(), keep_.count()});
+       !node || nodes_.find("", *node), ports_.clock.wall_seconds(), keep_.count(),
+       released == released_.end() ? 0 : monotonic_seconds() - released->second});
   if (plan.kept_for > 0) pass.again_after(std::chrono::seconds(plan.kept_for));
   if (plan.confirm) confirm(volume);
   if (plan.remove) pass.remove(volume.key(), volume.uid());

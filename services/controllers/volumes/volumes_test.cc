@@ -239,5 +239,19 @@ TEST_F(KeptVolumes, ReturnWithAnUndo) {
                    .annotation("kubus.io/restores-claim"));
 }
 
+TEST_F(KeptVolumes, StayForADayIfTheClockWasBehind) {
+  c.world.jump_wall_clock(std::chrono::hours(-48));
+  std::string volume = delete_claim_with_files();
+  c.world.jump_wall_clock(std::chrono::hours(48));
+  c.world.run_for(std::chrono::minutes(2));
+  process = std::make_unique<testing::Process>(c.host("controllers").ports(),
+                                               c.client_options("controllers"),
+                                               std::vector<std::string_view>{"volumes"});
+  c.world.run_for(std::chrono::hours(23));
+  EXPECT_TRUE(stays(volume));
+  c.world.run_for(std::chrono::minutes(61));
+  EXPECT_FALSE(stays(volume));
+}
+
 }  // namespace
 }  // namespace kubus::controllers::volumes
