@@ -87,7 +87,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
     logs_.start();
     disk_.start();
   }
-  node_.start([this] { return pods_checked(); });
+  node_.start([this] { return pods_checked(); }, [this] { return workers_.list_failure(); });
   start_reclaimer();
   if (devices_) devices_->start();
   if (csi_) csi_->start();

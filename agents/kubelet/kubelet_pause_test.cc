@@ -66,7 +66,9 @@ TEST_F(KubeletPauseTest, CriticalPodsStopLastAndStillGetTime) {
       "lifecycle":{"preStop":{"exec":{"command":["flush"]}}}}]})");
   create("disks", R"({"priority":2000001000,"containers":[{"name":"disks","image":"web:1"}]})");
   ASSERT_TRUE(gets_ready("database") && gets_ready("disks"));
-  EXPECT_FALSE(pauses(20, seconds(19)));
+  EXPECT_FALSE(pauses(20, seconds(9)));
+  world_.jump_wall_clock(std::chrono::hours(48));
+  EXPECT_FALSE(pauses(20, seconds(10)));
   EXPECT_EQ(runtime_.running(), 2U);
   ASSERT_TRUE(pauses(20, seconds(5)));
   EXPECT_EQ(runtime_.done().back(), "stop disks 10");

@@ -225,5 +225,21 @@ TEST_F(KubeletTest, ARuntimeThatStopsDuringAListIsNotTakenForEmpty) {
   }
 }
 
+TEST_F(KubeletTest, ANodeIsNotReadyWhileItsRuntimeCannotList) {
+  auto node_is_ready = [&] {
+    Object node = store_.find({&kind("nodes"), "", "n1"});
+    return json::serialize(codec::to_value(node.kind(), node.bytes())).find("KubeletReady") !=
+           std::string::npos;
+  };
+  auto gets_not_ready = [&] {
+    runtime_.fail_next("list sandboxes", Error(Code::kInternal, "damaged"));
+    return !node_is_ready();
+  };
+  ASSERT_TRUE(world_.run_until(node_is_ready, seconds(10)));
+  EXPECT_FALSE(world_.run_until(gets_not_ready, seconds(170)));
+  EXPECT_TRUE(world_.run_until(gets_not_ready, seconds(60)));
+  EXPECT_TRUE(world_.run_until(node_is_ready, seconds(10)));
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

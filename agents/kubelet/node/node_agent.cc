@@ -53,7 +53,9 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   });
 }
 
-void NodeAgent::start(std::function<bool()> pods_checked) {
+void NodeAgent::start(std::function<bool()> pods_checked,
+                      std::function<std::string()> list_failure) {
+  list_failure_ = std::move(list_failure);
   pods_checked_ = std::move(pods_checked);
   started_ = ports_.clock.now();
   judge();
@@ -115,6 +117,8 @@ void NodeAgent::on_version(Result<RuntimeVersion> version) {
 
 void NodeAgent::on_runtime_status(Result<RuntimeState> state) {
   state_ = state ? *state : RuntimeState{.message = state.error().message};
+  if (std::string failure = list_failure_(); state_.runtime_ready && !failure.empty())
+    state_ = {.message = std::move(failure)};
   bool good = state_.runtime_ready && state_.network_ready;
   runtime_timer_ = ports_.clock.after(good                 ? bus::Duration(kCheckRuntimeEvery)
                                       : waits_for_plugin() ? bus::Duration(kPluginRetry)

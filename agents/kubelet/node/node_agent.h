@@ -34,7 +34,8 @@ class NodeAgent {
             NodeOptions options);
   // `pods_checked` returns whether the store calls only those Pods ready that are. It is called
   // with each heartbeat until it returns true.
-  void start(std::function<bool()> pods_checked);
+  // The node isn't Ready while `list_failure` returns an error of the runtime's lists.
+  void start(std::function<bool()> pods_checked, std::function<std::string()> list_failure);
   // Reports whether what Pods need (the sandbox image) is available: until then the node isn't
   // Ready.
   void set_prepared(Status prepared);
@@ -87,6 +88,7 @@ class NodeAgent {
   bus::Duration renew_every_;
   std::optional<bus::Instant> renewed_;
   std::function<bool()> pods_checked_;  // null once they are
+  std::function<std::string()> list_failure_;
   bus::Instant started_;
   bool images_known_ = false;
   std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_, lease_timer_;

@@ -20,7 +20,7 @@ constexpr int64_t kKillingTakes = 2, kLeftForCritical = 10;
 }  // namespace
 
 std::optional<int64_t> PodWorkers::pause(int64_t seconds) {
-  int64_t now = ports_.clock.wall_ns();
+  int64_t now = ports_.clock.now().ns;
   if (!paused_until_) {
     paused_until_ = now + seconds * kSecond;
     for (const auto& [uid, worker] : workers_) mark(uid);
@@ -49,12 +49,12 @@ void PodWorkers::resume() {
   for (const auto& [uid, worker] : workers_) mark(uid);
 }
 
-int64_t PodWorkers::grace_in_pause(Worker& worker, int64_t grace, int64_t now) const {
+int64_t PodWorkers::grace_in_pause(Worker& worker, int64_t grace) const {
   const auto& until =
       worker.pod && is_critical(*worker.pod) ? critical_paused_until_ : paused_until_;
   worker.memory.paused = until.has_value();
   if (!until) return grace;
-  int64_t since = worker.memory.ending_since > 0 ? worker.memory.ending_since : now;
+  int64_t since = worker.ending_since.ns;
   return std::clamp<int64_t>((*until - since + kSecond - 1) / kSecond, 0,
                              std::max<int64_t>(grace, 0));
 }

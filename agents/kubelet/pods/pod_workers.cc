@@ -285,7 +285,13 @@ void PodWorkers::step(const std::string& uid) {
   int64_t now = ports_.clock.wall_ns();
   int64_t grace = desired ? desired->grace_seconds : grace_of(*worker, observed);
   if (worker->memory.eviction) grace = std::min(grace, worker->memory.eviction->grace);
-  grace = grace_in_pause(*worker, grace, now);
+  // A jump of the wall clock must not use up the grace period.
+  if (worker->memory.ending_since > 0) {
+    worker->memory.ending_since = now - (ports_.clock.now() - worker->ending_since).count();
+  } else {
+    worker->ending_since = ports_.clock.now();
+  }
+  grace = grace_in_pause(*worker, grace);
   Plan next = plan(desired, grace, observed, worker->memory, now);
   note_interrupted(uid, *worker, next);
   worker->gone = next.gone;

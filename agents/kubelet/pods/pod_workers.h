@@ -70,6 +70,7 @@ class PodWorkers {
   void drop_references();
   // A volume of the Pod may be available or gone now, or fails for another reason.
   void retry_volumes(const std::string& uid);
+  std::string list_failure() const { return runtime_view_.list_failure(); }
   // The Node may have changed: Pods that wait for admission are checked again.
   void retry_admissions();
   // Stops the Pod's containers; then its phase is Failed, with that reason. Does nothing if
@@ -111,6 +112,7 @@ class PodWorkers {
  private:
   enum class Admission : uint8_t { kWaiting, kAdmitted, kRejected };
   struct Worker {
+    bus::Instant ending_since;  // memory.ending_since by the monotonic clock, or the last step
     Admission admission = Admission::kWaiting;
     std::optional<Object> pod;      // with the resources that the node grants; nullopt: an orphan
     DesiredPod desired;             // what `pod` says
@@ -178,7 +180,7 @@ class PodWorkers {
 
   // ---- stopping with the node: pod_pause.cc ----
   // Marks the Pod as paused or not, and returns its grace period.
-  int64_t grace_in_pause(Worker& worker, int64_t grace, int64_t now) const;
+  int64_t grace_in_pause(Worker& worker, int64_t grace) const;
   // Writes down the runs that the plan stops, before they end.
   void note_interrupted(const std::string& uid, Worker& worker, const Plan& plan);
   void read_interrupted(const std::string& uid, Worker& worker) const;
@@ -261,7 +263,7 @@ class PodWorkers {
   std::unique_ptr<bus::Timer> dirty_timer_;
   int starting_ = 0;                              // sandboxes
   std::deque<std::string> waiting_;               // uids of workers that may have `waits_for_turn`
-  std::optional<int64_t> paused_until_;           // the end of all grace periods
+  std::optional<int64_t> paused_until_;           // the end of all grace periods; monotonic
   std::optional<int64_t> critical_paused_until_;  // the same for critical Pods, once they stop
   bool all_known_ = false, patient_ = true;
   std::unique_ptr<bus::Timer> patience_timer_;

@@ -102,18 +102,14 @@ void RuntimeView::list() {
 
 void RuntimeView::on_sandboxes(uint64_t number, Result<std::vector<SandboxStatus>> found) {
   if (number != listing_.number) return;
-  listing_.failed |= !found;
+  if (!found) listing_.status = found.error();
   if (found) listing_.sandboxes = *std::move(found);
   if (--listing_.missing == 0) on_listed();
 }
 
 void RuntimeView::on_containers(uint64_t number, Result<std::vector<ContainerStatus>> found) {
   if (number != listing_.number) return;
-  listing_.failed |= !found;
-  bool starting = !found && !synced_ && is_away(found.error()) && number <= kListsDuringStart;
-  bool failing = !found && !starting;
-  if (failing && !warned_) ports_.log.warn("listing the runtime: " + found.error().message);
-  warned_ = failing;
+  if (!found) listing_.status = found.error();
   if (found) listing_.containers = *std::move(found);
   if (--listing_.missing == 0) on_listed();
 }
@@ -123,7 +119,8 @@ void RuntimeView::on_listed() {
   for (auto& [uid, parts] : parts_) parts.observed.reset();  // most won't change for long
   auto sandboxes = std::exchange(listing_.sandboxes, {});
   auto containers = std::exchange(listing_.containers, {});
-  if (listing_.failed) return;
+  if (synced_ || !listing_.status) note_outcome(listing_.status);
+  if (!listing_.status) return;
   pending_reads_ = 1;  // for this function
   compare(sandboxes);
   compare(containers);
@@ -131,7 +128,22 @@ void RuntimeView::on_listed() {
   finish_if_complete();
 }
 
+void RuntimeView::note_outcome(const Status& listed) {
+  bool starting =
+      !listed && !synced_ && is_away(listed.error()) && listing_.number <= kListsDuringStart;
+  if (listed || starting) return failure_.clear();
+  std::string message = "listing the runtime: " + listed.error().message;
+  if (!std::exchange(failure_, message).empty()) return;
+  failing_since_ = ports_.clock.now();
+  ports_.log.warn(message);
+}
+
+std::string RuntimeView::list_failure() const {
+  return ports_.clock.now() - failing_since_ > std::chrono::minutes(3) ? failure_ : "";
+}
+
 void RuntimeView::on_list_timeout() {
+  if (!synced_) note_outcome(listing_.status);  // no Pod starts until every status was read
   list();
 }
 
@@ -143,7 +155,7 @@ void RuntimeView::on_detail(uint64_t number) {
 
 // If a status can't be read, that container may be running: the list isn't complete then.
 void RuntimeView::finish_if_complete() {
-  if (pending_reads_ > 0 || listing_.failed || synced_) return;
+  if (pending_reads_ > 0 || !listing_.status || synced_) return;
   synced_ = true;
   on_change_("");
 }
@@ -185,7 +197,8 @@ void RuntimeView::read_sandbox(const std::string& id, std::function<void()> done
                           held([this, id, done = std::move(done)](Result<SandboxStatus> status) {
                             if (status) put(*std::move(status));
                             if (!status && status.error().code == Code::kNotFound) drop_sandbox(id);
-                            listing_.failed |= !status && is_away(status.error());
+                            if (!status && is_away(status.error()))
+                              listing_.status = status.error();
                             done();
                           }));
 }
@@ -203,7 +216,7 @@ void RuntimeView::on_container(const std::string& id, const std::string& sandbox
                                Result<ContainerStatus> status) {
   if (!status.ok()) {
     if (status.error().code == Code::kNotFound) drop_container(id);
-    listing_.failed |= is_away(status.error());
+    if (is_away(status.error())) listing_.status = status.error();
     return;
   }
   status->sandbox_id = sandbox_id;

@@ -25,6 +25,8 @@ class RuntimeView {
 
   // True after the first complete list.
   bool synced() const { return synced_; }
+  // The error, if the lists of the last three minutes have all failed; else "".
+  std::string list_failure() const;
   // The returned state doesn't change; later calls return later ones. It has no labels.
   std::shared_ptr<const ObservedPod> of(const std::string& uid) const;
   std::set<std::string> uids() const;
@@ -58,13 +60,14 @@ class RuntimeView {
     std::vector<SandboxStatus> sandboxes;
     std::vector<ContainerStatus> containers;
     int missing = 2;
-    bool failed = false;
+    Status status;  // of both answers, and of the reads that follow
   };
 
   void list();
   void on_sandboxes(uint64_t number, Result<std::vector<SandboxStatus>> found);
   void on_containers(uint64_t number, Result<std::vector<ContainerStatus>> found);
   void on_listed();
+  void note_outcome(const Status& listed);
   void on_list_timeout();
   void compare(const std::vector<SandboxStatus>& listed);
   void compare(const std::vector<ContainerStatus>& listed);
@@ -96,7 +99,9 @@ class RuntimeView {
   std::map<std::string, Parts> parts_;  // by the Pod's uid
   Listing listing_;
   int pending_reads_ = 0;  // status requests that the current list waits for
-  bool synced_ = false, warned_ = false;
+  bool synced_ = false;
+  std::string failure_;  // of the last list
+  bus::Instant failing_since_;
   bus::Duration list_every_{};
   std::unique_ptr<bus::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
