@@ -1,4 +1,4 @@
-// How a component reports that it keeps failing to list a kind, and so does no work.
+// How a component reports that it keeps failing to list a kind or to apply rules.
 #pragma once
 
 namespace kubus::bus {
@@ -7,5 +7,10 @@ namespace kubus::bus {
 inline constexpr const char* kListFailureAnnotation = "kubus.io/list-failure";
 // A gauge with the label `resource`, which `kubus doctor` reads.
 inline constexpr const char* kFailingListsMetric = "kubus_failing_lists";
+// A gauge with the label `what`, which `kubus doctor` reads too: 1 while an agent's last
+// kFailuresReported attempts to apply its rules have failed.
+inline constexpr const char* kFailingRulesMetric = "kubus_failing_rules";
+inline constexpr const char* kFailingRulesHelp = "1 while rules can't be applied.";
+inline constexpr int kFailuresReported = 5;
 
 }  // namespace kubus::bus

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/list_failure.h"
+#include "bus/metrics/metrics.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/networking/v1/networking_generated.h"
 
@@ -32,6 +34,12 @@ std::string address_patch(const Object& ingress, const Addresses& addresses) {
   boost::json::object patch;
   patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
   return boost::json::serialize(patch);
+}
+
+void report_failures(int in_a_row) {
+  metrics::gauge(bus::kFailingRulesMetric, bus::kFailingRulesHelp,
+                 {{"what", "the routes of haproxy"}})
+      .Set(in_a_row >= bus::kFailuresReported);
 }
 
 }  // namespace
@@ -180,6 +188,7 @@ void Controller::on_applied(const Running& now, const Status& status) {
   nodes_.set_serving(!running_.id.empty());
   trouble_.clear();
   failures_in_a_row_ = 0;
+  report_failures(0);
   for (const auto& [key, ingress] : served_) {
     if (!address_patch(ingress, nodes_.addresses()).empty()) status_.add(key);
   }
@@ -192,6 +201,7 @@ void Controller::retry(const Error& error) {
   known_ = false;
   timer_.reset();
   arm(kFirstRetry * (1 << std::min(failures_in_a_row_++, kMaxDoublings)));
+  report_failures(failures_in_a_row_);
 }
 
 void Controller::report_status(kit::Pass& pass) {

@@ -10,6 +10,8 @@
 #include "agents/proxy/ranges.h"
 #include "agents/proxy/testing/random_frontend.h"
 #include "bus/kit/testing/cluster.h"
+#include "bus/list_failure.h"
+#include "bus/metrics/metrics.h"
 
 namespace kubus::proxy {
 namespace {
@@ -479,6 +481,17 @@ TEST(StaleFlows, OfANodePortAreThoseOfItsFamily) {
   EXPECT_TRUE(stale.contains({at("fd77::1"), at("fd44::2")}));
   EXPECT_FALSE(stale.contains({at("fd77::1"), at("fd44::1")}));
   EXPECT_FALSE(stale.contains({at("10.0.0.1"), at("10.244.0.2")}));
+}
+
+TEST_F(ProxyTest, LastingFailuresAreReportedUntilATransactionSucceeds) {
+  auto& failing = metrics::gauge(bus::kFailingRulesMetric, bus::kFailingRulesHelp,
+                                 {{"what", "the rules of Services"}});
+  kernel.refuse(9);
+  start();
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(failing.Value(), 1);
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(failing.Value(), 0);
 }
 
 }  // namespace

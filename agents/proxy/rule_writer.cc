@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <utility>
+#include "bus/list_failure.h"
+#include "bus/metrics/metrics.h"
 
 namespace kubus::proxy {
 namespace {
@@ -52,13 +54,15 @@ void RuleWriter::on_turn() {
 void RuleWriter::on_applied(const Status& status, bool whole) {
   busy_ = false;
   known_ = bool(status);
+  failures_ = status ? 0 : failures_ + 1;
+  metrics::gauge(bus::kFailingRulesMetric, bus::kFailingRulesHelp, {{"what", options_.what}})
+      .Set(failures_ >= bus::kFailuresReported);
   if (!status) {
     ++stats_.failures;
     ports_.log.error(status.error().message);
-    bus::Duration delay = kFirstRetry * (1 << std::min(failures_++, 10));
+    bus::Duration delay = kFirstRetry * (1 << std::min(failures_ - 1, 10));
     return arm(std::min(delay, kMaxRetry));
   }
-  failures_ = 0;
   if (options_.written) options_.written(whole);
   if (std::exchange(again_, false)) arm();
 }

@@ -28,13 +28,14 @@ struct Question {
   std::shared_ptr<std::string> metrics = {};  // the answer; complete once `result` is
 };
 
-// Returns the resources that a component keeps failing to list, separated by commas.
-std::string unlisted_resources(const std::string& metrics) {
-  std::string start = fmt::format("{}{{resource=\"", bus::kFailingListsMetric), out;
+// Returns the values of a gauge's only label for which it isn't 0, separated by commas.
+std::string raised_labels(const std::string& metrics, const char* gauge) {
+  std::string start = fmt::format("{}{{", gauge), out;
   for (const std::string& line : split(metrics, '\n')) {
     if (!line.starts_with(start) || line.ends_with(" 0")) continue;
     if (!out.empty()) out += ", ";
-    out += printable(line.substr(start.size(), line.rfind('"') - start.size()));
+    size_t value = line.find('"') + 1;
+    out += printable(line.substr(value, line.rfind('"') - value));
   }
   return out;
 }
@@ -112,9 +113,12 @@ class Questions {
     for (Question& q : std::exchange(asked_, {})) {
       ProbeResult result = q.result.get();
       passed_ += result == ProbeResult::kPassed && q.port == 0 ? 1 : 0;
-      if (std::string kinds = q.metrics ? unlisted_resources(*q.metrics) : ""; !kinds.empty()) {
-        check->problems.push_back({fmt::format("{}{}{} can't list {}", q.component,
-                                               q.node.empty() ? "" : " on ", q.node, kinds),
+      for (auto [gauge, verb] : {std::pair(bus::kFailingListsMetric, "list"),
+                                 std::pair(bus::kFailingRulesMetric, "apply")}) {
+        std::string what = q.metrics ? raised_labels(*q.metrics, gauge) : "";
+        if (what.empty()) continue;
+        check->problems.push_back({fmt::format("{}{}{} can't {} {}", q.component,
+                                               q.node.empty() ? "" : " on ", q.node, verb, what),
                                    fmt::format("read {}.log on its machine", q.component)});
       }
       if (result != ProbeResult::kFailed) continue;

@@ -21,6 +21,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.component }} ({{ $labels.instance }}) can't list {{ $labels.resource }}"}
+      - alert: KubusRulesNotApplied
+        expr: kubus_failing_rules > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.component }} ({{ $labels.instance }}) can't apply {{ $labels.what }}"}
       - alert: KubusStoreRefusesWrites
         expr: kubus_store_writable == 0
         labels: {severity: critical}
