@@ -23,6 +23,7 @@ class ServerExchange final : public Exchange {
   ServerExchange(const ServerExchange&) = delete;
   ~ServerExchange() override {
     if (is_open()) break_off();
+    if (answer_->over) answer_->on_gone = nullptr;
   }
 
   const HttpRequest& request() const override { return request_; }
@@ -68,6 +69,7 @@ class ServerExchange final : public Exchange {
 
   std::shared_ptr<WebSocket> upgrade(std::string_view protocol) override {
     if (!connection_->protocol().leave()) return nullptr;
+    upgraded_ = true;
     return accept_websocket(connection_->release(), request_, protocol, connection_);
   }
 
@@ -75,6 +77,7 @@ class ServerExchange final : public Exchange {
     constexpr int kSwitchingProtocols = 101;
     auto early = connection_->protocol().leave();
     if (!early) return nullptr;
+    upgraded_ = true;
     auto socket = open_tunnel(connection_->release(), *std::move(early), connection_);
     socket->send(head_text(kSwitchingProtocols, headers) + "\r\n");
     return socket;
@@ -86,7 +89,13 @@ class ServerExchange final : public Exchange {
   }
 
   void on_gone(std::function<void()> f) override {
-    if (is_open()) answer_->on_gone = std::move(f);
+    if (answer_->finished || upgraded_) return;
+    answer_->on_gone = std::move(f);
+    if (!answer_->over) return;
+    // The client left while the caller waited, as for the store. The caller isn't ready for it yet.
+    connection_->post([answer = answer_] {
+      if (auto gone = std::exchange(answer->on_gone, nullptr)) gone();
+    });
   }
 
  private:
@@ -119,7 +128,7 @@ class ServerExchange final : public Exchange {
 
   std::shared_ptr<Answer> answer_;
   std::shared_ptr<Connection> connection_;
-  bool limited_ = false;
+  bool limited_ = false, upgraded_ = false;
   HttpRequest request_;
 };
 

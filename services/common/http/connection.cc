@@ -230,6 +230,10 @@ void Connection::flush_soon() {
   boost::asio::post(socket_.get_executor(), [self = shared_from_this()] { self->flush(); });
 }
 
+void Connection::post(std::function<void()> f) {
+  boost::asio::post(socket_.get_executor(), std::move(f));
+}
+
 // Sends one batch. Other connections have their turn before the next one.
 void Connection::flush() {
   if (is_blocked()) return;  // on_writable() continues

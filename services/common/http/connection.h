@@ -76,6 +76,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void set_reading(bool on);
   // Has the protocol produce bytes after this turn of the loop, or when the client reads again.
   void flush_soon();
+  // Calls `f` in a later turn of the loop.
+  void post(std::function<void()> f);
   // Returns true while the kernel takes no more bytes.
   bool is_blocked() const { return !unsent_.empty(); }
   SteadyTime last_active() const { return active_; }

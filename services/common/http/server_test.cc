@@ -8,6 +8,7 @@
 #include <boost/beast/websocket/ssl.hpp>
 #include <deque>
 #include <fstream>
+#include <future>
 
 namespace kubus::http {
 namespace {
@@ -278,6 +279,20 @@ TEST_F(ServerTest, IdleConnectionsMakeRoomAndThoseWithoutCredentialsFirst) {
   EXPECT_EQ(others.front().read_all(), "");
   ask(known);
   for (int i = 0; i < 20; ++i) ask(others.emplace_back(server->port()));
+}
+
+TEST_F(ServerTest, ALateHandlerIsCalledIfTheClientHasLeft) {
+  auto called = std::make_shared<std::promise<void>>();
+  serve([called](const std::shared_ptr<Exchange>& e) {
+    e->start_stream(200, "", {});
+    e->on_gone([e, called] { e->on_gone([e, called] { called->set_value(); }); });
+  });
+  {
+    Client client(server->port());
+    client.write("GET / HTTP/1.1\r\n\r\n");
+    client.read_until("\r\n\r\n");
+  }
+  EXPECT_EQ(called->get_future().wait_for(std::chrono::seconds(10)), std::future_status::ready);
 }
 
 }  // namespace

@@ -51,7 +51,28 @@ struct FakeDialer : stream::StreamDialer {
   std::vector<std::unique_ptr<Kubelet>> kubelets;
 };
 
+// Of the running test. A stream owns itself and these until its client or its kubelet ends it.
+std::vector<std::pair<std::weak_ptr<FakeExchange>, std::weak_ptr<FakeSocket>>> open_clients;
+
+std::shared_ptr<FakeExchange> open_exchange(std::string method, std::string_view target) {
+  auto e = std::make_shared<FakeExchange>(std::move(method), target);
+  open_clients.emplace_back(e, e->socket);
+  return e;
+}
+
 struct StreamsTest : testing::Test {
+  // When the clients leave, nothing of their streams may remain.
+  void TearDown() override {
+    for (const auto& [exchange, socket] : std::exchange(open_clients, {})) {
+      if (auto s = socket.lock(); s && s->handlers.gone) std::exchange(s->handlers, {}).gone();
+      if (auto e = exchange.lock(); e && e->gone) std::exchange(e->gone, nullptr)();
+      run();
+      EXPECT_TRUE(socket.expired());
+    }
+    dialer.kubelets.clear();
+    run();
+  }
+
   bus::sim::World world{5};
   bus::Clock& clock = world.add_host("gateway").ports().clock;
   FakeDialer dialer{clock};
@@ -61,7 +82,7 @@ struct StreamsTest : testing::Test {
 
   std::shared_ptr<FakeExchange> process(
       const char* protocols = "v4.channel.k8s.io, v5.channel.k8s.io") {
-    auto e = std::make_shared<FakeExchange>("GET", "/exec?stdin=true");
+    auto e = open_exchange("GET", "/exec?stdin=true");
     e->r.headers = {{"upgrade", "websocket"}, {"sec-websocket-protocol", protocols}};
     answer_process(dialer, {}, e, path);
     kubelet().end->open();
@@ -71,7 +92,7 @@ struct StreamsTest : testing::Test {
 };
 
 TEST_F(StreamsTest, ALogIsATextThatEnds) {
-  auto e = std::make_shared<FakeExchange>("GET", "/log");
+  auto e = open_exchange("GET", "/log");
   answer_log(dialer, {}, e, path);
   kubelet().end->open();
   kubelet().end->write(Channel::kOut, "line\n");
@@ -85,7 +106,7 @@ TEST_F(StreamsTest, ALogIsATextThatEnds) {
 }
 
 TEST_F(StreamsTest, WhatTheKubeletRefusesIsAStatus) {
-  auto e = std::make_shared<FakeExchange>("GET", "/log");
+  auto e = open_exchange("GET", "/log");
   answer_log(dialer, {}, e, path);
   kubelet().end->end({Error(Code::kBadRequest, "is waiting to start")});
   run();
@@ -94,7 +115,7 @@ TEST_F(StreamsTest, WhatTheKubeletRefusesIsAStatus) {
 }
 
 TEST_F(StreamsTest, ALogThatBreaksHasNoEnd) {
-  auto e = std::make_shared<FakeExchange>("GET", "/log");
+  auto e = open_exchange("GET", "/log");
   answer_log(dialer, {}, e, path);
   kubelet().end->open();
   kubelet().end->write(Channel::kOut, "half");
@@ -106,7 +127,7 @@ TEST_F(StreamsTest, ALogThatBreaksHasNoEnd) {
 }
 
 TEST_F(StreamsTest, AClientThatDoesNotReadHoldsTheLogBack) {
-  auto e = std::make_shared<FakeExchange>("GET", "/log");
+  auto e = open_exchange("GET", "/log");
   answer_log(dialer, {}, e, path);
   e->stuck = true;
   kubelet().end->open();
@@ -121,7 +142,7 @@ TEST_F(StreamsTest, AClientThatDoesNotReadHoldsTheLogBack) {
 }
 
 TEST_F(StreamsTest, AClientThatGoesEndsTheStream) {
-  auto e = std::make_shared<FakeExchange>("GET", "/log");
+  auto e = open_exchange("GET", "/log");
   answer_log(dialer, {}, e, path);
   kubelet().end->open();
   run();
@@ -207,7 +228,7 @@ TEST_F(StreamsTest, ClientsBeforeVersion4GetOnlyAnErrorsText) {
 
 TEST_F(StreamsTest, ALogOverAWebSocket) {
   auto log = [&](const char* protocols) {
-    auto e = std::make_shared<FakeExchange>("GET", "/log");
+    auto e = open_exchange("GET", "/log");
     e->r.headers = {{"upgrade", "websocket"}, {"sec-websocket-protocol", protocols}};
     if (!check_log_upgrade(e->r)) return std::shared_ptr<FakeExchange>();
     dialer.kubelets.clear();
@@ -230,7 +251,7 @@ TEST_F(StreamsTest, ALogOverAWebSocket) {
 }
 
 TEST_F(StreamsTest, AWatchOverAWebSocketIsTextAndNamesOneOfTheClientsProtocols) {
-  auto e = std::make_shared<FakeExchange>("GET", "/pods?watch=1");
+  auto e = open_exchange("GET", "/pods?watch=1");
   e->r.headers = {
       {"upgrade", "websocket"},
       {"sec-websocket-protocol", "base64url.bearer.authorization.k8s.io.dG9rZW4, mine"}};
@@ -249,7 +270,7 @@ TEST_F(StreamsTest, AWatchOverAWebSocketIsTextAndNamesOneOfTheClientsProtocols) 
 }
 
 TEST_F(StreamsTest, AWatchThatIsRefusedIsNoUpgrade) {
-  auto e = std::make_shared<FakeExchange>("GET", "/pods?watch=1");
+  auto e = open_exchange("GET", "/pods?watch=1");
   e->r.headers = {{"upgrade", "websocket"}};
   watch_over_websocket(e)->respond(403, "application/json", "{}", {});
   EXPECT_EQ(e->status, 403);
@@ -279,7 +300,7 @@ TEST_F(StreamsTest, SuccessIsSaidToo) {
 }
 
 TEST_F(StreamsTest, AProcessThatCannotStartIsNoUpgrade) {
-  auto e = std::make_shared<FakeExchange>("GET", "/exec");
+  auto e = open_exchange("GET", "/exec");
   answer_process(dialer, {}, e, path);
   kubelet().end->end({Error(Code::kBadRequest, "is not running")});
   run();
@@ -333,7 +354,7 @@ struct SpdyClient {
 };
 
 std::shared_ptr<FakeExchange> over_spdy(const char* target, const char* protocols) {
-  auto e = std::make_shared<FakeExchange>("POST", target);
+  auto e = open_exchange("POST", target);
   e->r.headers = {{"upgrade", "SPDY/3.1"}, {"x-stream-protocol-version", protocols}};
   return e;
 }
@@ -423,7 +444,7 @@ struct ProxyTest : StreamsTest {
   const std::string prefix = "/api/v1/namespaces/n/pods/p:80/proxy";
 
   std::shared_ptr<FakeExchange> request(const char* method, const std::string& rest) {
-    auto e = std::make_shared<FakeExchange>(method, prefix + rest);
+    auto e = open_exchange(method, prefix + rest);
     e->r.headers = {{"host", "api:6443"}};
     e->r.address = "192.0.2.5";
     return e;
@@ -561,7 +582,7 @@ TEST_F(ProxyTest, ReportsAServerWithoutTls) {
 }
 
 TEST_F(StreamsTest, PortsAreForwardedEachOnItsOwn) {
-  auto e = std::make_shared<FakeExchange>("GET", "/portforward");
+  auto e = open_exchange("GET", "/portforward");
   e->r.headers = {{"upgrade", "websocket"},
                   {"sec-websocket-protocol", "SPDY/3.1+portforward.k8s.io"}};
   std::vector<int> asked;
@@ -611,7 +632,7 @@ TEST_F(StreamsTest, PortsAreForwardedEachOnItsOwn) {
 }
 
 TEST_F(StreamsTest, PortsOverChannels) {
-  auto e = std::make_shared<FakeExchange>("GET", "/portforward?ports=80,443&ports=1");
+  auto e = open_exchange("GET", "/portforward?ports=80,443&ports=1");
   e->r.headers = {{"upgrade", "websocket"}, {"sec-websocket-protocol", "v4.channel.k8s.io"}};
   ASSERT_TRUE(check_forward_upgrade(e->r));
   auto ask = [&](int port, std::function<void(Result<stream::Ticket>)> done) {
