@@ -1,5 +1,8 @@
 #include "bus/host/thread_workers.h"
 
+// Of tcmalloc, which most programs use; null without it.
+extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
+
 namespace kubus::bus {
 
 ThreadWorkers::ThreadWorkers(int threads, std::function<void(std::function<void()>)> post)
@@ -38,7 +41,12 @@ void ThreadWorkers::work() {
   std::unique_lock lock(mutex_);
   while (true) {
     Lane* lane = nullptr;
-    wake_.wait(lock, [&] { return over_ || (lane = runnable()) != nullptr; });
+    auto woken = [&] { return over_ || (lane = runnable()) != nullptr; };
+    if (!wake_.wait_for(lock, std::chrono::seconds(1), woken)) {
+      // Each thread would otherwise keep up to 4 MiB that it has freed.
+      if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
+      wake_.wait(lock, woken);
+    }
     if (over_) return;
     Task task = std::move(lane->tasks.front());
     lane->tasks.pop_front();
