@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kRevisionsKept = 4, kMinKeysSwept = 16;
 constexpr bus::Duration kRetryAfterTimeout = std::chrono::seconds(1);
 constexpr bus::Duration kClockCheck = std::chrono::seconds(30),
-                        kClockJump = std::chrono::seconds(1);
+                        kClockJump = std::chrono::seconds(30);
 
 // Errors that are retried without a warning.
 bool transient(Code code) {
@@ -119,21 +119,24 @@ struct Reconciler::Impl {
     queue.wake();
   }
 
-  // Passes compute their delays from the wall clock, and timers follow the monotonic one. A key
-  // runs early if the difference between the clocks has changed since its pass. The new difference
-  // must last for two checks, so that nothing expires during a short jump ahead.
-  void check_clock_later() {
-    if (clock_timer || wall_leads.empty()) return;
-    clock_timer = ports.clock.after(kClockCheck, [this, before = wall_lead()] {
-      auto jumped = [now = wall_lead()](bus::Duration lead) {
-        return std::chrono::abs(now - lead) > kClockJump;
-      };
-      for (const auto& [key, lead] : wall_leads) {
-        if (jumped(lead) && !jumped(before)) queue.add(key);
-      }
-      clock_timer.reset();
-      check_clock_later();
-    });
+  // Passes compute their delays from the wall clock, and timers follow the monotonic one. So a key
+  // that got its delay while the wall clock was set back runs again when that clock has returned.
+  // A jump beyond that wakes no key, because objects would expire by a wrong time.
+  void note_long_delay(const std::string& key) {
+    bus::Duration lead = wall_lead();
+    highest_lead = std::max(highest_lead, lead);
+    if (highest_lead - lead <= kClockJump) return;
+    wall_leads[key] = lead;
+    if (!clock_timer) check_clock();
+  }
+
+  void check_clock() {
+    bus::Duration now = wall_lead();
+    for (const auto& [key, lead] : wall_leads) {
+      if (now - lead > kClockJump && now - highest_lead < kClockJump) queue.add(key);
+    }
+    clock_timer =
+        wall_leads.empty() ? nullptr : ports.clock.after(kClockCheck, [this] { check_clock(); });
   }
 
   bool has_room();
@@ -198,7 +201,8 @@ struct Reconciler::Impl {
   size_t sweep_at = kMinKeysSwept;
   std::vector<std::string> parked;  // keys that wait until the informers show their own writes
   std::unordered_map<std::string, std::shared_ptr<Run>> running;
-  std::map<std::string, bus::Duration> wall_leads;  // at the passes that asked for a long delay
+  std::map<std::string, bus::Duration> wall_leads;  // of the keys in note_long_delay()
+  bus::Duration highest_lead = wall_lead();
   std::unique_ptr<bus::Timer> room_timer, clock_timer;
   std::optional<Fence> fence;
   bool paused = false, enabled = true;
@@ -281,9 +285,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
 
   void again_after(bus::Duration delay) override {
     again_ = again_ ? std::min(*again_, delay) : delay;
-    if (delay <= kClockCheck) return;
-    shell_.wall_leads[key_] = shell_.wall_lead();
-    shell_.check_clock_later();
+    if (delay > kClockCheck) shell_.note_long_delay(key_);
   }
 
   // The pass has sent all its writes.

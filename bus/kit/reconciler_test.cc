@@ -349,11 +349,11 @@ TEST_F(ReconcilerTest, DropsKeysWhoseLastPassHasWritten) {
   EXPECT_LT(testing::bytes_freed_by(std::move(reconciler)), 20'000);
 }
 
-TEST_F(ReconcilerTest, DelaysFollowACorrectedClockButNoShortJump) {
+TEST_F(ReconcilerTest, DelaysFollowACorrectedClockButNoJumpAhead) {
   constexpr std::chrono::hours kWrong(48);
   auto jump_briefly = [&](bus::Duration by) {
     c.world.jump_wall_clock(by);
-    c.world.run_for(seconds(29));
+    c.world.run_for(seconds(90));
     c.world.jump_wall_clock(-by);
     c.world.run_for(seconds(61));
   };
@@ -362,7 +362,6 @@ TEST_F(ReconcilerTest, DelaysFollowACorrectedClockButNoShortJump) {
   start();
   jump_briefly(-kWrong);
   EXPECT_EQ(passes.size(), 2u);
-  c.world.run_for(seconds(15));  // the next jump covers a check
   jump_briefly(kWrong);
   EXPECT_EQ(passes.size(), 2u);
 }

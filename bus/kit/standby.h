@@ -1,6 +1,6 @@
 // Bounds the memory of a component that waits for its election. Its reconcilers are paused, so they
 // keep the key of every object that changes, also after its deletion. A new instance has only the
-// keys of present objects, and can lead just as well. Loop thread only.
+// keys of present objects, and knows as much as one after a restart. Loop thread only.
 #pragma once
 
 #include <memory>
