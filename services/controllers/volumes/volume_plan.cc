@@ -102,16 +102,19 @@ class VolumePlanner {
 
   VolumePlan keep_or_remove() const {
     constexpr int64_t kClockJump = 60;
-    int64_t released = v_.now - v_.released_for, until = released + v_.keep_seconds;
+    // Either clock can be wrong about the age, so the later release counts, unless it is to come.
+    int64_t released = v_.now - v_.released_for, stamped = storage::released_at(volume_);
+    if (stamped <= v_.now) released = std::max(released, stamped);
+    int64_t until = released + v_.keep_seconds;
     if (!storage::is_kept(volume_) || !v_.node_exists || until <= v_.now) return remove();
     // The next process has only the timestamp. One that is too early would cost the files.
-    if (released > storage::released_at(volume_) + kClockJump)
+    if (released > stamped + kClockJump)
       return only(patch_status(volume_, {{"lastPhaseTransitionTime", time_text(released)}}));
     VolumePlan out;
     out.kept_for = until - v_.now;
     std::string message = fmt::format(
         "its files are kept until {}: `kubus undo` of the claim's deletion attaches them again",
-        time_text(storage::released_at(volume_) + v_.keep_seconds));
+        time_text(stamped + v_.keep_seconds));
     if (text_of(volume_.as<core::v1::PersistentVolume>()->status()->message()) != message)
       out.writes.push_back(patch_status(volume_, {{"message", message}}));
     return out;

@@ -210,6 +210,11 @@ struct KeptVolumes : VolumesTest {
     put("persistentvolumeclaims", ns, v.as_object());
     c.world.run_for(seconds(2));
   }
+  void restart_controller() {
+    process = std::make_unique<testing::Process>(c.host("controllers").ports(),
+                                                 c.client_options("controllers"),
+                                                 std::vector<std::string_view>{"volumes"});
+  }
   bool stays(const std::string& volume) {
     Object o = c.store.find(key("persistentvolumes", "", volume));
     return o && !o.terminating();
@@ -244,9 +249,19 @@ TEST_F(KeptVolumes, StayForADayIfTheClockWasBehind) {
   std::string volume = delete_claim_with_files();
   c.world.jump_wall_clock(std::chrono::hours(48));
   c.world.run_for(std::chrono::minutes(2));
-  process = std::make_unique<testing::Process>(c.host("controllers").ports(),
-                                               c.client_options("controllers"),
-                                               std::vector<std::string_view>{"volumes"});
+  restart_controller();
+  c.world.run_for(std::chrono::hours(23));
+  EXPECT_TRUE(stays(volume));
+  c.world.run_for(std::chrono::minutes(61));
+  EXPECT_FALSE(stays(volume));
+}
+
+TEST_F(KeptVolumes, StayForADayIfTheControllerStartedWithAClockAhead) {
+  std::string volume = delete_claim_with_files();
+  c.world.jump_wall_clock(std::chrono::hours(9));
+  restart_controller();
+  c.world.run_for(seconds(5));
+  c.world.jump_wall_clock(std::chrono::hours(-9));
   c.world.run_for(std::chrono::hours(23));
   EXPECT_TRUE(stays(volume));
   c.world.run_for(std::chrono::minutes(61));
