@@ -1,4 +1,4 @@
-// How a component reports that it keeps failing to list a kind or to apply rules.
+// How a component reports that it keeps failing to list a kind, apply rules or write a status.
 #pragma once
 
 namespace kubus::bus {
@@ -11,6 +11,8 @@ inline constexpr const char* kFailingListsMetric = "kubus_failing_lists";
 // kFailuresReported attempts to apply its rules have failed.
 inline constexpr const char* kFailingRulesMetric = "kubus_failing_rules";
 inline constexpr const char* kFailingRulesHelp = "1 while rules can't be applied.";
+// A gauge with the label `resource`: the objects whose last write of the status was refused.
+inline constexpr const char* kRefusedStatusesMetric = "kubus_refused_statuses";
 inline constexpr int kFailuresReported = 5;
 
 }  // namespace kubus::bus

@@ -6,6 +6,7 @@
 #include <map>
 #include "bus/kit/requests.h"
 #include "bus/kit/work_queue.h"
+#include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/base/utf8.h"
 
@@ -21,6 +22,11 @@ constexpr bus::Duration kClockCheck = std::chrono::seconds(30),
 bool transient(Code code) {
   return code == Code::kConflict || code == Code::kUnavailable || code == Code::kTimeout ||
          code == Code::kTooManyRequests || code == Code::kNotFound || code == Code::kAlreadyExists;
+}
+
+bool is_refusal(const Result<Answer>& answer) {
+  Status first = answer ? status_of(answer->outcome()) : answer.error();
+  return !first && !transient(first.error().code);
 }
 
 // Owners try to replace their objects until the deletion of the namespace reaches them too.
@@ -61,6 +67,22 @@ class QueueMetrics {
   metrics::Counter& retries_;
   metrics::Histogram& duration_;
   size_t keys_ = 0;
+};
+
+// Counts, while it exists, an object whose status can't be written, as under a policy that denies
+// everything. The object then keeps showing its last state, however healthy.
+class RefusedStatus {
+ public:
+  explicit RefusedStatus(const schema::KindInfo& kind)
+      : gauge_(metrics::gauge(bus::kRefusedStatusesMetric, "Objects whose last status was refused.",
+                              {{"resource", kind.resource}})) {
+    gauge_.Increment();
+  }
+  ~RefusedStatus() { gauge_.Decrement(); }
+  RefusedStatus(const RefusedStatus&) = delete;
+
+ private:
+  metrics::Gauge& gauge_;
 };
 
 struct OwnWrite {
@@ -204,6 +226,7 @@ struct Reconciler::Impl {
   std::map<std::string, bus::Duration> wall_leads;  // of the keys in note_long_delay()
   bus::Duration highest_lead = wall_lead();
   std::unique_ptr<bus::Timer> room_timer, clock_timer;
+  std::unordered_map<std::string, RefusedStatus> refused;
   std::optional<Fence> fence;
   bool paused = false, enabled = true;
   Stats stats;
@@ -271,16 +294,18 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
       touched.push_back({kind, op->namespace_, op->name});
     }
     bool deletes = request.operations.front()->verb == wire::Verb::Delete;
+    bool of_status = request.operations.front()->subresource == "status";
     set_cause(&request);
     ++outstanding_;
     std::weak_ptr<bool> weak = shell_.alive;
-    shell_.client.call(std::move(request),
-                       [weak, self = shared_from_this(), deletes, touched = std::move(touched),
-                        then = std::move(then)](Result<Answer> answer) {
-                         if (weak.expired()) return;
-                         if (then) then(answer);
-                         if (!weak.expired()) self->on_answer(touched, deletes, answer);
-                       });
+    shell_.client.call(std::move(request), [weak, self = shared_from_this(), deletes, of_status,
+                                            touched = std::move(touched),
+                                            then = std::move(then)](Result<Answer> answer) {
+      if (weak.expired()) return;
+      if (of_status && is_refusal(answer)) self->refused_status_ = touched.front().kind;
+      if (then) then(answer);
+      if (!weak.expired()) self->on_answer(touched, deletes, answer);
+    });
   }
 
   void again_after(bus::Duration delay) override {
@@ -296,6 +321,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
 
   const std::optional<Error>& error() const { return error_; }
   const std::vector<OwnWrite>& writes() const { return writes_; }
+  const schema::KindInfo* refused_status() const { return refused_status_; }
   bus::Instant began() const { return began_; }
   std::optional<bus::Duration> again() const { return again_; }
   std::optional<bus::Instant> deferred() const { return deferred_; }
@@ -338,6 +364,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   size_t outstanding_ = 0;
   bool decided_ = false;
   std::optional<Error> error_;
+  const schema::KindInfo* refused_status_ = nullptr;
   std::vector<OwnWrite> writes_;
   std::optional<bus::Duration> again_;
   std::optional<bus::Instant> deferred_;
@@ -401,6 +428,11 @@ void Reconciler::Impl::on_finished(Run& run) {
   KeyState& state = keys[key];
   for (const OwnWrite& w : run.writes()) state.own_writes.push_back(w);
   state.deferred = run.deferred();
+  if (run.refused_status()) {
+    refused.try_emplace(key, *run.refused_status());
+  } else if (!run.deferred()) {
+    refused.erase(key);
+  }
   // The causes of an unfinished pass are also the causes of the next one.
   if (run.error() || run.deferred()) {
     const kit::Cause& cause = run.cause();
@@ -455,6 +487,7 @@ void Reconciler::add(const std::string& key, Revision revision, bus::Duration de
 
 void Reconciler::set_fence(std::optional<Fence> fence) {
   impl_->paused = !fence;
+  impl_->refused.clear();
   impl_->fence = std::move(fence);
   impl_->queue.wake();
 }

@@ -114,7 +114,8 @@ class Questions {
       ProbeResult result = q.result.get();
       passed_ += result == ProbeResult::kPassed && q.port == 0 ? 1 : 0;
       for (auto [gauge, verb] : {std::pair(bus::kFailingListsMetric, "list"),
-                                 std::pair(bus::kFailingRulesMetric, "apply")}) {
+                                 std::pair(bus::kFailingRulesMetric, "apply"),
+                                 std::pair(bus::kRefusedStatusesMetric, "write the status of")}) {
         std::string what = q.metrics ? raised_labels(*q.metrics, gauge) : "";
         if (what.empty()) continue;
         check->problems.push_back({fmt::format("{}{}{} can't {} {}", q.component,

@@ -54,6 +54,19 @@ kubus delete pod web --grace-period 1 >/dev/null
 refuse "not found" kubus get pod web
 expect deleted kubus delete pod missing later
 
+say "doctor reports a status that a policy keeps stale"
+cat >"$work/deny.yaml" <<YAML
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: deny}, spec: {validations: [{expression: "false"}],
+ matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods/status]}]}}}
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: deny}, spec: {policyName: deny, validationActions: [Deny]}}
+YAML
+doctor() { kubus doctor || true; }
+kubus apply -f "$work/deny.yaml" -f "$here/../../compose/examples/web.yaml" >/dev/null
+eventually 30 "kubelet can't write the status of pods" doctor
+kubus delete -f "$work/deny.yaml" >/dev/null
+eventually 60 "ok       answers" doctor
+
 say "down leaves nothing behind"
 kubus down --force >/dev/null
 leftovers=$(grep -cF "$KUBUS_STATE/" /proc/self/mounts || true)
