@@ -47,7 +47,11 @@ std::optional<int64_t> ready_since(const Object& pod) {
 
 bool available(const Object& pod, int64_t min_ready_seconds, int64_t now) {
   auto since = ready_since(pod);
-  return since && (min_ready_seconds == 0 || *since + min_ready_seconds <= now);
+  // Clocks of machines may differ by an hour. A later time is from a clock that was ahead, and
+  // waiting for it would stop a rollout for as long.
+  constexpr int64_t kMaxSkew = 3600;
+  return since &&
+         (min_ready_seconds == 0 || *since + min_ready_seconds <= now || *since > now + kMaxSkew);
 }
 
 int restarts(const Object& pod) {

@@ -268,5 +268,16 @@ TEST(ReplicaSets, CreateNothingWhileTerminating) {
   EXPECT_EQ(w.all("pods").size(), 0u);
 }
 
+TEST(ReplicaSets, DoNotWaitForATimeFromAClockThatWasAhead) {
+  Workloads w;
+  w.c.world.jump_wall_clock(std::chrono::hours(48));
+  w.replica_set(2, R"("minReadySeconds":30)");
+  w.run();
+  EXPECT_EQ(status(w, "availableReplicas"), 0);
+  w.c.world.jump_wall_clock(std::chrono::hours(-48));
+  w.run(seconds(30));
+  EXPECT_EQ(status(w, "availableReplicas"), 2);
+}
+
 }  // namespace
 }  // namespace kubus::controllers
