@@ -1,6 +1,8 @@
 // PersistentVolumeClaim: gets the default class and keeps its spec, apart from its size.
 #include <fmt/format.h>
 
+#include <fmt/ranges.h>
+#include <set>
 #include "schemas/lib/quantity.h"
 #include "services/common/storage/kept.h"
 #include "services/store/kinds/claim_rules.h"
@@ -105,9 +107,16 @@ void check_claim_changes(const json::object& before, const json::object& after,
     errors->invalid("volumeMode", json::value(text_in(now, "volumeMode")), "field is immutable");
   accept_changes(before, after, allowed);
   if (allowed != now) {
+    std::set<std::string_view> changed;
+    for (const json::object* spec : {&std::as_const(allowed), &now}) {
+      for (const auto& field : *spec) {
+        if (!same(allowed, now, field.key())) changed.insert(field.key());
+      }
+    }
     errors->forbidden("spec",
-                      "spec is immutable, except for the requested storage and "
-                      "volumeAttributesClassName of a bound claim");
+                      fmt::format("spec is immutable, except for the requested storage and "
+                                  "volumeAttributesClassName of a bound claim; keep the present {}",
+                                  fmt::join(changed, ", ")));
   }
   std::optional<Quantity> size = storage_in(object_in(now, "resources"), "requests");
   std::optional<Quantity> capacity = storage_in(object_in(before, "status"), "capacity");
