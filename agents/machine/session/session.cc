@@ -13,9 +13,13 @@
 namespace kubus::machine {
 namespace {
 
+// Doesn't repeat the last warning: without a leader, each of a command's reads has the same one.
 void print_warnings(const wire::Outcome& outcome) {
-  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i)
-    std::fprintf(stderr, "Warning: %s\n", printable(outcome.warnings()->Get(i)->str()).c_str());
+  thread_local std::string last;
+  for (size_t i = 0; outcome.warnings() && i < outcome.warnings()->size(); ++i) {
+    std::string text = printable(outcome.warnings()->Get(i)->str());
+    if (std::exchange(last, text) != text) std::fprintf(stderr, "Warning: %s\n", text.c_str());
+  }
 }
 
 }  // namespace

@@ -99,6 +99,7 @@ power_off b
 refuse majority on c kubus label node n a=b &
 refused=$!
 eventually 20 Warning on c kubus get nodes
+equal 1 grep -c Warning < <(on c kubus get nodes,pods,services 2>&1)
 expect Warning as_user --server https://10.77.0.3:6443 get nodes
 refuse "no majority" on c kubus status
 wait $refused
