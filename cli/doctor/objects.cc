@@ -37,6 +37,11 @@ Check check_components(const std::vector<Object>& components) {
   for (const Object& component : components) {
     const auto* healthy = condition_named(component.as<core::v1::ComponentStatus>(), "Healthy");
     if (healthy == nullptr || text_of(healthy->status()) == "True") continue;
+    // The others then can't renew their Leases, and a restart doesn't help them.
+    if (component.name() == "etcd-0")
+      return {out.subject,
+              {{string_of(healthy->error()),
+                "free space on its disk; even deletes are refused until then"}}};
     out.problems.push_back(
         {fmt::format("{} doesn't work: {}", component.name(), text_of(healthy->error())),
          "read its log; `kubus up --restart`"});

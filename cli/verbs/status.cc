@@ -12,6 +12,7 @@
 #include "cli/command/verb.h"
 #include "schemas/bus/store_disk.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/os/files.h"
 
 namespace kubus::cli::verb_status {
@@ -23,7 +24,22 @@ void print_component(const ChildState& c) {
               c.last_end.empty() ? "" : ", last end: ", c.last_end.c_str());
 }
 
+// A store that refuses all writes can't record that in an annotation.
+bool print_refusal_note(Session& session) {
+  auto store = session.get({&schema::builtin_kind("", "componentstatuses"), "", "etcd-0"});
+  if (!store) return false;
+  boost::json::value health = codec::to_value(store->kind(), store->bytes());
+  for (const boost::json::value& condition : array_in(health, "conditions")) {
+    std::string error = string_in(condition, "error");
+    if (error.empty()) continue;
+    std::printf("  note       all writes are refused: %s\n", error.c_str());
+    return true;
+  }
+  return false;
+}
+
 void print_disk_note(Session& session) {
+  if (print_refusal_note(session)) return;
   auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
   auto disk = ns ? ns->annotation(wire::kStoreDiskAnnotation) : std::nullopt;
   if (!disk) return;

@@ -17,8 +17,8 @@
 namespace kubus::store {
 namespace {
 
-// A component and the lease that its leader renews. The store itself is healthy if it answers; its
-// name is the one that clients know.
+// A component and the lease that its leader renews. The store itself is healthy unless it is full;
+// its name is the one that clients know.
 struct Component {
   std::string_view name, lease;
 };
@@ -40,7 +40,11 @@ int64_t seconds_since_renewal(const Scope& s, const Object& lease) {
 // Returns why a component does no work; "": it works.
 std::string problem_of(const Scope& s, const Component& c) {
   static const schema::KindInfo& kLeases = schema::builtin_kind("coordination.k8s.io", "leases");
-  if (c.lease.empty()) return "";
+  if (c.lease.empty()) {
+    // A former leader refuses writes too, and still serves reads.
+    bool full = s.env.state.room() == Room::kNone && s.env.state.is_short_of_disk();
+    return full ? s.env.state.room_reason() : "";
+  }
   Stored stored = s.find(kLeases, "kube-system", c.lease);
   if (!stored) return "it has never run";
   Object lease = stored.object(kLeases);

@@ -42,6 +42,8 @@ begin_history 8
 pause 2
 fill_but 0
 eventually 10 "full" write_probe
+eventually 10 "all writes are refused: the store is full" kubus status
+refuse "the store is full" kubus doctor
 expect '"v": "1"' kubus get configmap before -o json
 
 say "a store killed on a full disk restarts with all its data"
