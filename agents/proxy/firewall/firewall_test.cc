@@ -224,5 +224,16 @@ TEST_F(Node, TwoClustersCanStopAtTheSameTime) {
   }
 }
 
+TEST_F(Node, SeveralThreadsCanUseNftables) {
+  ASSERT_TRUE(open_localnet(kName));
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& thread : threads) {
+    thread = std::jthread([] {
+      for (int i = 0; i < 300; ++i)
+        ASSERT_THAT(Nftables::list("list ruleset\n"), HasSubstr("iif != \"lo\""));
+    });
+  }
+}
+
 }  // namespace
 }  // namespace kubus::proxy

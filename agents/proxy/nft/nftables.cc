@@ -4,6 +4,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
+#include <mutex>
 
 #include "agents/proxy/nft/monitor.h"
 
@@ -12,17 +13,26 @@ namespace {
 
 constexpr size_t kMaxRefusalBytes = 600;
 
+// All contexts of libnftables share global state, such as its cache of interfaces.
+std::mutex libnftables_mutex;
+
 }  // namespace
 
 struct Nftables::Context {
-  nft_ctx* nft = nft_ctx_new(NFT_CTX_DEFAULT);
+  nft_ctx* nft = nullptr;
   Context() {
+    std::lock_guard lock(libnftables_mutex);
+    nft = nft_ctx_new(NFT_CTX_DEFAULT);
     nft_ctx_buffer_output(nft);
     nft_ctx_buffer_error(nft);
   }
-  ~Context() { nft_ctx_free(nft); }
+  ~Context() {
+    std::lock_guard lock(libnftables_mutex);
+    nft_ctx_free(nft);
+  }
 
   Status run(const std::string& commands) {
+    std::lock_guard lock(libnftables_mutex);
     if (nft_run_cmd_from_buffer(nft, commands.c_str()) == 0) return {};
     const char* text = nft_ctx_get_error_buffer(nft);
     return Error(Code::kInvalid,
