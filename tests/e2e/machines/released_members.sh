@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A control plane of release 310903b on three machines, with a node, is upgraded machine by machine while its containers serve requests and a user
+# A control plane of release 310903b or later on three machines, with a node, is upgraded machine by machine while its containers serve requests and a user
 # writes. Then its export and its backup are opened.
 # usage: KUBUS_BIN=… released_members.sh DIR     where tests/released/build has built that release
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
@@ -20,6 +20,18 @@ on a kubus apply -f "$old/../compose/examples/shop.yaml" >/dev/null
 on a kubus rollout status deployment/shop --timeout 120 >/dev/null
 eventually 30 hello on user curl -sS -m 2 http://10.77.0.4:30080/
 eventually 30 10.244. cat "$work/n/proxy/rules.nft" # the new proxy starts from this copy
+on a kubus apply -f - >/dev/null <<YAML
+{apiVersion: v1, kind: Namespace, metadata: {name: files}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: files}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: counter, namespace: files}, spec: {terminationGracePeriodSeconds: 0,
+ volumes: [{name: data, persistentVolumeClaim: {claimName: data}}, {name: scratch, emptyDir: {}}],
+ containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "printf d >>/data/runs; printf s >>/scratch/runs; until [ -e /end ]; do sleep 1; done"],
+ volumeMounts: [{name: data, mountPath: /data}, {name: scratch, mountPath: /scratch}]}]}}
+YAML
+runs() { on a kubus exec -n files counter -- cat /data/runs /scratch/runs; }
+eventually 60 ds runs
 before=$(web_servers a b c n)
 expect 3 wc -l <<<"$before"
 objects >"$work/objects"
@@ -41,6 +53,11 @@ diff <(echo "$before") <(web_servers a b c n)
 check_writes b
 expect created on b kubus apply -f - <<<"$lamps"
 eventually 10 created on c kubus apply -f - <<<'{apiVersion: example.com/v1, kind: Lamp, metadata: {name: desk}}'
+
+step "volumes keep their files, also for the container's next run"
+equal ds runs
+on a kubus exec -n files counter -- touch /end
+eventually 60 ddss runs
 
 step "the export"
 diff "$work/objects" <(objects --file "$work/export.kubus")
