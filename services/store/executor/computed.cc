@@ -65,7 +65,8 @@ void add_forewarnings(const Scope& s, json::array* conditions) {
   auto add = [&](const char* type, bool holds, const std::string& message) {
     conditions->push_back(
         json::object{{"type", type}, {"status", holds ? "True" : "False"}, {"message", message}});
-    if (holds) conditions->front().as_object()["message"].as_string() += "; " + message;
+    json::value* shown = conditions->front().as_object().if_contains("message");  // if healthy
+    if (holds && shown != nullptr) shown->as_string() += "; " + message;
   };
   uint64_t room = s.env.state.stats().free_bytes;
   add("DiskPressure", room < kLowBytes,
