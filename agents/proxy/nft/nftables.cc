@@ -4,35 +4,33 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
-#include <mutex>
 
 #include "agents/proxy/nft/monitor.h"
+#include "bus/host/library_lock.h"
 
 namespace kubus::proxy {
 namespace {
 
 constexpr size_t kMaxRefusalBytes = 600;
 
-// All contexts of libnftables share global state, such as its cache of interfaces.
-std::mutex libnftables_mutex;
-
 }  // namespace
 
+// All contexts of libnftables share global state, such as its cache of interfaces.
 struct Nftables::Context {
   nft_ctx* nft = nullptr;
   Context() {
-    std::lock_guard lock(libnftables_mutex);
+    auto lock = bus::lock_library<nft_ctx>();
     nft = nft_ctx_new(NFT_CTX_DEFAULT);
     nft_ctx_buffer_output(nft);
     nft_ctx_buffer_error(nft);
   }
   ~Context() {
-    std::lock_guard lock(libnftables_mutex);
+    auto lock = bus::lock_library<nft_ctx>();
     nft_ctx_free(nft);
   }
 
   Status run(const std::string& commands) {
-    std::lock_guard lock(libnftables_mutex);
+    auto lock = bus::lock_library<nft_ctx>();
     if (nft_run_cmd_from_buffer(nft, commands.c_str()) == 0) return {};
     const char* text = nft_ctx_get_error_buffer(nft);
     return Error(Code::kInvalid,
