@@ -11,14 +11,22 @@ namespace {
 void check_list(Cluster& cluster, Chronicle& chronicle, Story& story,
                 const schema::KindInfo& kind) {
   std::optional<Result<kit::Page>> page;
+  size_t known = chronicle.events().size();
   chronicle.client().list_all(kind, "", "", "", [&](auto p) { page.emplace(std::move(p)); });
   if (!cluster.world.run_until([&] { return page.has_value(); }, kPatience) || !*page)
     return story.wrong("reads", "a list of " + kind.resource +
                                     " fails: " + (page ? page->error().message : "no answer"));
   std::map<std::string, Revision> listed, there;
   for (const Object& o : (*page)->items) listed[o.key().str()] = o.revision();
-  for (const auto& [key, object] : chronicle.state()) {
-    if (key.kind == &kind) there[key.str()] = object.revision();
+  // The reply and the event of a Lease that was just renewed can overtake each other.
+  size_t end = (*page)->revision.value();
+  cluster.world.run_until([&] { return chronicle.events().size() >= end; }, kPatience);
+  if (end < known) story.wrong("reads", "a list of " + kind.resource + " is out of date");
+  for (const kit::EventView& event : chronicle.events()) {
+    if (event.revision().value() > end || event.kind() != &kind) continue;
+    std::string key = key_of(event.event()).str();
+    there[key] = event.revision();
+    if (event->type() == wire::EventType::Deleted) there.erase(key);
   }
   if (!kind.confidential && listed != there)
     story.wrong("reads", "a list of " + kind.resource + " differs from the sum of the events");
