@@ -175,7 +175,7 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
 }
 
 // Kept files expire by the monotonic clock, so that no jump of the wall clock deletes them. The
-// timestamp counts only for a release that this process didn't observe.
+// age of a release that this process didn't observe is taken from its timestamp.
 void Volumes::note_release(const kit::Informer::Change& c) {
   auto released = [](const Object& volume) {
     return volume && storage::phase_of(volume) == "Released";
