@@ -8,7 +8,7 @@ constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
 
 namespace {
 
-// The first is for the dialer of services/common/reach.
+// The first is for the dialer of services/common/net/reach.
 std::vector<Permit> gateway_permits() {
   return {{{"get"}, {"services", "nodes", "pods/proxy"}},
           {{"patch"}, {"apiservices/status"}, "", kRegistration}};

@@ -1,4 +1,6 @@
 add_subdirectory(common)
+add_subdirectory(history)
+add_subdirectory(dashboard/serve)
 add_subdirectory(store)
 add_subdirectory(gateway)
 add_subdirectory(scheduler)

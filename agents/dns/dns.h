@@ -12,7 +12,7 @@
 #include "agents/dns/zone/zone.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
-#include "services/common/node/service_watch.h"
+#include "services/common/host/node/service_watch.h"
 
 namespace kubus::dns {
 

@@ -3,8 +3,8 @@
 #include "agents/dns/net/server.h"
 #include "agents/dns/net/sockets.h"
 #include "bus/host/program.h"
-#include "services/common/interface/addresses.h"
-#include "services/common/node/kept_file.h"
+#include "services/common/host/interface/addresses.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace {
 

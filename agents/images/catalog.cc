@@ -7,7 +7,7 @@
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::images {
 namespace {

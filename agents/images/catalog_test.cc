@@ -5,7 +5,7 @@
 
 #include "bus/kit/testing/cluster.h"
 #include "schemas/images/v1/images_generated.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::images {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "agents/images/range.h"
-#include "services/common/http/http.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::images {
 

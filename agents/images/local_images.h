@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "services/common/image/content.h"
-#include "services/common/image/image.h"
+#include "services/common/host/image/content.h"
+#include "services/common/host/image/image.h"
 
 namespace kubus::images {
 

@@ -5,8 +5,8 @@
 #include "agents/images/containerd_images.h"
 #include "agents/images/registry.h"
 #include "bus/host/program.h"
-#include "services/common/image/hosts_file.h"
-#include "services/common/os/files.h"
+#include "services/common/host/image/hosts_file.h"
+#include "services/common/host/os/files.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include "agents/images/file_answer.h"
 #include "agents/images/relay.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::images {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "agents/images/catalog.h"
 #include "bus/ports/ports.h"
-#include "services/common/http/download.h"
-#include "services/common/http/http.h"
-#include "services/common/image/content.h"
+#include "services/common/host/image/content.h"
+#include "services/common/net/http/download.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::images {
 

@@ -11,9 +11,9 @@
 
 #include "agents/images/relay.h"
 #include "bus/kit/testing/cluster.h"
-#include "services/common/image/name.h"
-#include "services/common/image/sha256.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/image/name.h"
+#include "services/common/host/image/sha256.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::images {
 namespace {

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "agents/images/file_answer.h"
-#include "services/common/image/content.h"
+#include "services/common/host/image/content.h"
 
 namespace kubus::images {
 namespace {

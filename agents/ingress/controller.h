@@ -18,7 +18,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
-#include "services/common/node/service_watch.h"
+#include "services/common/host/node/service_watch.h"
 
 namespace kubus::ingress {
 

@@ -10,7 +10,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/networking/v1/networking_generated.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::ingress {
 namespace {

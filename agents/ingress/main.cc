@@ -5,7 +5,7 @@
 #include "agents/ingress/haproxy/haproxy.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
-#include "services/common/nginx/values.h"
+#include "services/common/kinds/nginx/values.h"
 
 namespace {
 

@@ -10,8 +10,8 @@
 #include "agents/kubelet/web/pages.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/image.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/image/image.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -1,5 +1,5 @@
 #include "agents/kubelet/kubelet_fixture.h"
-#include "services/common/node/stop_request.h"
+#include "services/common/host/node/stop_request.h"
 
 namespace kubus::kubelet {
 namespace {

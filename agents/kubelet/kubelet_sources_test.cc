@@ -4,7 +4,7 @@
 #include "agents/kubelet/kubelet_fixture.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/volumes/volumes.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -1,5 +1,5 @@
 #include "agents/kubelet/kubelet_fixture.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::kubelet {
 namespace {

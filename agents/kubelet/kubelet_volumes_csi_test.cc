@@ -7,7 +7,7 @@
 #include "agents/kubelet/kubelet_fixture.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/storage/csi.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -4,10 +4,10 @@
 #include "agents/kubelet/kubelet_fixture.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "agents/kubelet/volumes/views.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
-#include "services/common/storage/directories.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -8,8 +8,8 @@
 #include "agents/kubelet/probes/edge/socket_network.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
-#include "services/common/bytestream/server.h"
-#include "services/common/node/stop_request.h"
+#include "services/common/host/node/stop_request.h"
+#include "services/common/net/bytestream/server.h"
 
 namespace {
 

@@ -1,7 +1,7 @@
 #include "agents/network/netlink/netlink.h"
 #include "agents/network/network.h"
 #include "bus/host/program.h"
-#include "services/common/node/kept_file.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace {
 

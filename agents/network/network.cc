@@ -2,7 +2,7 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/pod_range.h"
+#include "services/common/host/node/pod_range.h"
 
 namespace kubus::network {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 #include <fstream>
-#include "services/common/interface/interfaces.h"
+#include "services/common/host/interface/interfaces.h"
 
 namespace kubus::proxy {
 namespace {

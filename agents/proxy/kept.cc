@@ -3,7 +3,7 @@
 #include <filesystem>
 
 #include "agents/proxy/nft/table.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
 namespace {

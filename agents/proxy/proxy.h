@@ -14,7 +14,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
-#include "services/common/node/service_watch.h"
+#include "services/common/host/node/service_watch.h"
 
 namespace kubus::proxy {
 

@@ -8,7 +8,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/endpoints.h"
+#include "services/common/host/node/endpoints.h"
 
 namespace kubus::proxy {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "agents/machine/setup/places.h"
 #include "agents/machine/supervisor/supervisor.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

@@ -12,8 +12,8 @@
 #include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/node/network_plugin.h"
-#include "services/common/os/files.h"
+#include "services/common/host/node/network_plugin.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

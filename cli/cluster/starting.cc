@@ -9,7 +9,7 @@
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/systemd.h"
 #include "cli/cluster/readiness.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

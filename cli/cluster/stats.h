@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/command/session.h"
-#include "services/common/usage/stats.h"
+#include "services/common/kinds/usage/stats.h"
 
 namespace kubus::cli {
 

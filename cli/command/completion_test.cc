@@ -7,7 +7,7 @@
 #include "cli/command/kubectl.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/custom_info.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "agents/machine/state/layout.h"
 #include "schemas/lib/base/words.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

@@ -12,10 +12,10 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/host/loop_clock.h"
 #include "bus/subjects.h"
-#include "services/common/history/file/file.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+#include "services/history/records/file/file.h"
 
 namespace kubus::cli {
 namespace {

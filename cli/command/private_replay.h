@@ -12,7 +12,7 @@
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/layout.h"
 #include "cli/command/machine.h"
-#include "services/common/os/child_process.h"
+#include "services/common/host/os/child_process.h"
 
 namespace kubus::cli {
 

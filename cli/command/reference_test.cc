@@ -5,7 +5,7 @@
 #include <set>
 
 #include "cli/command/verb.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

@@ -13,10 +13,10 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/os/environment.h"
-#include "services/common/os/files.h"
-#include "services/common/remote/first_dial.h"
-#include "services/common/remote/gateway_bus.h"
+#include "services/common/host/os/environment.h"
+#include "services/common/host/os/files.h"
+#include "services/common/net/remote/first_dial.h"
+#include "services/common/net/remote/gateway_bus.h"
 
 namespace kubus::cli {
 namespace {

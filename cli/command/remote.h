@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/command/session.h"
-#include "services/common/remote/kubeconfig.h"
+#include "services/common/net/remote/kubeconfig.h"
 
 namespace kubus::cli {
 

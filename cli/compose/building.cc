@@ -7,9 +7,9 @@
 #include "cli/objects/importing.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/name.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/image/name.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli::compose {
 namespace {

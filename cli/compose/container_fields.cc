@@ -7,9 +7,9 @@
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/image/name.h"
-#include "services/common/node/pod_options.h"
-#include "services/common/os/files.h"
+#include "services/common/host/image/name.h"
+#include "services/common/host/node/pod_options.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -6,7 +6,7 @@
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -9,7 +9,7 @@
 #include "cli/compose/merge.h"
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -18,7 +18,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -9,8 +9,8 @@
 #include "cli/compose/values.h"
 #include "cli/objects/resources.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/node/pod_options.h"
-#include "services/common/os/files.h"
+#include "services/common/host/node/pod_options.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::compose {
 namespace {

@@ -11,7 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::cli::compose {
 namespace {

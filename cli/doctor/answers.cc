@@ -13,7 +13,7 @@
 #include "cli/doctor/probes.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/kubelet_address.h"
+#include "services/common/host/node/kubelet_address.h"
 
 namespace kubus::cli {
 namespace {

@@ -12,8 +12,8 @@
 #include "bus/host/host.h"
 #include "cli/doctor/checks.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::cli {
 namespace {

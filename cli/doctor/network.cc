@@ -8,8 +8,8 @@
 #include "cli/doctor/paths.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli {
 namespace {

@@ -14,9 +14,9 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/diagnosis/diagnose.h"
-#include "services/common/diagnosis/source_view.h"
-#include "services/common/explanation/explanation.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/source_view.h"
+#include "services/history/explanation/explanation.h"
 
 namespace kubus::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/pods/pods.h"
-#include "services/common/policy/policy.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/policy.h"
 
 namespace kubus::cli {
 namespace {

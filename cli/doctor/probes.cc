@@ -15,7 +15,7 @@
 #include <functional>
 #include <thread>
 
-#include "services/common/interface/interfaces.h"
+#include "services/common/host/interface/interfaces.h"
 
 namespace kubus::cli {
 namespace {

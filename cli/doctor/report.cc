@@ -15,8 +15,8 @@
 #include "cli/doctor/webhooks.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/storage/directories.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli {
 namespace {

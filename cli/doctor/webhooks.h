@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/doctor/checks.h"
-#include "services/common/explanation/explanation.h"
+#include "services/history/explanation/explanation.h"
 
 namespace kubus::cli {
 

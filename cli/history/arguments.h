@@ -5,8 +5,8 @@
 
 #include "cli/command/session.h"
 #include "cli/objects/resources.h"
-#include "services/common/inquiry/events.h"
-#include "services/common/inquiry/spans.h"
+#include "services/history/inquiry/events.h"
+#include "services/history/inquiry/spans.h"
 
 namespace kubus::cli {
 

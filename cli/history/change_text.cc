@@ -10,8 +10,8 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
-#include "services/common/inquiry/events.h"
-#include "services/common/inquiry/people.h"
+#include "services/history/inquiry/events.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli {
 namespace {

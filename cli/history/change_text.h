@@ -9,7 +9,7 @@
 #include "bus/kit/feed.h"
 #include "cli/command/verb.h"
 #include "cli/output/style.h"
-#include "services/common/inquiry/fields.h"
+#include "services/history/inquiry/fields.h"
 
 namespace kubus::cli {
 

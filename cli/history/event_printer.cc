@@ -8,9 +8,9 @@
 #include "cli/command/machine.h"
 #include "cli/output/safe_output.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/cloudevents/cloudevents.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/fields.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
+#include "services/history/inquiry/event_text.h"
+#include "services/history/inquiry/fields.h"
 
 namespace kubus::cli {
 namespace {

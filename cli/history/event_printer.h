@@ -8,7 +8,7 @@
 #include "bus/kit/feed.h"
 #include "cli/command/session.h"
 #include "cli/history/change_text.h"
-#include "services/common/inquiry/previous_versions.h"
+#include "services/history/inquiry/previous_versions.h"
 
 namespace kubus::cli {
 

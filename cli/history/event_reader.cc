@@ -4,8 +4,8 @@
 
 #include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/inquiry/points.h"
-#include "services/common/remote/frames.h"
+#include "services/common/net/remote/frames.h"
+#include "services/history/inquiry/points.h"
 
 namespace kubus::cli {
 namespace {

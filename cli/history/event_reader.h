@@ -9,7 +9,7 @@
 #include "bus/kit/event_filter.h"
 #include "bus/kit/feed.h"
 #include "cli/command/session.h"
-#include "services/common/replay/lane_source.h"
+#include "services/history/replay/lane_source.h"
 
 namespace kubus::cli {
 

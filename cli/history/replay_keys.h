@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "cli/output/terminal.h"
-#include "services/common/replay/control.h"
+#include "services/history/replay/control.h"
 
 namespace kubus::cli {
 

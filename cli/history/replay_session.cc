@@ -4,7 +4,7 @@
 
 #include "cli/command/private_replay.h"
 #include "cli/history/replay_keys.h"
-#include "services/common/replay/control.h"
+#include "services/history/replay/control.h"
 
 namespace kubus::cli {
 namespace {

@@ -7,9 +7,9 @@
 #include "cli/history/replay_keys.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/replay/control.h"
-#include "services/common/replay/lane_source.h"
+#include "services/history/inquiry/event_text.h"
+#include "services/history/replay/control.h"
+#include "services/history/replay/lane_source.h"
 
 namespace kubus::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cli/history/arguments.h"
-#include "services/common/replay/player.h"
+#include "services/history/replay/player.h"
 
 namespace kubus::cli {
 

@@ -6,7 +6,7 @@
 #include "bus/kit/requests.h"
 #include "cli/objects/command_group.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/undo/exports.h"
+#include "services/history/undo/exports.h"
 
 namespace kubus::cli {
 namespace {

@@ -10,9 +10,9 @@
 #include "cli/objects/changes.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/content.h"
-#include "services/common/image/image.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/content.h"
+#include "services/common/host/image/image.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::cli {
 namespace {

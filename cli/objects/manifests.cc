@@ -19,7 +19,7 @@
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
-#include "services/common/inquiry/object_reads.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/command/verb.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object.h"
-#include "services/common/inquiry/object_reads.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli {
 

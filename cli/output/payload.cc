@@ -12,7 +12,7 @@
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/event_text.h"
+#include "services/history/inquiry/event_text.h"
 
 namespace kubus::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <iostream>
 
 #include "schemas/lib/base/printable.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "schemas/lib/base/utf8.h"
-#include "services/common/os/environment.h"
+#include "services/common/host/os/environment.h"
 
 namespace kubus::cli {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/bytestream/stream.h"
+#include "services/common/net/bytestream/stream.h"
 
 namespace kubus::cli {
 

@@ -6,9 +6,9 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
-#include "services/common/bytestream/client.h"
-#include "services/common/bytestream/tickets.h"
-#include "services/common/remote/gateway_bus.h"
+#include "services/common/net/bytestream/client.h"
+#include "services/common/net/bytestream/tickets.h"
+#include "services/common/net/remote/gateway_bus.h"
 
 namespace kubus::cli {
 namespace {

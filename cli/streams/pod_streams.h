@@ -5,7 +5,7 @@
 
 #include "cli/command/session.h"
 #include "schemas/bus/envelope_generated.h"
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/ports.h"
 
 namespace kubus::cli {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "services/common/inquiry/last_output.h"
+#include "services/history/inquiry/last_output.h"
 
 namespace kubus::cli {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/environment.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/environment.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli {
 

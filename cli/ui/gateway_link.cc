@@ -8,8 +8,8 @@
 #include "cli/command/remote.h"
 #include "cli/ui/guard.h"
 #include "schemas/lib/base/error_codes.h"
-#include "services/common/remote/first_dial.h"
-#include "services/common/remote/frames.h"
+#include "services/common/net/remote/first_dial.h"
+#include "services/common/net/remote/frames.h"
 
 namespace kubus::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "bus/host/host.h"
-#include "services/common/http/download.h"
-#include "services/common/remote/kubeconfig.h"
+#include "services/common/net/http/download.h"
+#include "services/common/net/remote/kubeconfig.h"
 
 namespace kubus::cli {
 

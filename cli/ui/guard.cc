@@ -9,7 +9,7 @@
 #include "agents/machine/state/passwords.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/dashboard/sites.h"
+#include "services/dashboard/serve/sites.h"
 
 namespace kubus::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "bus/ports/clock.h"
-#include "services/common/dashboard/page.h"
+#include "services/dashboard/serve/page.h"
 
 namespace kubus::cli {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cli/command/session.h"
-#include "services/common/remote/kubeconfig.h"
+#include "services/common/net/remote/kubeconfig.h"
 
 namespace kubus::cli {
 

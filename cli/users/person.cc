@@ -17,8 +17,8 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/token/person.h"
-#include "services/common/os/files.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::cli {
 namespace {

@@ -13,9 +13,9 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/fields.h"
-#include "services/common/replay/lane_source.h"
+#include "services/history/inquiry/event_text.h"
+#include "services/history/inquiry/fields.h"
+#include "services/history/replay/lane_source.h"
 
 namespace kubus::cli::verb_audit {
 namespace {

@@ -10,8 +10,8 @@
 #include "cli/output/style.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/inquiry/object_history.h"
-#include "services/common/inquiry/people.h"
+#include "services/history/inquiry/object_history.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli::verb_blame {
 namespace {

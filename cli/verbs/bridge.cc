@@ -2,7 +2,7 @@
 
 #include "agents/machine/state/config.h"
 #include "cli/command/verb.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli::verb_bridge {
 namespace {

@@ -3,7 +3,7 @@
 #include "bus/kit/requests.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/manifests.h"
-#include "services/common/inquiry/object_reads.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_create {
 namespace {

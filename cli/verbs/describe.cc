@@ -5,7 +5,7 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/description.h"
 #include "cli/objects/printer.h"
-#include "services/common/inquiry/object_reads.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_describe {
 namespace {

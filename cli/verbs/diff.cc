@@ -6,7 +6,7 @@
 #include "cli/history/arguments.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
-#include "services/common/inquiry/difference.h"
+#include "services/history/inquiry/difference.h"
 
 namespace kubus::cli::verb_diff {
 namespace {

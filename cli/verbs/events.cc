@@ -7,7 +7,7 @@
 #include "cli/history/event_printer.h"
 #include "cli/history/event_reader.h"
 #include "cli/objects/resources.h"
-#include "services/common/inquiry/people.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli::verb_events {
 namespace {

@@ -3,7 +3,7 @@
 #include "cli/history/redaction.h"
 #include "cli/history/text_replay.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/inquiry/spans.h"
+#include "services/history/inquiry/spans.h"
 
 namespace kubus::cli::verb_export {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "cli/command/reference.h"
 #include "cli/command/verb.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_generate {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/schema/custom_info.h"
-#include "services/common/inquiry/object_reads.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_get {
 namespace {

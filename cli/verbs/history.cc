@@ -11,9 +11,9 @@
 #include "cli/output/safe_output.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/object_history.h"
-#include "services/common/inquiry/people.h"
+#include "services/history/inquiry/event_text.h"
+#include "services/history/inquiry/object_history.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli::verb_history {
 namespace {

@@ -13,9 +13,9 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/images/v1/images_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/image.h"
-#include "services/common/image/name.h"
-#include "services/common/os/files.h"
+#include "services/common/host/image/image.h"
+#include "services/common/host/image/name.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_image {
 namespace {

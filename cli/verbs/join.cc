@@ -13,8 +13,8 @@
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_join {
 namespace {

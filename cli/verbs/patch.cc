@@ -3,7 +3,7 @@
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_patch {
 namespace {

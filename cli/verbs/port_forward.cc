@@ -6,8 +6,8 @@
 #include "cli/streams/local_ports.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/bytestream/bridge.h"
-#include "services/common/bytestream/tickets.h"
+#include "services/common/net/bytestream/bridge.h"
+#include "services/common/net/bytestream/tickets.h"
 
 namespace kubus::cli::verb_port_forward {
 namespace {

@@ -7,9 +7,9 @@
 #include "cli/objects/resources.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/printable.h"
-#include "services/common/inquiry/object_reads.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_purge {
 namespace {

@@ -8,8 +8,8 @@
 #include "cli/history/replay_session.h"
 #include "cli/history/text_replay.h"
 #include "cli/objects/resources.h"
-#include "services/common/history/file/file.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
+#include "services/history/records/file/file.h"
 
 namespace kubus::cli::verb_replay {
 namespace {

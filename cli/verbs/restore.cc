@@ -4,8 +4,8 @@
 #include "agents/machine/state/control_plane.h"
 #include "cli/history/arguments.h"
 #include "cli/history/store_program.h"
-#include "services/common/history/file/file.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
+#include "services/history/records/file/file.h"
 
 namespace kubus::cli::verb_restore {
 namespace {

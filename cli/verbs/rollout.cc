@@ -14,7 +14,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/explanation/explanation.h"
+#include "services/history/explanation/explanation.h"
 
 namespace kubus::cli::verb_rollout {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/objects/resources.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 
 namespace kubus::cli::verb_secrets {
 namespace {

@@ -13,7 +13,7 @@
 #include "schemas/bus/store_disk.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_status {
 namespace {

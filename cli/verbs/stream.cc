@@ -12,7 +12,7 @@
 #include "bus/kit/requests.h"
 #include "bus/nats/jetstream.h"
 #include "cli/command/session.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_stream {
 namespace {

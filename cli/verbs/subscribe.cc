@@ -16,9 +16,9 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/os/files.h"
-#include "services/common/subscriptions/filter.h"
-#include "services/common/targets/spec.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/common/kinds/targets/spec.h"
 
 namespace kubus::cli::verb_subscribe {
 namespace {

@@ -10,9 +10,9 @@
 #include "cli/history/export.h"
 #include "cli/history/redaction.h"
 #include "schemas/lib/options/program.h"
-#include "services/common/os/child_process.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/child_process.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli::verb_support_bundle {
 namespace {

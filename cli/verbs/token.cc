@@ -13,8 +13,8 @@
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_token {
 namespace {

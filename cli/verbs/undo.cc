@@ -1,4 +1,4 @@
-#include "services/common/undo/undo.h"
+#include "services/history/undo/undo.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -22,9 +22,9 @@
 #include "cli/cluster/readiness.h"
 #include "cli/cluster/starting.h"
 #include "cli/command/verb.h"
-#include "services/common/node/stop_request.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/node/stop_request.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_up {
 namespace {

@@ -13,7 +13,7 @@
 #include "cli/objects/conditions.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/http/http.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::cli::verb_upgrade {
 namespace {

@@ -16,7 +16,7 @@
 #include "cli/users/person.h"
 #include "schemas/lib/table/table.h"
 #include "schemas/lib/token/person.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_user {
 namespace {

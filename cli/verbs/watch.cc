@@ -20,7 +20,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/people.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli::verb_watch {
 namespace {

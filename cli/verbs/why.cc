@@ -6,8 +6,8 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
-#include "services/common/explanation/explanation.h"
-#include "services/common/inquiry/causes.h"
+#include "services/history/explanation/explanation.h"
+#include "services/history/inquiry/causes.h"
 
 namespace kubus::cli::verb_why {
 namespace {

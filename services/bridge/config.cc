@@ -10,7 +10,7 @@
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/quantity.h"
 #include "schemas/lib/schema/custom_info.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {

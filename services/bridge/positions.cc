@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {

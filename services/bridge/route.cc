@@ -7,7 +7,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/cloudevents/cloudevents.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
 namespace {

@@ -1,6 +1,6 @@
 #include "services/cloud/cloud.h"
 
-#include "services/common/storage/provisioning.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::cloud {
 namespace {

@@ -5,7 +5,7 @@
 #include "bus/nats/nats_bus.h"
 #include "bus/nats/queue_config.h"
 #include "services/cloud/cloud.h"
-#include "services/common/node/kept_file.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace {
 

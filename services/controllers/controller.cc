@@ -8,7 +8,7 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/diagnosis/diagnose.h"
+#include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers {
 

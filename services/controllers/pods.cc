@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "schemas/core/v1/pod_generated.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 
 namespace kubus::controllers {
 namespace {

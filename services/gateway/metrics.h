@@ -8,7 +8,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
-#include "services/common/usage/usage.h"
+#include "services/common/kinds/usage/usage.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/http/http.h"

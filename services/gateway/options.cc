@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::gateway {
 namespace {

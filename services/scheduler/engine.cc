@@ -4,7 +4,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 
 namespace kubus::scheduler {
 namespace {

@@ -8,7 +8,7 @@ import time
 from types import ModuleType
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
-from tests.twin.servers import connect
+from tests.kubernetes.twin.servers import connect
 
 SETTLE_S = 5
 

@@ -12,8 +12,8 @@
 #include <unordered_map>
 
 #include "bus/host/work_loop.h"
-#include "services/common/history/file/file.h"
-#include "services/common/history/record.h"
+#include "services/history/records/file/file.h"
+#include "services/history/records/record.h"
 #include "services/store/state/event_builder.h"
 #include "tests/bench/load.h"
 #include "tests/bench/past/pods.h"

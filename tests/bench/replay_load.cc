@@ -13,7 +13,7 @@
 #include "bus/kit/client.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/history/file/tracker.h"
+#include "services/history/records/file/tracker.h"
 #include "tests/bench/before_restore.h"
 #include "tests/bench/load.h"
 

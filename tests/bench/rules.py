@@ -7,8 +7,8 @@ import time
 from types import ModuleType
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
-from tests.twin.api import Api, Broken, Json
-from tests.twin.servers import connect
+from tests.kubernetes.twin.api import Api, Broken, Json
+from tests.kubernetes.twin.servers import connect
 
 COSTLY_WRITERS = 4
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"

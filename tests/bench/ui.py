@@ -1,4 +1,4 @@
-"""The part of tests/bench/run about the dashboard: builds a large cluster with a long history, and lets tests/ui/bench.js use it."""
+"""The part of tests/bench/run about the dashboard: builds a large cluster with a long history, and lets tests/e2e/ui/bench.js use it."""
 import json
 import pathlib
 import subprocess
@@ -76,7 +76,7 @@ class Company:
 
 
 def measure(bench: ModuleType, state: str, share: int, minutes: float, out: busy.Figures) -> None:
-    tests = bench.ROOT / "tests/ui"
+    tests = bench.ROOT / "tests/e2e/ui"
     bench.output("npm", "ci", "--ignore-scripts", "--prefer-offline", cwd=tests)
     with busy.new_cluster(bench, state, NODES // share):
         company = Company(bench, state)

@@ -7,7 +7,7 @@ from types import ModuleType
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 from tests.e2e.webhook_server import CONFIGURATIONS, WebhookServer, add_field
-from tests.twin.servers import connect
+from tests.kubernetes.twin.servers import connect
 
 WARM_UP = 100
 

@@ -1,3 +1,3 @@
 #!/usr/bin/env bash
 # Helm installs, upgrades and removes a chart with hooks, lookups, probes and claims.
-exec "$(dirname "$0")/../installs/run" "$(dirname "$0")/../installs/samples"
+exec "$(dirname "$0")/../kubernetes/installs/run" "$(dirname "$0")/../kubernetes/installs/samples"

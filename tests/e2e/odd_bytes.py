@@ -145,8 +145,8 @@ class Kind:
 
 
 def kinds_of(api: Api) -> list[Kind]:
-    samples = [json.loads(line)["object"] for line in open(TESTS / "oracle/data/objects.jsonl")]
-    samples += [json.loads(line) for line in open(TESTS / "undo/objects.jsonl")]
+    samples = [json.loads(line)["object"] for line in open(TESTS / "kubernetes/oracle/data/objects.jsonl")]
+    samples += [json.loads(line) for line in open(TESTS / "components/undo/objects.jsonl")]
     # Kinds with free names or free fields have most to get wrong.
     samples += [ODDITY, *(s for s in samples if s["kind"] in ("ClusterRole", "ControllerRevision", "Event", "Pod"))] * 3
     kinds = []

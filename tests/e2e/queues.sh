@@ -12,7 +12,7 @@ at_least_2_10() { [[ $(printf '2.10\n%s\n' "$(version_of "$1")" | sort -V | sed 
 if (($# == 0)); then
   server=$(command -v nats-server) cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
   at_least_2_10 "$server" || server=$cache/nats/usr/sbin/nats-server
-  { { [[ -x $server ]] || "$here/../debian13/unpack" nats-server "$cache/nats"; } &&
+  { { [[ -x $server ]] || "$here/../release/debian13/unpack" nats-server "$cache/nats"; } &&
     (cd "$example/../go" && go list -deps ./queue); } >"$work/fetch.log" 2>&1 ||
     { say "skipped: packages cannot be had"; tail -n 5 "$work/fetch.log"; exit 77; }
   rm -r "$work"

@@ -2,7 +2,7 @@
 # A released program, with bindings from the released schemas and without a library, reads new credentials and follows a lane.
 command -v flatc >/dev/null || exit 77
 source "$(dirname "$0")/lib.sh"
-released=$(cd "$(dirname "$0")/../released" && pwd)
+released=$(cd "$(dirname "$0")/../release/released" && pwd)
 cp -r "$released/python" "$work/program"
 { python3 -m venv "$work/venv" && "$work/venv/bin/pip" install -q nats-py==2.16.0 flatbuffers==25.12.19; } >"$work/pip.log" 2>&1 ||
   { say "skipped: packages cannot be had"; tail -n 3 "$work/pip.log"; exit 77; }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# What an earlier release stored opens whole: a state directory, a backup and an exported history. tests/released/data has them, made by
+# What an earlier release stored opens whole: a state directory, a backup and an exported history. tests/release/released/data has them, made by
 # a cluster without a node, and the objects as that release showed them.
 source "$(dirname "$0")/lib.sh"
-data=$(cd "$(dirname "$0")/../released/data" && pwd)
+data=$(cd "$(dirname "$0")/../release/released/data" && pwd)
 
 # same_objects: every recorded object is there and is the same, apart from what controllers have changed since.
 same_objects() {

@@ -56,7 +56,7 @@ refuse "" grep -e 8080 -e 80B0 <(ask '/history/v1/events?kind=cm&objects=true')
 close_file
 
 say "an export of an earlier release"
-open_file "$(dirname "$0")/../released/data/history.archive"
+open_file "$(dirname "$0")/../release/released/data/history.archive"
 expect '"name":"default"' ask '/history/v1/state?kind=ns'
 close_file
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.e2e.webhook_server import CONFIGURATIONS, Handler, Json, WebhookServer, add_field
-from tests.twin.servers import connect
+from tests.kubernetes.twin.servers import connect
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 work = pathlib.Path(sys.argv[1])

@@ -8,7 +8,7 @@
 #include "agents/ingress/routing/passwords.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/nginx/annotations.h"
+#include "services/common/kinds/nginx/annotations.h"
 #include "tests/fuzz/input.h"
 
 namespace {

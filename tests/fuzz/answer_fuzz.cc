@@ -6,8 +6,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/writer/packed_text.h"
-#include "services/common/outline/question.h"
 #include "services/gateway/custom/conversions.h"
+#include "services/history/outline/question.h"
 #include "services/store/admission/webhook_answer.h"
 #include "tests/fuzz/input.h"
 

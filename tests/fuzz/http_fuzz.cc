@@ -2,7 +2,7 @@
 // well-formed. The body of a proxied request also serves as a page whose links are rewritten.
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/reach/answer_parser.h"
+#include "services/common/net/reach/answer_parser.h"
 #include "services/gateway/aggregation/forwarding.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/format.h"

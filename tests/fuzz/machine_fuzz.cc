@@ -15,8 +15,8 @@
 #include "cli/streams/forwarded_ports.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/yaml.h"
-#include "services/common/inquiry/points.h"
-#include "services/common/remote/kubeconfig.h"
+#include "services/common/net/remote/kubeconfig.h"
+#include "services/history/inquiry/points.h"
 #include "tests/fuzz/folder.h"
 #include "tests/fuzz/input.h"
 

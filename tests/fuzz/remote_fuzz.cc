@@ -4,8 +4,8 @@
 // publishes must be valid, on behalf of the user and without a fence.
 #include "bus/kit/requests.h"
 #include "bus/sim/world.h"
-#include "services/common/bytestream/pair.h"
-#include "services/common/remote/frames.h"
+#include "services/common/net/bytestream/pair.h"
+#include "services/common/net/remote/frames.h"
 #include "services/gateway/remote/remote_clients.h"
 #include "tests/fuzz/input.h"
 

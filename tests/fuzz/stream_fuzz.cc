@@ -2,9 +2,9 @@
 // length, for the connecting or the serving end; "spdy-client\n" and "spdy-server\n": the bytes of
 // a connection, split by length bytes; "headers\n": a block of headers.
 #include "bus/sim/world.h"
-#include "services/common/bytestream/flow.h"
-#include "services/common/bytestream/spdy.h"
-#include "services/common/bytestream/spdy_headers.h"
+#include "services/common/net/bytestream/flow.h"
+#include "services/common/net/bytestream/spdy.h"
+#include "services/common/net/bytestream/spdy_headers.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -2,8 +2,8 @@
 // "filter\nJSON". A template that is accepted must give valid JSON.
 #include <boost/json.hpp>
 
-#include "services/common/subscriptions/filter.h"
-#include "services/common/targets/spec.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/common/kinds/targets/spec.h"
 #include "tests/fuzz/input.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

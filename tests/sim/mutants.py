@@ -97,7 +97,7 @@ MUTANTS = [
     ("delivers a Subscription without checking its rights", "services/bridge/subscriptions/runner.cc", "subscriptions", 5,
      "  if (!stored && stored.error().code == Code::kForbidden) return block(\"Forbidden\", stored.error());",
      "  if (!stored && stored.error().code == Code::kForbidden && route_) return {};"),
-    ("undoes changes that aren't part of the command", "services/common/undo/revert.cc", "undo", 5,
+    ("undoes changes that aren't part of the command", "services/history/undo/revert.cc", "undo", 5,
      "  if (same(before, after) || same(now, before)) return copy(now);\n    if (same(now, after)) return copy(before);",
      "  if (same(before, after) || same(now, before)) return copy(now);\n"
      "    if (same(now, after) || path == \"metadata.annotations\") return copy(before);"),

@@ -12,8 +12,8 @@
 #include <memory>
 
 #include "agents/dns/zone/message.h"
-#include "services/common/node/resolv_conf.h"
-#include "services/common/os/files.h"
+#include "services/common/host/node/resolv_conf.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::dns {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::dns {
 

@@ -8,7 +8,7 @@
 #include "agents/ingress/config/handling.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/hex.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::ingress {
 namespace {

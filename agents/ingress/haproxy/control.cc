@@ -12,9 +12,9 @@
 #include <sstream>
 
 #include "agents/ingress/haproxy/socket.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::ingress {
 namespace {

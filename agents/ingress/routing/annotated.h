@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "agents/ingress/routing/ingresses.h"
-#include "services/common/nginx/annotations.h"
+#include "services/common/kinds/nginx/annotations.h"
 
 namespace kubus::ingress {
 

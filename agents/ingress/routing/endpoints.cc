@@ -4,7 +4,7 @@
 
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/endpoints.h"
+#include "services/common/host/node/endpoints.h"
 
 namespace kubus::ingress {
 

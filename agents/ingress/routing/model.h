@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/nginx/annotations.h"
+#include "services/common/kinds/nginx/annotations.h"
 
 namespace kubus::ingress {
 

@@ -10,7 +10,7 @@
 #include "agents/kubelet/cri/calls.h"
 #include "csi.grpc.pb.h"
 #include "plugin_registration.grpc.pb.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

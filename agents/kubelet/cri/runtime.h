@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/bytestream/stream.h"
-#include "services/common/node/resolv_conf.h"
+#include "services/common/host/node/resolv_conf.h"
+#include "services/common/net/bytestream/stream.h"
 
 namespace kubus::kubelet {
 

@@ -13,7 +13,7 @@
 #include <set>
 
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/bytestream/spdy.h"
+#include "services/common/net/bytestream/spdy.h"
 
 namespace kubus::kubelet {
 namespace {

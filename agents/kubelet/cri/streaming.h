@@ -9,7 +9,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/bytestream/stream.h"
+#include "services/common/net/bytestream/stream.h"
 
 namespace kubus::kubelet {
 

@@ -18,8 +18,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/os/files.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

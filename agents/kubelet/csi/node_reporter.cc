@@ -8,7 +8,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/storage/csi.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -8,7 +8,7 @@
 #include <filesystem>
 
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/storage/csi.h"
 
 namespace kubus::kubelet {
 

@@ -14,7 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -8,7 +8,7 @@
 #include "agents/kubelet/cri/csi_plugins.h"
 #include "agents/kubelet/pods/references.h"
 #include "agents/kubelet/volumes/persistent.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/storage/csi.h"
 
 namespace kubus::kubelet {
 

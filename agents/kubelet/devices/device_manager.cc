@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "services/common/node/kept_file.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace kubus::kubelet {
 namespace {

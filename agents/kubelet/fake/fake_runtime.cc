@@ -1,6 +1,6 @@
 #include "agents/kubelet/fake/fake_runtime.h"
 
-#include "services/common/bytestream/pair.h"
+#include "services/common/net/bytestream/pair.h"
 
 #include <algorithm>
 #include <charconv>

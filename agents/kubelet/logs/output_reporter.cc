@@ -7,7 +7,7 @@
 #include "agents/kubelet/logs/log_keeper.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pods/last_output.h"
+#include "services/common/kinds/pods/last_output.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "services/common/node/log_directories.h"
+#include "services/common/host/node/log_directories.h"
 
 namespace kubus::kubelet {
 namespace {

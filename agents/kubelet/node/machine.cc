@@ -9,7 +9,7 @@
 #include <sstream>
 
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

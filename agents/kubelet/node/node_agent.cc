@@ -6,7 +6,7 @@
 
 #include "bus/node_heartbeat.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/node/network_plugin.h"
+#include "services/common/host/node/network_plugin.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -11,10 +11,10 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/bytestream/keys.h"
-#include "services/common/pods/os.h"
-#include "services/common/secrets/sha256.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/pods/os.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/common/net/bytestream/keys.h"
 
 namespace kubus::kubelet {
 namespace {

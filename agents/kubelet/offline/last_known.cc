@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "services/common/node/kept_file.h"
-#include "services/common/secrets/seal.h"
+#include "services/common/host/node/kept_file.h"
+#include "services/common/host/secrets/seal.h"
 
 namespace kubus::kubelet {
 namespace {

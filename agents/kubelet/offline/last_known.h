@@ -14,7 +14,7 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 
 namespace kubus::kubelet {
 

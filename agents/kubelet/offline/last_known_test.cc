@@ -9,7 +9,7 @@
 
 #include "agents/kubelet/testing.h"
 #include "bus/sim/world.h"
-#include "services/common/node/kept_file.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace kubus::kubelet {
 namespace {

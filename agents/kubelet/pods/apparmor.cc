@@ -4,7 +4,7 @@
 
 #include <fstream>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 

@@ -4,8 +4,8 @@
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/pod_options.h"
-#include "services/common/pods/os.h"
+#include "services/common/host/node/pod_options.h"
+#include "services/common/kinds/pods/os.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -8,7 +8,7 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
-#include "services/common/pods/total.h"
+#include "services/common/kinds/pods/total.h"
 
 namespace kubus::kubelet {
 namespace {

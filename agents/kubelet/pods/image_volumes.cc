@@ -7,7 +7,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/image/extract.h"
+#include "services/common/host/image/extract.h"
 
 namespace kubus::kubelet {
 namespace {

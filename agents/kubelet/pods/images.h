@@ -7,7 +7,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::kubelet {
 

@@ -4,7 +4,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

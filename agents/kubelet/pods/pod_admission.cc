@@ -7,7 +7,7 @@
 #include "agents/kubelet/pods/pod_workers.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/storage/node_selector.h"
+#include "services/common/kinds/storage/node_selector.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -3,7 +3,7 @@
 #include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/volumes/filling.h"
-#include "services/common/image/extract.h"
+#include "services/common/host/image/extract.h"
 
 namespace kubus::kubelet {
 namespace {

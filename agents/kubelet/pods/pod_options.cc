@@ -5,7 +5,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -6,7 +6,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/units.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

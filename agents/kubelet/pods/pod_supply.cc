@@ -12,8 +12,8 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/node/v1/node_generated.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

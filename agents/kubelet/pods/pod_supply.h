@@ -16,7 +16,7 @@
 #include "agents/kubelet/pods/tokens.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
 #include "bus/ports/ports.h"
-#include "services/common/image/name.h"
+#include "services/common/host/image/name.h"
 
 namespace kubus::kubelet {
 

@@ -7,8 +7,8 @@
 #include <sstream>
 
 #include "agents/kubelet/pods/images.h"
-#include "services/common/image/sha256.h"
-#include "services/common/os/files.h"
+#include "services/common/host/image/sha256.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

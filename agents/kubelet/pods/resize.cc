@@ -11,7 +11,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
-#include "services/common/pods/total.h"
+#include "services/common/kinds/pods/total.h"
 
 namespace kubus::kubelet {
 namespace {

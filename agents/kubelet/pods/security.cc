@@ -9,7 +9,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
-#include "services/common/node/pod_options.h"
+#include "services/common/host/node/pod_options.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -11,7 +11,7 @@
 #include <sstream>
 
 #include "agents/kubelet/volumes/disk_use.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

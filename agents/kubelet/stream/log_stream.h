@@ -8,7 +8,7 @@
 
 #include "agents/kubelet/stream/log_files.h"
 #include "bus/ports/ports.h"
-#include "services/common/bytestream/stream.h"
+#include "services/common/net/bytestream/stream.h"
 
 namespace kubus::kubelet {
 

@@ -12,8 +12,8 @@
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/stream/log_stream.h"
 #include "bus/ports/ports.h"
-#include "services/common/bytestream/bridge.h"
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/bridge.h"
+#include "services/common/net/bytestream/ports.h"
 
 namespace kubus::wire {
 struct StreamCommand;

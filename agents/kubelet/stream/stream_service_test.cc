@@ -10,7 +10,7 @@
 #include "agents/kubelet/fake/fake_runtime.h"
 #include "bus/sim/world.h"
 #include "schemas/bus/envelope_generated.h"
-#include "services/common/bytestream/pair.h"
+#include "services/common/net/bytestream/pair.h"
 
 namespace kubus::kubelet {
 namespace {

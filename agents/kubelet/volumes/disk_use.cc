@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "agents/kubelet/csi/requests.h"
-#include "services/common/node/pod_directories.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

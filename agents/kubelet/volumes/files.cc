@@ -9,7 +9,7 @@
 #include <set>
 
 #include "agents/kubelet/volumes/ownership.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {

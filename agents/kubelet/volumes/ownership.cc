@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -12,9 +12,9 @@
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/os/programs.h"
-#include "services/common/storage/directories.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -13,8 +13,8 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/node/pod_directories.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -15,7 +15,7 @@
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "bus/ports/ports.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 

@@ -11,8 +11,8 @@
 #include <fstream>
 
 #include "agents/kubelet/volumes/ownership.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -9,9 +9,9 @@
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/storage/directories.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

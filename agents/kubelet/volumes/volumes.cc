@@ -17,9 +17,9 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
-#include "services/common/storage/storage.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "bus/kit/client.h"
-#include "services/common/http/http.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::kubelet {
 

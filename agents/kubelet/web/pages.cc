@@ -7,7 +7,7 @@
 #include "agents/kubelet/web/reports.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/http/request_parser.h"
+#include "services/common/net/http/request_parser.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -10,7 +10,7 @@
 #include "agents/kubelet/web/snapshot.h"
 #include "agents/kubelet/web/volume_meter.h"
 #include "bus/kit/informer.h"
-#include "services/common/bytestream/stream.h"
+#include "services/common/net/bytestream/stream.h"
 
 namespace kubus::kubelet {
 

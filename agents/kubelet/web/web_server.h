@@ -7,7 +7,7 @@
 
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
-#include "services/common/http/http.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::kubelet {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "agents/machine/session/session.h"
-#include "services/common/history/fetch/fetch.h"
+#include "services/history/records/fetch/fetch.h"
 
 namespace kubus::machine {
 

@@ -8,10 +8,10 @@
 #include "agents/machine/backups/archive.h"
 #include "agents/machine/backups/names.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/child_process.h"
-#include "services/common/os/programs.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/child_process.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {

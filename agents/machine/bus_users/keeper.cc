@@ -5,7 +5,7 @@
 #include "schemas/access/v1/access_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/storage/provisioning.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::machine {
 namespace {

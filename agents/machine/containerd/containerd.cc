@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "agents/machine/containerd/drop_ins.h"
-#include "services/common/image/sha256.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/image/sha256.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::agents {
 namespace {

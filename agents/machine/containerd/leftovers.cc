@@ -15,9 +15,9 @@
 #include "agents/machine/containerd/leftovers.h"
 
 #include "agents/machine/containerd/containerd.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::agents {
 namespace {

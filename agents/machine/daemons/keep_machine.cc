@@ -7,7 +7,7 @@
 #include "agents/machine/upgrade/order.h"
 #include "agents/machine/upgrade/programs.h"
 #include "bus/host/host.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

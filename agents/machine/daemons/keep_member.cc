@@ -12,7 +12,7 @@
 #include "bus/host/host.h"
 #include "bus/nats/nats_bus.h"
 #include "schemas/lib/options/program.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -13,7 +13,7 @@
 #include "agents/machine/state/claims.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/common/http/download.h"
+#include "services/common/net/http/download.h"
 
 namespace kubus::machine {
 

@@ -11,8 +11,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 namespace {

@@ -7,9 +7,9 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 namespace {

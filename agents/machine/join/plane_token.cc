@@ -10,9 +10,9 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/os/files.h"
-#include "services/common/secrets/seal.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/secrets/seal.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,7 +5,7 @@
 #include "agents/machine/members/messages.h"
 #include "bus/machine_subjects.h"
 #include "bus/nats/server_config.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -1,8 +1,8 @@
 #include "agents/machine/members/api_address.h"
 
-#include "services/common/interface/addresses.h"
-#include "services/common/interface/interfaces.h"
-#include "services/common/interface/neighbours.h"
+#include "services/common/host/interface/addresses.h"
+#include "services/common/host/interface/interfaces.h"
+#include "services/common/host/interface/neighbours.h"
 
 namespace kubus::machine {
 namespace {

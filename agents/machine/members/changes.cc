@@ -9,8 +9,8 @@
 #include "agents/machine/upgrade/programs.h"
 #include "agents/machine/upgrade/restart.h"
 #include "bus/member_subjects.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "agents/machine/members/keys.h"
 #include "bus/machine_subjects.h"
-#include "services/common/os/files.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {

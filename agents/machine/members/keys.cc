@@ -5,7 +5,7 @@
 #include "agents/machine/members/roster.h"
 #include "agents/machine/session/waiting.h"
 #include "bus/machine_subjects.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -6,7 +6,7 @@
 #include "agents/machine/members/messages.h"
 #include "agents/machine/session/session.h"
 #include "agents/machine/state/disk.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 
 namespace kubus::machine {
 

@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -9,7 +9,7 @@
 #include "agents/machine/state/config.h"
 #include "bus/host/host.h"
 #include "bus/kit/client.h"
-#include "services/common/inquiry/source.h"
+#include "services/history/inquiry/source.h"
 
 namespace kubus::machine {
 

@@ -16,8 +16,8 @@
 #include "agents/machine/state/passwords.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
-#include "services/common/os/files.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,9 +5,9 @@
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 namespace {

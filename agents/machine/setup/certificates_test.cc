@@ -6,9 +6,9 @@
 #include <filesystem>
 
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 namespace {

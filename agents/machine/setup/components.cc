@@ -14,9 +14,9 @@
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
 #include "bus/nats/server_config.h"
-#include "services/common/interface/interfaces.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/interface/interfaces.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

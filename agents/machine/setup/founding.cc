@@ -6,8 +6,8 @@
 #include <filesystem>
 
 #include "agents/machine/state/control_plane.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -6,10 +6,10 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/setup/usual_paths.h"
-#include "services/common/node/pod_directories.h"
-#include "services/common/os/files.h"
-#include "services/common/os/mounts.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

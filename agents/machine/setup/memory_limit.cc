@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

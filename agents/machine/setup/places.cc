@@ -9,9 +9,9 @@
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -7,8 +7,8 @@
 #include <fstream>
 
 #include "agents/machine/state/ranges.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -14,9 +14,9 @@
 #include "agents/machine/setup/registries.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/interface/interfaces.h"
-#include "services/common/os/files.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/interface/interfaces.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/secrets/keyring.h"
 
 namespace kubus::machine {
 namespace {

@@ -3,8 +3,8 @@
 #include <cstdio>
 
 #include "bus/nats/queue_config.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,8 +5,8 @@
 #include <filesystem>
 #include <map>
 
-#include "services/common/image/hosts_file.h"
-#include "services/common/os/files.h"
+#include "services/common/host/image/hosts_file.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

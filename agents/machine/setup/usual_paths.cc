@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "services/common/node/log_directories.h"
-#include "services/common/os/files.h"
+#include "services/common/host/node/log_directories.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

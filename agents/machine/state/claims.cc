@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "agents/machine/state/ranges.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 
 #include "agents/machine/state/settings.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

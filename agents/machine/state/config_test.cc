@@ -9,8 +9,8 @@
 #include "agents/machine/setup/preflight.h"
 #include "agents/machine/setup/registries.h"
 #include "agents/machine/state/settings.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

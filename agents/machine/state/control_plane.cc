@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

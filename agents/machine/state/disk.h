@@ -1,7 +1,7 @@
 // The edge through which keepers change files of the state directory. The simulator makes it fail.
 #pragma once
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 

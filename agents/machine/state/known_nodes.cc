@@ -2,7 +2,7 @@
 
 #include <boost/json.hpp>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

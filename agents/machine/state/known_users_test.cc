@@ -7,7 +7,7 @@
 
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/state/passwords.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "agents/machine/state/config.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 

@@ -1,6 +1,6 @@
 #include "agents/machine/state/needs.h"
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/range_list.h"
-#include "services/common/interface/interfaces.h"
+#include "services/common/host/interface/interfaces.h"
 
 namespace kubus::machine {
 namespace {

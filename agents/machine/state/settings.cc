@@ -6,8 +6,8 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/duration.h"
-#include "services/common/history/retention.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
+#include "services/history/records/retention.h"
 
 namespace kubus::machine {
 namespace {

@@ -12,9 +12,9 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/os/addresses.h"
-#include "services/common/os/files.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
 namespace settings_table {

@@ -12,7 +12,7 @@
 #include "agents/machine/supervisor/log_file.h"
 #include "agents/machine/supervisor/systemd.h"
 #include "agents/machine/supervisor/title.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

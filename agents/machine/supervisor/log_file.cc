@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 

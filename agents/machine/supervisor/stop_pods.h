@@ -5,7 +5,7 @@
 
 #include "agents/machine/state/layout.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/node/stop_request.h"
+#include "services/common/host/node/stop_request.h"
 
 namespace kubus::machine {
 

@@ -27,7 +27,7 @@
 #include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/title.h"
 #include "bus/host/signs_of_life.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

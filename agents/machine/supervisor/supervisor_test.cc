@@ -13,7 +13,7 @@
 #include <filesystem>
 #include <functional>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {

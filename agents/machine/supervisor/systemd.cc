@@ -15,8 +15,8 @@
 
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/state/claims.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -9,8 +9,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
-#include "services/common/os/files.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::machine {
 namespace {

@@ -3,7 +3,7 @@
 #include <net/if.h>
 
 #include "agents/proxy/nft/family.h"
-#include "services/common/interface/addresses.h"
+#include "services/common/host/interface/addresses.h"
 
 namespace kubus::proxy {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <map>
 #include "agents/proxy/balancer/segment.h"
-#include "services/common/interface/neighbours.h"
+#include "services/common/host/interface/neighbours.h"
 
 namespace kubus::proxy {
 

@@ -12,7 +12,7 @@
 #include "agents/proxy/nft/family.h"
 #include "agents/proxy/nft/localnet.h"
 #include "agents/proxy/nft/nftables.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
 namespace {

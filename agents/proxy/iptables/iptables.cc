@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "agents/proxy/iptables/frame.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
 namespace {

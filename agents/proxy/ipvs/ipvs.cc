@@ -16,7 +16,7 @@
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/nft/nftables.h"
-#include "services/common/os/programs.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
 namespace {

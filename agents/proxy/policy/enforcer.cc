@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "services/common/node/pod_range.h"
-#include "services/common/pods/pods.h"
+#include "services/common/host/node/pod_range.h"
+#include "services/common/kinds/pods/pods.h"
 
 namespace kubus::proxy {
 namespace {

@@ -1,4 +1,5 @@
-// What the enforcer follows, and when it writes rules. tests/policy has the whole way of a packet.
+// What the enforcer follows, and when it writes rules. tests/components/policy has the whole way of
+// a packet.
 #include "agents/proxy/policy/enforcer.h"
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 
 namespace kubus::proxy {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
-#include "services/common/policy/policy.h"
+#include "services/common/kinds/policy/policy.h"
 
 namespace kubus::proxy {
 

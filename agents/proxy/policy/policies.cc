@@ -1,6 +1,6 @@
 #include "agents/proxy/policy/policies.h"
 
-#include "services/common/node/kept_file.h"
+#include "services/common/host/node/kept_file.h"
 
 namespace kubus::proxy {
 namespace {

@@ -3,7 +3,7 @@
 #include <charconv>
 
 #include "schemas/lib/base/utf8.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "services/bridge/http/http_client.h"
-#include "services/common/http/download.h"
+#include "services/common/net/http/download.h"
 
 namespace boost::asio {
 class io_context;

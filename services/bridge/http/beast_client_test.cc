@@ -15,7 +15,7 @@
 
 #include "schemas/lib/base/range_list.h"
 #include "services/bridge/http/guarded_client.h"
-#include "services/common/http/name_lookup.h"
+#include "services/common/net/http/name_lookup.h"
 
 namespace kubus::bridge {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/http/beast_client.h"
-#include "services/common/http/download.h"
+#include "services/common/net/http/download.h"
 
 namespace kubus::bridge {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/targets/url.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::bridge {
 

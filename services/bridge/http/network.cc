@@ -9,8 +9,8 @@
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/interface/interfaces.h"
-#include "services/common/os/files.h"
+#include "services/common/host/interface/interfaces.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {

@@ -8,7 +8,7 @@
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/targets/url.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::bridge {
 namespace {

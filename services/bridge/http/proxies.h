@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "services/common/http/download.h"
+#include "services/common/net/http/download.h"
 
 namespace kubus::bridge {
 

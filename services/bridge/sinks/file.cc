@@ -10,7 +10,7 @@
 #include <cstring>
 #include <utility>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {

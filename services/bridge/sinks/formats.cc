@@ -14,7 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/bridge/sinks/links.h"
-#include "services/common/cloudevents/cloudevents.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
 namespace {

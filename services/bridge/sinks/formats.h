@@ -5,7 +5,7 @@
 #include <string>
 
 #include "services/bridge/sinks/message.h"
-#include "services/common/targets/json_template.h"
+#include "services/common/kinds/targets/json_template.h"
 
 namespace kubus::bridge {
 

@@ -7,8 +7,8 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
-#include "services/common/diagnosis/checks.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/diagnosis/checks.h"
 
 namespace kubus::bridge {
 namespace {

@@ -14,9 +14,9 @@
 #include "schemas/lib/base/words.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/event_sentence.h"
-#include "services/common/inquiry/people.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/inquiry/event_sentence.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::bridge {
 namespace {

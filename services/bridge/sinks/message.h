@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "bus/kit/feed.h"
-#include "services/common/inquiry/fields.h"
-#include "services/common/inquiry/sentence.h"
+#include "services/history/inquiry/fields.h"
+#include "services/history/inquiry/sentence.h"
 
 namespace kubus::bridge {
 

@@ -7,8 +7,8 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/sinks/links.h"
-#include "services/common/inquiry/object_reads.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::bridge {
 

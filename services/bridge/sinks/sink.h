@@ -12,7 +12,7 @@
 #include "bus/subjects.h"
 #include "schemas/lib/base/ids.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/cloudevents/cloudevents.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
 

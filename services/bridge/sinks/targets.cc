@@ -13,7 +13,7 @@
 #include "services/bridge/sinks/links.h"
 #include "services/bridge/sinks/message_source.h"
 #include "services/bridge/sinks/nats_subjects.h"
-#include "services/common/targets/spec.h"
+#include "services/common/kinds/targets/spec.h"
 
 namespace kubus::bridge {
 namespace {

@@ -17,7 +17,7 @@
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/formats.h"
 #include "services/bridge/testing/target.h"
-#include "services/common/targets/spec.h"
+#include "services/common/kinds/targets/spec.h"
 
 namespace kubus::bridge {
 namespace {

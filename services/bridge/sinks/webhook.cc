@@ -1,6 +1,6 @@
 #include "services/bridge/sinks/webhook.h"
 
-#include "services/common/cloudevents/cloudevents.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
 namespace {

@@ -12,9 +12,9 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/object_reads.h"
-#include "services/common/inquiry/people.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::bridge {
 namespace {

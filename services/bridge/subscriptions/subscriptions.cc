@@ -1,6 +1,6 @@
 #include "services/bridge/subscriptions/subscriptions.h"
 
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
 
 namespace kubus::bridge {
 

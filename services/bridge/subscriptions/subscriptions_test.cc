@@ -11,7 +11,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
 
 namespace kubus::bridge {
 namespace {

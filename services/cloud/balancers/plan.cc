@@ -7,7 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 
 #include "services/cloud/shared/retry.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {

@@ -6,7 +6,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/cloud/nfs/client.h"
-#include "services/common/storage/provisioning.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::cloud {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "services/cloud/provider/nodes_json.h"
-#include "services/common/storage/provisioning.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {

@@ -9,7 +9,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/quantity.h"
 #include "schemas/queues/v1/queues_generated.h"
-#include "services/common/queues/names.h"
+#include "services/common/kinds/queues/names.h"
 
 namespace kubus::cloud {
 namespace {

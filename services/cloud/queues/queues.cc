@@ -4,8 +4,8 @@
 
 #include "bus/kit/requests.h"
 #include "bus/nats/queue_config.h"
-#include "services/common/queues/names.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/queues/names.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {

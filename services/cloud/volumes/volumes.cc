@@ -7,8 +7,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/cloud/shared/retry.h"
-#include "services/common/storage/provisioning.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cloud {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
-#include "services/common/usage/usage.h"
+#include "services/common/kinds/usage/usage.h"
 
 namespace kubus::controllers::autoscaler {
 

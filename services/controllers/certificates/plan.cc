@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pki/pki.h"
-#include "services/common/pki/signers.h"
+#include "services/common/host/pki/pki.h"
+#include "services/common/host/pki/signers.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::certificates {

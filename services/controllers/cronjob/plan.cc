@@ -7,7 +7,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/cron/schedule.h"
+#include "services/common/kinds/cron/schedule.h"
 #include "services/controllers/job/verdict.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/values.h"

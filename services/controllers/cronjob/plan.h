@@ -10,7 +10,7 @@
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
-#include "services/common/cron/time_zone.h"
+#include "services/common/kinds/cron/time_zone.h"
 
 namespace kubus::controllers::cronjob {
 

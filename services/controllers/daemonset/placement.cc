@@ -9,7 +9,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/pods/os.h"
+#include "services/common/kinds/pods/os.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/taints.h"

@@ -6,7 +6,7 @@
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/deployment/plan.h"
 #include "services/controllers/owners.h"

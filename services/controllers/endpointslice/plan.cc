@@ -11,7 +11,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/pods.h"

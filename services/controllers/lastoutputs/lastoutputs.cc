@@ -7,7 +7,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/pods/last_output.h"
+#include "services/common/kinds/pods/last_output.h"
 #include "services/controllers/controller.h"
 
 namespace kubus::controllers::lastoutputs {

@@ -3,7 +3,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/kit/testing/cluster.h"
-#include "services/common/pods/last_output.h"
+#include "services/common/kinds/pods/last_output.h"
 #include "services/controllers/testing/process.h"
 
 namespace kubus::controllers::lastoutputs {

@@ -7,8 +7,8 @@
 
 #include <algorithm>
 #include "bus/kit/reconciler.h"
-#include "services/common/pods/pods.h"
-#include "services/common/policy/policy.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/policy.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/networkpolicy/plan.h"
 

@@ -7,7 +7,7 @@
 
 #include "schemas/addresses/v1/addresses_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/policy/policy.h"
+#include "services/common/kinds/policy/policy.h"
 
 namespace kubus::controllers::networkpolicy {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/policy/policy.h"
+#include "services/common/kinds/policy/policy.h"
 
 namespace kubus::controllers::networkpolicy {
 namespace {

@@ -10,7 +10,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/node/kubelet_address.h"
+#include "services/common/host/node/kubelet_address.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::nodelifecycle {

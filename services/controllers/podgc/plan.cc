@@ -3,7 +3,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/bound_pods.h"
 
 namespace kubus::controllers::podgc {

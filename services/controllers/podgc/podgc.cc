@@ -8,7 +8,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/podgc/plan.h"

@@ -6,7 +6,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/diagnosis/diagnose.h"
+#include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
 namespace {

@@ -11,8 +11,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "services/common/diagnosis/view.h"
 #include "services/controllers/controller.h"
+#include "services/history/diagnosis/view.h"
 
 namespace kubus::controllers::problems {
 

@@ -8,9 +8,9 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
-#include "services/common/diagnosis/diagnose.h"
 #include "services/controllers/problems/cached_view.h"
 #include "services/controllers/values.h"
+#include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
 namespace {

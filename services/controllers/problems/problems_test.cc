@@ -3,9 +3,9 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/problems/v1/problems_generated.h"
-#include "services/common/diagnosis/diagnose.h"
-#include "services/common/diagnosis/testing/states.h"
 #include "services/controllers/testing/process.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/testing/states.h"
 
 namespace kubus::controllers {
 namespace {

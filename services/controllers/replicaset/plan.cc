@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/removal_order.h"

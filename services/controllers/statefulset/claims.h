@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::controllers::statefulset {
 

@@ -18,9 +18,9 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/pods/pods.h"
-#include "services/common/storage/csi.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/csi.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/volumes/claim_users.h"
 

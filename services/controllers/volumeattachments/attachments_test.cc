@@ -6,7 +6,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/storage/csi.h"
 #include "services/controllers/testing/process.h"
 
 namespace kubus::controllers::volumeattachments {

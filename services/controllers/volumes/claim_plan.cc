@@ -9,9 +9,9 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
-#include "services/common/storage/csi.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/provisioning.h"
+#include "services/common/kinds/storage/csi.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/provisioning.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumes/provision.h"
 

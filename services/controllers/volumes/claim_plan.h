@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/controllers/volumes/writes.h"
 
 namespace kubus::controllers::volumes {

@@ -7,9 +7,9 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/pods/os.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/provisioning.h"
+#include "services/common/kinds/pods/os.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::controllers::volumes {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/provisioning.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::volumes {

@@ -10,7 +10,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
-#include "services/common/storage/kept.h"
+#include "services/common/kinds/storage/kept.h"
 #include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"

@@ -8,7 +8,7 @@
 
 #include "bus/kit/reports.h"
 #include "schemas/lib/base/json_fields.h"
-#include "services/common/reach/client.h"
+#include "services/common/net/reach/client.h"
 #include "services/gateway/aggregation/forwarding.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/impersonation.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/reach/connections.h"
+#include "services/common/net/reach/connections.h"
 #include "services/gateway/aggregation/api_servers.h"
 
 namespace kubus::gateway {

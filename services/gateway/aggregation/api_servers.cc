@@ -11,7 +11,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/reach/endpoints.h"
+#include "services/common/net/reach/endpoints.h"
 #include "services/gateway/aggregation/forwarding.h"
 
 namespace kubus::gateway {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "bus/kit/informer.h"
-#include "services/common/reach/https.h"
+#include "services/common/net/reach/https.h"
 #include "services/gateway/api/discovery.h"
 
 namespace kubus::gateway {

@@ -9,7 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
-#include "services/common/reach/client.h"
+#include "services/common/net/reach/client.h"
 
 namespace kubus::gateway {
 namespace {

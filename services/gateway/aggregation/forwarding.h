@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/common/reach/https.h"
+#include "services/common/net/reach/https.h"
 #include "services/gateway/http/http.h"
 
 namespace kubus::gateway {

@@ -8,7 +8,7 @@
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/reach/https.h"
+#include "services/common/net/reach/https.h"
 #include "services/gateway/custom/definitions.h"
 
 namespace kubus::gateway {

@@ -9,12 +9,12 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/inquiry/people.h"
-#include "services/common/inquiry/points.h"
-#include "services/common/inquiry/previous_versions.h"
-#include "services/common/replay/lane_source.h"
 #include "services/gateway/history/questions.h"
 #include "services/gateway/history/search.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/inquiry/points.h"
+#include "services/history/inquiry/previous_versions.h"
+#include "services/history/replay/lane_source.h"
 
 namespace kubus::gateway::history {
 namespace {

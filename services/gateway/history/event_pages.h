@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "bus/kit/event_filter.h"
-#include "services/common/inquiry/events.h"
 #include "services/gateway/history/parameters.h"
+#include "services/history/inquiry/events.h"
 
 namespace kubus::gateway::history {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
-#include "services/common/inquiry/spans.h"
 #include "services/gateway/http/http.h"
+#include "services/history/inquiry/spans.h"
 
 namespace kubus::gateway::history {
 

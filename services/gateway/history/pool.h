@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "services/common/inquiry/source.h"
 #include "services/gateway/http/http.h"
+#include "services/history/inquiry/source.h"
 
 namespace kubus::gateway::history {
 

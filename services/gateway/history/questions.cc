@@ -10,13 +10,13 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/inquiry/causes.h"
-#include "services/common/inquiry/difference.h"
-#include "services/common/inquiry/event_sentence.h"
-#include "services/common/inquiry/event_text.h"
-#include "services/common/inquiry/object_history.h"
-#include "services/common/inquiry/people.h"
-#include "services/common/inquiry/previous_versions.h"
+#include "services/history/inquiry/causes.h"
+#include "services/history/inquiry/difference.h"
+#include "services/history/inquiry/event_sentence.h"
+#include "services/history/inquiry/event_text.h"
+#include "services/history/inquiry/object_history.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/inquiry/previous_versions.h"
 
 namespace kubus::gateway::history {
 namespace {

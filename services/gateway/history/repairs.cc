@@ -4,10 +4,10 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/explanation/explanation.h"
-#include "services/common/graph/graph.h"
-#include "services/common/undo/undo.h"
 #include "services/gateway/history/questions.h"
+#include "services/history/explanation/explanation.h"
+#include "services/history/graph/graph.h"
+#include "services/history/undo/undo.h"
 
 namespace kubus::gateway::history {
 namespace {

@@ -6,8 +6,8 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/outline/question.h"
-#include "services/common/replay/lane_source.h"
+#include "services/history/outline/question.h"
+#include "services/history/replay/lane_source.h"
 
 namespace kubus::gateway::history {
 namespace {

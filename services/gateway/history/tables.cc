@@ -7,9 +7,9 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/table/table.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/inquiry/object_reads.h"
 #include "services/gateway/history/questions.h"
 #include "services/gateway/history/search.h"
+#include "services/history/inquiry/object_reads.h"
 
 namespace kubus::gateway::history {
 namespace {

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
-#include "services/common/dashboard/page.h"
-#include "services/common/dashboard/sites.h"
+#include "services/dashboard/serve/page.h"
+#include "services/dashboard/serve/sites.h"
 #include "services/gateway/testing/exchange.h"
 
 namespace kubus::dashboard {

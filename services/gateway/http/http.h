@@ -1,7 +1,7 @@
 // The HTTP server, whose names the whole gateway uses.
 #pragma once
 
-#include "services/common/http/http.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::gateway {
 

@@ -5,7 +5,7 @@
 
 #include "bus/kit/client.h"
 #include "schemas/bus/envelope_generated.h"
-#include "services/common/remote/frames.h"
+#include "services/common/net/remote/frames.h"
 
 namespace kubus::gateway {
 

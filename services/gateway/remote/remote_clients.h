@@ -1,4 +1,4 @@
-// The WebSockets of remote CLIs (services/common/remote). Loop thread only.
+// The WebSockets of remote CLIs (services/common/net/remote). Loop thread only.
 #pragma once
 
 #include <functional>
@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "bus/kit/client.h"
-#include "services/common/bytestream/ports.h"
-#include "services/common/http/http.h"
+#include "services/common/net/bytestream/ports.h"
+#include "services/common/net/http/http.h"
 
 namespace kubus::gateway {
 

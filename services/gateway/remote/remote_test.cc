@@ -7,11 +7,11 @@
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
 #include "bus/kit/testing/cluster.h"
-#include "services/common/bytestream/pair.h"
-#include "services/common/bytestream/tickets.h"
-#include "services/common/remote/frames.h"
-#include "services/common/remote/gateway_bus.h"
-#include "services/common/usage/stats.h"
+#include "services/common/kinds/usage/stats.h"
+#include "services/common/net/bytestream/pair.h"
+#include "services/common/net/bytestream/tickets.h"
+#include "services/common/net/remote/frames.h"
+#include "services/common/net/remote/gateway_bus.h"
 #include "services/gateway/remote/remote_clients.h"
 
 namespace kubus::gateway {

@@ -5,8 +5,8 @@
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/bytestream/tickets.h"
-#include "services/common/secrets/sha256.h"
+#include "services/common/host/secrets/sha256.h"
+#include "services/common/net/bytestream/tickets.h"
 
 namespace kubus::gateway {
 namespace {

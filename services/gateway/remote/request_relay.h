@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/ports.h"
 #include "services/gateway/remote/peer.h"
 
 namespace kubus::gateway {

@@ -7,9 +7,9 @@
 #include <memory>
 #include <vector>
 
-#include "services/common/bytestream/bridge.h"
-#include "services/common/bytestream/flow.h"
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/bridge.h"
+#include "services/common/net/bytestream/flow.h"
+#include "services/common/net/bytestream/ports.h"
 #include "services/gateway/remote/peer.h"
 
 namespace kubus::gateway {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "services/common/usage/stats.h"
+#include "services/common/kinds/usage/stats.h"
 #include "services/gateway/remote/peer.h"
 
 namespace kubus::gateway {

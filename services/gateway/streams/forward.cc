@@ -3,7 +3,7 @@
 #include <charconv>
 #include <map>
 
-#include "services/common/bytestream/spdy.h"
+#include "services/common/net/bytestream/spdy.h"
 #include "services/gateway/streams/channel_forward.h"
 #include "services/gateway/streams/protocols.h"
 

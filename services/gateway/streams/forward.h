@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/ports.h"
 #include "services/gateway/http/http.h"
 
 namespace kubus::gateway {

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "services/common/bytestream/ports.h"
+#include "services/common/net/bytestream/ports.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/http/http.h"
 

@@ -3,9 +3,9 @@
 #include <optional>
 
 #include "schemas/lib/base/strings.h"
-#include "services/common/bytestream/tls.h"
-#include "services/common/dashboard/sites.h"
-#include "services/common/reach/answer_parser.h"
+#include "services/common/net/bytestream/tls.h"
+#include "services/common/net/reach/answer_parser.h"
+#include "services/dashboard/serve/sites.h"
 #include "services/gateway/api/answers.h"
 
 namespace kubus::gateway {

@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "services/common/bytestream/ports.h"
-#include "services/common/reach/connections.h"
+#include "services/common/net/bytestream/ports.h"
+#include "services/common/net/reach/connections.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/http/http.h"
 #include "services/gateway/streams/proxy_text.h"

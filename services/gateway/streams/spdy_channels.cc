@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "services/common/bytestream/spdy.h"
+#include "services/common/net/bytestream/spdy.h"
 #include "services/gateway/streams/protocols.h"
 
 namespace kubus::gateway {

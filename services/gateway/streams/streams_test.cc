@@ -5,8 +5,8 @@
 
 #include "bus/sim/world.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/bytestream/pair.h"
-#include "services/common/bytestream/spdy.h"
+#include "services/common/net/bytestream/pair.h"
+#include "services/common/net/bytestream/spdy.h"
 #include "services/gateway/streams/connect.h"
 #include "services/gateway/streams/forward.h"
 #include "services/gateway/streams/log.h"

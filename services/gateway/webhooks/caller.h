@@ -10,7 +10,7 @@
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/reach/https.h"
+#include "services/common/net/reach/https.h"
 
 namespace kubus::wire {
 struct WebhookCall;

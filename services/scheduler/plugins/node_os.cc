@@ -2,7 +2,7 @@
 // accept them.
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/pods/os.h"
+#include "services/common/kinds/pods/os.h"
 #include "services/scheduler/plugins/plugin.h"
 
 namespace kubus::scheduler {

@@ -4,8 +4,8 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/pods/pods.h"
-#include "services/common/storage/csi.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/csi.h"
 
 namespace kubus::scheduler {
 namespace {

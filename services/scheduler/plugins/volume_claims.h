@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/scheduler/plugins/plugin.h"
 #include "services/scheduler/plugins/volume_drivers.h"
 

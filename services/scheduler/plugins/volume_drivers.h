@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::scheduler {
 

@@ -5,7 +5,7 @@
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/networking/v1/networking_generated.h"
-#include "services/common/nginx/annotations.h"
+#include "services/common/kinds/nginx/annotations.h"
 
 namespace kubus::store {
 namespace {

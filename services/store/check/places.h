@@ -1,12 +1,12 @@
 // Checks the places of records in the groups of their object's versions
-// (services/common/history/record.h).
+// (services/history/records/record.h).
 #pragma once
 
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include "services/common/history/record.h"
+#include "services/history/records/record.h"
 
 namespace kubus::store {
 

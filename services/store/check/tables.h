@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/encoding.h"
 #include "services/store/state/loader.h"

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "schemas/lib/base/check.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 #include "services/store/journal/crc32c.h"
 
 namespace kubus::store {

@@ -2,7 +2,7 @@
 // Kubernetes' signers gets its certificate in the same step, signed with the cluster's CA.
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/write.h"
 #include "services/store/kinds/certificates.h"

@@ -9,7 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/page_text.h"
 #include "services/store/executor/selection.h"

@@ -3,7 +3,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/bytestream/keys.h"
+#include "services/common/net/bytestream/keys.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/dispatch.h"
 #include "services/store/executor/phases.h"

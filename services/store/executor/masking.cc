@@ -2,8 +2,8 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
-#include "services/common/history/file/entries.h"
-#include "services/common/history/record.h"
+#include "services/history/records/file/entries.h"
+#include "services/history/records/record.h"
 #include "services/store/executor/redact.h"
 #include "services/store/state/purged_event.h"
 

@@ -4,9 +4,9 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/history/file/entries.h"
-#include "services/common/history/record.h"
-#include "services/common/outline/answers.h"
+#include "services/history/outline/answers.h"
+#include "services/history/records/file/entries.h"
+#include "services/history/records/record.h"
 #include "services/store/auth/rules.h"
 #include "services/store/executor/scope.h"
 

@@ -1,5 +1,5 @@
-// Keeps the outline of the history (services/common/outline) in memory, and answers questions about
-// it. It reads committed records in short slices between writes. Loop thread only.
+// Keeps the outline of the history (services/history/outline) in memory, and answers questions
+// about it. It reads committed records in short slices between writes. Loop thread only.
 #pragma once
 
 #include <chrono>

@@ -4,8 +4,8 @@
 
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/storage/kept.h"
-#include "services/common/storage/storage.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/store/admission/pass.h"
 #include "services/store/admission/reviews.h"
 #include "services/store/custom/custom_write.h"

@@ -1,7 +1,7 @@
 // The checksum of segments, tables and tokens.
 #pragma once
 
-#include "services/common/history/file/crc32c.h"
+#include "services/history/records/file/crc32c.h"
 
 namespace kubus::store {
 

@@ -11,7 +11,7 @@
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/ids.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/history/chain.h"
+#include "services/history/records/chain.h"
 
 namespace kubus::store {
 

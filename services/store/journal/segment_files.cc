@@ -13,7 +13,7 @@
 #include <filesystem>
 
 #include "bus/jumps.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 #include "services/store/journal/file_image.h"
 
 namespace kubus::store {

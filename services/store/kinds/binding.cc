@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/references/references.h"
+#include "services/history/references/references.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
 

@@ -8,7 +8,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
 

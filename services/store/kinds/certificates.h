@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "services/common/pki/signers.h"
+#include "services/common/host/pki/signers.h"
 
 namespace kubus::store::kinds {
 

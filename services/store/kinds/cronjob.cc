@@ -1,6 +1,6 @@
 // CronJob: its schedule and time zone. Jobs get their defaults when they are created.
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/cron/schedule.h"
+#include "services/common/kinds/cron/schedule.h"
 #include "services/store/kinds/job_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_template.h"

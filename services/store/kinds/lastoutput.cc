@@ -4,7 +4,7 @@
 
 #include "bus/actors.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/pods/last_output.h"
+#include "services/common/kinds/pods/last_output.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
 

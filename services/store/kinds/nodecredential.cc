@@ -11,7 +11,7 @@
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/kinds/bcrypt.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "schemas/lib/options/program.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/kinds/testing.h"
 
 namespace kubus::store::kinds {

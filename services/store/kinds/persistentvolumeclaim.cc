@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 #include <set>
 #include "schemas/lib/quantity.h"
-#include "services/common/storage/kept.h"
+#include "services/common/kinds/storage/kept.h"
 #include "services/store/kinds/claim_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/limit_ranges.h"

@@ -7,8 +7,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/subscriptions/filter.h"
-#include "services/common/targets/spec.h"
+#include "services/common/kinds/subscriptions/filter.h"
+#include "services/common/kinds/targets/spec.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
 

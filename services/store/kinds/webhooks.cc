@@ -1,7 +1,7 @@
 // MutatingWebhookConfiguration, ValidatingWebhookConfiguration and AdmissionSubscriber.
 #include <set>
 
-#include "services/common/targets/url.h"
+#include "services/common/net/url/url.h"
 #include "services/store/kinds/admission_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_rules.h"

@@ -9,7 +9,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "bus/metrics/metrics.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::store {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "services/common/history/retention.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
+#include "services/history/records/retention.h"
 
 namespace kubus::store {
 namespace {

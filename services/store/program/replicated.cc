@@ -11,7 +11,7 @@
 #include "bus/host/host_thread.h"
 #include "bus/host/work_loop.h"
 #include "bus/metrics/metrics.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
 #include "services/store/member/member.h"

@@ -10,7 +10,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/pods/pods.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/store/kinds/resource_names.h"
 
 namespace kubus::store {

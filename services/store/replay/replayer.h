@@ -9,8 +9,8 @@
 #include <string>
 
 #include "bus/kit/past_clock.h"
-#include "services/common/replay/control.h"
-#include "services/common/replay/player.h"
+#include "services/history/replay/control.h"
+#include "services/history/replay/player.h"
 #include "services/store/allocator/allocator.h"
 #include "services/store/auth/authorizer.h"
 #include "services/store/executor/executor.h"

@@ -1,7 +1,7 @@
 // A state's journal as a source for the Player.
 #pragma once
 
-#include "services/common/replay/player.h"
+#include "services/history/replay/player.h"
 #include "services/store/state/state.h"
 
 namespace kubus::store {

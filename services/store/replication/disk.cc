@@ -11,7 +11,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::store {
 namespace {

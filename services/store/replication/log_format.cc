@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "services/common/history/file/crc32c.h"
+#include "services/history/records/file/crc32c.h"
 
 namespace kubus::store {
 namespace {

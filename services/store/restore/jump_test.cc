@@ -9,7 +9,7 @@
 #include "bus/kit/feed.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
-#include "services/common/history/fetch/fetch.h"
+#include "services/history/records/fetch/fetch.h"
 #include "services/store/check/tables.h"
 #include "services/store/replay/testing/archived.h"
 #include "services/store/restore/load.h"

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "bus/host/work_loop.h"
-#include "services/common/history/file/tracker.h"
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
+#include "services/history/records/file/tracker.h"
 #include "services/store/state/overlay.h"
 
 namespace kubus::store {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "bus/ports/ports.h"
-#include "services/common/history/file/file.h"
+#include "services/history/records/file/file.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/loader.h"
 

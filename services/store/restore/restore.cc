@@ -8,8 +8,8 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "services/common/history/file/file.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
+#include "services/history/records/file/file.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/restore/rules.h"
 

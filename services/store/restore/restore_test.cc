@@ -15,8 +15,8 @@
 #include <random>
 
 #include "bus/kit/requests.h"
-#include "services/common/history/file/tracker.h"
-#include "services/common/history/file/trimmer.h"
+#include "services/history/records/file/tracker.h"
+#include "services/history/records/file/trimmer.h"
 #include "services/store/check/tables.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/memory.h"

@@ -1,7 +1,7 @@
 #include "services/store/restore/rules.h"
 
 #include "schemas/lib/codec/codec.h"
-#include "services/common/os/files.h"
+#include "services/common/host/os/files.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/kinds.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "schemas/lib/base/result.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 #include "services/store/state/loader.h"
 
 namespace kubus::store {

@@ -1,6 +1,6 @@
 // Pages of stored records.
 #include "schemas/lib/base/check.h"
-#include "services/common/history/file/entries.h"
+#include "services/history/records/file/entries.h"
 #include "services/store/state/context.h"
 
 namespace kubus::store {

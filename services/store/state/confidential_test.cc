@@ -4,7 +4,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
 #include "services/store/state/encoding.h"

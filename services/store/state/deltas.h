@@ -1,5 +1,5 @@
 // Keeps the history small: in the tables a version of an object is a delta against an older one
-// (services/common/history/record.h defines which). The latest version is stored complete as well,
+// (services/history/records/record.h defines which). The latest version is stored complete as well,
 // since it is read the most.
 #pragma once
 

@@ -11,7 +11,7 @@
 
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/ids.h"
-#include "services/common/history/record.h"
+#include "services/history/records/record.h"
 #include "services/store/journal/journal.h"
 #include "services/store/state/formats.h"
 #include "services/store/state/view.h"

@@ -4,7 +4,7 @@
 #include <unordered_set>
 
 #include "schemas/lib/base/check.h"
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/state/list_page.h"
 #include "services/store/state/stored.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/view.h"
 

@@ -4,7 +4,7 @@
 
 #include "bus/jumps.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/state/clock_resets.h"
 #include "services/store/state/custom_kinds.h"
 #include "services/store/state/deltas.h"

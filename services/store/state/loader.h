@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/history/file/entries.h"
+#include "services/history/records/file/entries.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/derivation.h"
 #include "services/store/state/puts.h"

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "bus/pruned.h"
-#include "services/common/history/file/unpacker.h"
+#include "services/history/records/file/unpacker.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/encoding.h"
 #include "services/store/state/purged_event.h"

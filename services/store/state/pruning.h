@@ -1,6 +1,6 @@
 // Drops old values of a kind earlier than the rest of the history. What remains of a pruned version
 // is a purged record: who changed which fields, when and why. Versions are deltas against others of
-// their group (services/common/history/record.h), so a group is pruned as a whole, once the next
+// their group (services/history/records/record.h), so a group is pruned as a whole, once the next
 // group has begun or the object is deleted. The steps run on the lane "apply".
 #pragma once
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/purge.h"
 

@@ -3,8 +3,8 @@
 #include "services/store/state/pruning.h"
 
 #include "bus/pruned.h"
-#include "services/common/history/file/tracker.h"
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
+#include "services/history/records/file/tracker.h"
 #include "services/store/state/encoding.h"
 #include "services/store/state/state_fixture.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/batch.h"
 #include "services/store/state/view.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/secrets/seal.h"
+#include "services/common/host/secrets/seal.h"
 #include "services/store/engine/engine.h"
 
 namespace kubus::store {

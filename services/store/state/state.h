@@ -18,7 +18,7 @@
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 #include "services/store/engine/engine.h"
 #include "services/store/journal/journal.h"
 #include "services/store/state/audit_puts.h"

@@ -81,7 +81,7 @@ struct HistoryPage {
   Revision next;                // pass as `before` for the next page; 0: there is none
 };
 
-// Records as the store keeps them, in the format of services/common/history/file.
+// Records as the store keeps them, in the format of services/history/records/file.
 struct ArchivePage {
   Buffer entries;
   Revision last;          // of the last entry, or the requested position if there is none

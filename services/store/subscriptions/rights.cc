@@ -10,7 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/token/join.h"
-#include "services/common/subscriptions/filter.h"
+#include "services/common/kinds/subscriptions/filter.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/outside.h"
 #include "services/store/kinds/kinds.h"

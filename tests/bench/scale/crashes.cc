@@ -3,7 +3,7 @@
 #include <map>
 
 #include "bus/kit/informer.h"
-#include "services/common/diagnosis/pod_state.h"
+#include "services/history/diagnosis/pod_state.h"
 #include "tests/bench/scale/cases.h"
 #include "tests/bench/scale/cluster.h"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A cluster of the released programs is upgraded while its containers serve requests; then two machines join it.
-# usage: KUBUS_BIN=… released.sh DIR     where tests/released/build has built them
+# usage: KUBUS_BIN=… released.sh DIR     where tests/release/released/build has built them
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"

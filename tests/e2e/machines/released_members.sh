@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A control plane of release 310903b or later on three machines, with a node, is upgraded machine by machine while its containers serve requests and a user
 # writes. Then its export and its backup are opened.
-# usage: KUBUS_BIN=… released_members.sh DIR     where tests/released/build has built that release
+# usage: KUBUS_BIN=… released_members.sh DIR     where tests/release/released/build has built that release
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"

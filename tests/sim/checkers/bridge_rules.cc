@@ -8,7 +8,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/cloudevents/cloudevents.h"
+#include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::sim {
 namespace {

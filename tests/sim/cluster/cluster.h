@@ -16,7 +16,7 @@
 #include "agents/kubelet/fake/fake_runtime.h"
 #include "bus/kit/client.h"
 #include "bus/sim/world.h"
-#include "services/common/secrets/keyring.h"
+#include "services/common/host/secrets/keyring.h"
 #include "services/controllers/nodelifecycle/prober.h"
 #include "services/store/engine/memory.h"
 #include "services/store/journal/memory.h"

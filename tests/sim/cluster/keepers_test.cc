@@ -11,7 +11,7 @@
 #include "agents/machine/members/messages.h"
 #include "bus/machine_subjects.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/pki/pki.h"
+#include "services/common/host/pki/pki.h"
 #include "services/store/testing/store_fixture.h"
 #include "tests/sim/cluster/members.h"
 

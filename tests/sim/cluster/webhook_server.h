@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "bus/ports/ports.h"
-#include "services/common/reach/https.h"
+#include "services/common/net/reach/https.h"
 
 namespace kubus::sim {
 

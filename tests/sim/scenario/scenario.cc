@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "schemas/lib/base/duration.h"
-#include "services/common/history/retention.h"
+#include "services/history/records/retention.h"
 
 namespace kubus::sim {
 namespace {

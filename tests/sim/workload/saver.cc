@@ -1,6 +1,6 @@
 #include <filesystem>
 
-#include "services/common/history/fetch/fetch.h"
+#include "services/history/records/fetch/fetch.h"
 #include "tests/sim/checkers/restored.h"
 #include "tests/sim/workload/user.h"
 

@@ -7,7 +7,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/undo/undo.h"
+#include "services/history/undo/undo.h"
 #include "tests/sim/workload/user.h"
 
 namespace kubus::sim {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "services/common/http/download.h"
+#include "services/common/net/http/download.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <optional>
 
-#include "services/common/history/fetch/fetch.h"
-#include "services/common/history/file/tracker.h"
+#include "services/history/records/fetch/fetch.h"
+#include "services/history/records/file/tracker.h"
 #include "services/store/state/loader.h"
 
 namespace kubus::store::testing {

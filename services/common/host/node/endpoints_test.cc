@@ -1,0 +1,47 @@
+// Which endpoints of a port take connections.
+#include "services/common/host/node/endpoints.h"
+
+#include <gtest/gtest.h>
+
+#include "schemas/lib/codec/codec.h"
+
+namespace kubus::agents {
+namespace {
+
+Object slice(const std::string& endpoints) {
+  const auto& kind = schema::builtin_kind("discovery.k8s.io", "endpointslices");
+  auto bytes = codec::from_json(kind,
+                                R"({"metadata":{"name":"s"},"addressType":"IPv4","ports":[
+      {"name":"http","port":8080},{"name":"dns","port":53,"protocol":"UDP"}],"endpoints":[)" +
+                                    endpoints + "]}",
+                                nullptr);
+  return *Object::from(kind, Payload(*std::move(bytes)));
+}
+
+std::string usable(const std::vector<Object>& slices, const char* port = "http",
+                   const char* protocol = "TCP") {
+  std::string out;
+  for (const PortEndpoint& e : endpoints_of_port(slices, port, protocol).usable())
+    out += e.address + ":" + std::to_string(e.port) + " ";
+  return out;
+}
+
+constexpr const char* kEnding =
+    R"({"addresses":["10.0.0.2"],"conditions":{"ready":false,"serving":true,"terminating":true}})";
+
+TEST(PortEndpoints, ReadyOnesAreUsedBeforeTerminatingOnes) {
+  Object ready = slice(R"({"addresses":["10.0.0.1"]})"), ending = slice(kEnding);
+  EXPECT_EQ(usable({ending, ready}), "10.0.0.1:8080 ");
+  EXPECT_EQ(usable({ending}), "10.0.0.2:8080 ");
+  EXPECT_EQ(usable({slice(R"({"addresses":["10.0.0.3"],"conditions":{"ready":false}})")}), "");
+}
+
+TEST(PortEndpoints, OthersPortsProtocolsAndFamiliesAreIgnored) {
+  Object ready = slice(R"({"addresses":["10.0.0.1"]},{"addresses":["fd00::1"]},{"addresses":[]})");
+  EXPECT_EQ(usable({ready}, "dns", "UDP"), "10.0.0.1:53 ");
+  EXPECT_EQ(usable({ready}, "dns"), "");
+  EXPECT_EQ(usable({ready}, "other"), "");
+}
+
+}  // namespace
+}  // namespace kubus::agents

@@ -1,0 +1,58 @@
+#include "services/common/kinds/storage/provisioning.h"
+
+#include <boost/json/array.hpp>
+
+#include "schemas/core/v1/persistentvolume_generated.h"
+#include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/storage/storage.h"
+
+namespace kubus::storage {
+namespace {
+
+namespace json = boost::json;
+
+json::object reference_to(const Object& claim) {
+  return {{"apiVersion", "v1"},
+          {"kind", "PersistentVolumeClaim"},
+          {"namespace", claim.ns()},
+          {"name", claim.name()},
+          {"uid", claim.uid()}};
+}
+
+}  // namespace
+
+std::string refusal_of(const Object& claim, const std::string& provisioner) {
+  const auto* spec = claim.as<core::v1::PersistentVolumeClaim>()->spec();
+  if (!spec) return "the claim has no spec";
+  if (text_of(spec->volume_mode()) == "Block")
+    return provisioner + " has no block devices; use volumeMode Filesystem";
+  if (spec->data_source() || spec->data_source_ref())
+    return provisioner + " can't fill a volume from a dataSource";
+  if (spec->selector())
+    return "a claim with a selector needs an existing volume; " + provisioner + " creates none";
+  return "";
+}
+
+std::string new_volume_name(const Object& claim) {
+  return "pvc-" + std::string(claim.uid());
+}
+
+json::object volume_for(const Object& claim, const Object& storage_class,
+                        std::string_view finalizer) {
+  std::string policy = string_of(storage_class.as<v1::StorageClass>()->reclaim_policy());
+  auto modes = strings_of(claim.as<core::v1::PersistentVolumeClaim>()->spec()->access_modes());
+  json::object meta{{"name", new_volume_name(claim)},
+                    {"annotations", {{kProvisionedBy, provisioner_of(storage_class)}}},
+                    {"finalizers", json::array{kVolumeProtection, finalizer}}};
+  json::object spec{{"capacity", {{"storage", requested(claim).str()}}},
+                    {"accessModes", json::array(modes.begin(), modes.end())},
+                    {"claimRef", reference_to(claim)},
+                    {"persistentVolumeReclaimPolicy", policy.empty() ? "Delete" : policy},
+                    {"storageClassName", storage_class.name()},
+                    {"volumeMode", "Filesystem"}};
+  return {{"metadata", std::move(meta)}, {"spec", std::move(spec)}};
+}
+
+}  // namespace kubus::storage

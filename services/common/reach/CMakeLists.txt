@@ -1,3 +1,0 @@
-optimize_less()
-component(reach DEPS fmt::fmt kubus_bus_kit kubus_bytestream kubus_targets Boost::boost Threads::Threads
-  TEST_DEPS kubus_bus_host kubus_bus_kit_testing kubus_bus_sim kubus_http kubus_pki)

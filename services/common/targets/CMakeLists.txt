@@ -1,2 +1,0 @@
-optimize_less()
-component(targets DEPS fmt::fmt kubus_base kubus_validation Boost::json)

@@ -1,0 +1,68 @@
+// The diagnosis of each family of kinds, and what they share. Internal to this folder.
+#pragma once
+
+#include <fmt/format.h>
+
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/history/diagnosis/diagnose.h"
+
+namespace kubus::diagnosis {
+
+// Messages of a PodState that lead to its node.
+inline constexpr const char* kOnLostNode = "its node isn't ready";
+inline constexpr const char* kNotStarted = "its node hasn't started it";
+
+using Verdict = std::optional<Finding>;
+
+// How long the end of an object may be overdue.
+inline constexpr int64_t kDeletionSeconds = 60;
+// How long an object may wait for another that is created with it, or for room.
+inline constexpr int64_t kOrderSeconds = 3;
+
+// A Pod, or a kind that creates Pods.
+bool is_workload(const schema::KindInfo& kind);
+Verdict check_workload(View& view, const Object& workload);
+Verdict check_claim(View& view, const Object& claim);
+// Names the claim, if one keeps the finding's Pod from starting.
+void blame_claims(View& view, Finding* finding);
+// `consequences`: also if the finding only follows from that of another subject.
+Verdict check_service(View& view, const Object& service, bool consequences);
+Verdict check_ingress(View& view, const Object& ingress, bool consequences);
+Verdict check_node(View& view, const Object& node);
+Verdict check_store(const Object& ns);
+Verdict check_certificate(View& view, const Object& holder);
+Verdict check_custom(View& view, const Object& object);
+Verdict check_deletion(View& view, const Object& object);
+
+// Returns a finding whose impact has no counter.
+Finding finding_of(const Object& subject, Reason reason, std::string impact, int64_t start);
+int64_t creation_of(const Object& object);
+// Returns when the object was last written, as its managed fields record it.
+int64_t last_write_of(const Object& object);
+// Returns the object's controller, if that is a workload which exists; else an empty Object.
+Object owner_of(View& view, const Object& object);
+// Returns the text between `before` and the next `after`; "" if there is none.
+std::string between(std::string_view text, std::string_view before, std::string_view after);
+
+struct Warning {
+  std::string message;
+  int64_t first = 0, last = 0;
+};
+// Returns the latest Event with this reason whose message contains `words`.
+std::optional<Warning> latest_warning(View& view, const Object& about, std::string_view reason,
+                                      std::string_view words = "");
+
+// Returns the condition of that type if it has that status; else null.
+template <class Holder>
+auto condition_in(const Holder* holder, std::string_view type, std::string_view status)
+    -> decltype(holder->conditions()->Get(0)) {
+  for (const auto* condition : Elements(get(holder, &Holder::conditions))) {
+    if (text_of(condition->type()) == type && text_of(condition->status()) == status)
+      return condition;
+  }
+  return nullptr;
+}
+
+}  // namespace kubus::diagnosis

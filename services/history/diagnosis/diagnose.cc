@@ -1,0 +1,215 @@
+#include "services/history/diagnosis/diagnose.h"
+
+#include <algorithm>
+
+#include "schemas/core/v1/event_generated.h"
+#include "schemas/problems/v1/problems_generated.h"
+#include "services/history/diagnosis/checks.h"
+
+namespace kubus::diagnosis {
+namespace {
+
+Verdict check_kind(View& view, const Object& subject, bool consequences) {
+  std::string_view kind = subject.kind().builtin_name();
+  if (kind == "Pod") return check_workload(view, subject);
+  if (subject.terminating()) return check_deletion(view, subject);
+  if (is_workload(subject.kind())) return check_workload(view, subject);
+  if (is_custom(subject.kind())) return check_custom(view, subject);
+  if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
+    return {};
+  if (kind == "Service") return check_service(view, subject, consequences);
+  if (kind == "Ingress") return check_ingress(view, subject, consequences);
+  if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
+  if (kind == "Node") return check_node(view, subject);
+  if (kind == "Namespace") return check_store(subject);
+  if (kind == "Secret" || kind == "ConfigMap" || kind == "NodeCredential")
+    return check_certificate(view, subject);
+  return {};
+}
+
+// A state shows only the latest of many crashes. The Problem has the time of the first.
+Verdict with_recorded_start(View& view, const Object& subject, Verdict finding) {
+  if (!finding) return {};
+  auto problem = view.find(problem_key(finding->subject));
+  const auto* spec = problem && *problem ? spec_of(*problem) : nullptr;
+  if (!spec || !spec->subject() || text_of(spec->subject()->uid()) != subject.uid()) return finding;
+  std::string_view before = text_of(spec->reason()), now = name_of(finding->reason);
+  if (before == now || (is_restart_reason(before) && is_restart_reason(now)))
+    finding->start = std::min(finding->start, spec->start().value_or(finding->start));
+  return finding;
+}
+
+const meta::v1::OwnerReference* controller_reference(const Object& object) {
+  for (const auto* owner : Elements(object.meta().owner_references())) {
+    if (owner->controller().value_or(false)) return owner;
+  }
+  return nullptr;
+}
+
+// Returns the kind of the object's controller, if the object counts as a part of it.
+const schema::KindInfo* whole_kind(const Object& object) {
+  const auto* owner = controller_reference(object);
+  if (!owner || !is_workload(object.kind())) return nullptr;
+  const auto* kind = schema::builtin_registry().by_api_version(text_of(owner->api_version()),
+                                                               text_of(owner->kind()));
+  if (!kind || !is_workload(*kind)) return nullptr;
+  std::string_view part = kind->builtin_name() == "Deployment" ? "ReplicaSet"
+                          : kind->builtin_name() == "CronJob"  ? "Job"
+                          : kind->builtin_name() == "Pod"      ? ""
+                                                               : "Pod";
+  return object.kind().kind == part ? kind : nullptr;
+}
+
+}  // namespace
+
+std::string_view name_of(Reason reason) {
+  static constexpr std::string_view kNames[] = {
+      "OutOfMemory",   "Crashing",     "ImageUnavailable",    "ConfigMissing",
+      "VolumeMissing", "CannotStart",  "Unschedulable",       "NodeLost",
+      "ProbeFailing",  "PodFailed",    "DeletionStuck",       "QuotaExceeded",
+      "PodsRefused",   "RolloutStuck", "JobFailed",           "NoBackends",
+      "NodeNotReady",  "NodeFull",     "CertificateExpiring", "CertificateExpired",
+      "StoreFull",     "NotReady"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotReady) + 1);
+  return kNames[static_cast<size_t>(reason)];
+}
+
+bool is_restart_reason(std::string_view name) {
+  return name == name_of(Reason::kCrashing) || name == name_of(Reason::kOutOfMemory) ||
+         name == name_of(Reason::kProbeFailing) || name == name_of(Reason::kPodFailed);
+}
+
+Finding finding_of(const Object& subject, Reason reason, std::string impact, int64_t start) {
+  Finding out;
+  out.subject = subject.key();
+  out.reason = reason;
+  out.summary = out.impact = std::move(impact);
+  out.start = start;
+  return out;
+}
+
+int64_t creation_of(const Object& object) {
+  return object.meta().creation_timestamp().value_or(0);
+}
+
+int64_t last_write_of(const Object& object) {
+  int64_t out = creation_of(object);
+  for (const auto* entry : Elements(object.meta().managed_fields()))
+    out = std::max(out, entry->time().value_or(0));
+  return out;
+}
+
+std::string between(std::string_view text, std::string_view before, std::string_view after) {
+  size_t from = text.find(before);
+  if (from == text.npos) return "";
+  text.remove_prefix(from + before.size());
+  size_t to = text.find(after);
+  return to == text.npos ? "" : std::string(text.substr(0, to));
+}
+
+std::optional<Warning> latest_warning(View& view, const Object& about, std::string_view reason,
+                                      std::string_view words) {
+  std::optional<Warning> out;
+  for (const Object& object : view.warnings(about)) {
+    const auto* event = object.as<core::v1::Event>();
+    std::string_view message = text_of(event->message());
+    if (text_of(event->reason()) != reason || message.find(words) == message.npos) continue;
+    int64_t first = event->first_timestamp().value_or(creation_of(object));
+    int64_t last = event->last_timestamp().value_or(first);
+    if (!out || last >= out->last) out = Warning{std::string(message), first, last};
+  }
+  return out;
+}
+
+std::string_view controller_uid(const Object& object) {
+  return whole_kind(object) ? text_of(controller_reference(object)->uid()) : "";
+}
+
+Object owner_of(View& view, const Object& object) {
+  const schema::KindInfo* kind = whole_kind(object);
+  if (!kind) return {};
+  const auto* reference = controller_reference(object);
+  auto owner = view.find({kind, std::string(object.ns()), string_of(reference->name())});
+  return owner && *owner && owner->uid() == text_of(reference->uid()) ? *owner : Object();
+}
+
+Object workload_of(View& view, const Object& object) {
+  Object owner = owner_of(view, object);
+  return owner ? workload_of(view, owner) : object;
+}
+
+Verdict diagnose(View& view, const Object& subject) {
+  return with_recorded_start(view, subject, check_kind(view, subject, true));
+}
+
+Verdict diagnose_for_list(View& view, const Object& subject) {
+  // The garbage collector deletes the parts of a workload that is gone.
+  if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};
+  return with_recorded_start(view, subject, check_kind(view, subject, false));
+}
+
+const std::vector<const schema::KindInfo*>& subject_kinds() {
+  using schema::builtin_kind;
+  static const std::vector<const schema::KindInfo*> kKinds = {
+      &builtin_kind("", "Pod"),
+      &builtin_kind("apps", "ReplicaSet"),
+      &builtin_kind("apps", "Deployment"),
+      &builtin_kind("apps", "StatefulSet"),
+      &builtin_kind("apps", "DaemonSet"),
+      &builtin_kind("", "ReplicationController"),
+      &builtin_kind("batch", "Job"),
+      &builtin_kind("batch", "CronJob"),
+      &builtin_kind("", "Service"),
+      &builtin_kind("networking.k8s.io", "Ingress"),
+      &builtin_kind("", "PersistentVolumeClaim"),
+      &builtin_kind("", "ConfigMap"),
+      &builtin_kind("", "Secret"),
+      &builtin_kind("", "Node"),
+      &builtin_kind("", "Namespace"),
+      &builtin_kind("", "PersistentVolume"),
+      &builtin_kind("kubus.io", "NodeCredential")};
+  return kKinds;
+}
+
+std::vector<Finding> diagnose_all(View& view, std::string_view ns) {
+  // With whole lists first, a view needs no read for each subject.
+  View::Objects subjects;
+  for (const schema::KindInfo* kind : subject_kinds()) {
+    if (!kind->namespaced && !ns.empty()) continue;
+    if (auto all = view.list(*kind, ns)) subjects.insert(subjects.end(), all->begin(), all->end());
+  }
+  view.list(schema::builtin_kind("discovery.k8s.io", "EndpointSlice"), ns);
+  view.list(schema::builtin_kind("kubus.io", "Problem"), ns);
+  std::ranges::move(view.custom_subjects(ns), std::back_inserter(subjects));
+  std::vector<Finding> out;
+  for (const Object& subject : subjects) {
+    if (Verdict found = diagnose_for_list(view, subject)) out.push_back(*std::move(found));
+  }
+  std::ranges::sort(out, {}, [](const Finding& f) {
+    return std::tie(f.subject.ns, f.subject.kind->kind, f.subject.name);
+  });
+  return out;
+}
+
+ObjectKey problem_key(const ObjectKey& subject) {
+  constexpr size_t kMaxName = 253, kHashDigits = 16;
+  const schema::KindInfo& kind = *subject.kind;
+  std::string name = is_custom(kind)
+                         ? fmt::format("{}.{}.{}", kind.singular, kind.group, subject.name)
+                         : fmt::format("{}.{}", kind.singular, subject.name);
+  if (name.size() > kMaxName) {
+    uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
+    for (unsigned char c : name) hash = (hash ^ c) * 0x100000001b3;
+    name = fmt::format("{}{:016x}", name.substr(0, kMaxName - kHashDigits), hash);
+  }
+  return {
+      &schema::builtin_kind("kubus.io", subject.kind->namespaced ? "Problem" : "ClusterProblem"),
+      subject.ns, std::move(name)};
+}
+
+const problems::v1::ProblemSpec* spec_of(const Object& problem) {
+  return problem.kind().namespaced ? problem.as<problems::v1::Problem>()->spec()
+                                   : problem.as<problems::v1::ClusterProblem>()->spec();
+}
+
+}  // namespace kubus::diagnosis

@@ -1,0 +1,219 @@
+// The findings of nodes, the store, claims and certificates, and of deletions that don't end.
+#include <algorithm>
+
+#include "schemas/access/v1/access_generated.h"
+#include "schemas/bus/store_disk.h"
+#include "schemas/core/v1/config_generated.h"
+#include "schemas/core/v1/namespace_generated.h"
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/host/pki/pki.h"
+#include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/history/diagnosis/checks.h"
+
+namespace kubus::diagnosis {
+namespace {
+
+constexpr int64_t kDay = 86'400;
+constexpr int64_t kNodeStartSeconds = 30;
+constexpr int64_t kProvisionSeconds = 60;
+
+// Returns the StorageClass that an unbound claim names, if that doesn't exist.
+std::optional<ObjectKey> missing_class(View& view, const Object& claim) {
+  ObjectKey key{&schema::builtin_kind("storage.k8s.io", "StorageClass"), "",
+                storage::class_of_claim(claim).value_or("")};
+  if (key.name.empty() || !storage::volume_of(claim).empty()) return {};
+  auto found = view.find(key);
+  // Most users may not read classes, but the claim's Events.
+  bool missing =
+      found ? !*found
+            : latest_warning(view, claim, "ProvisioningFailed", "storageclass").has_value();
+  return missing ? std::optional(key) : std::nullopt;
+}
+
+// Returns the certificate that the object holds, and how long before its end it is reported.
+std::pair<std::string, int64_t> certificate_in(const Object& holder) {
+  if (holder.kind().builtin_name() == "NodeCredential") {
+    const auto* status = holder.as<access::v1::NodeCredential>()->status();
+    return {status ? string_of(status->certificate()) : "", 28 * kDay};
+  }
+  if (holder.kind().builtin_name() == "ConfigMap") {
+    // Every namespace has a copy of the cluster's CA.
+    if (holder.ns() != "kube-system" || holder.name() != "kube-root-ca.crt") return {};
+    for (const auto* entry : Elements(holder.as<core::v1::ConfigMap>()->data())) {
+      if (text_of(entry->key()) == "ca.crt") return {string_of(entry->value()), 90 * kDay};
+    }
+    return {};
+  }
+  const auto* secret = holder.as<core::v1::Secret>();
+  if (text_of(secret->type()) != "kubernetes.io/tls") return {};
+  // cert-manager renews in time, also certificates that last only for hours.
+  bool renewed = holder.annotation("cert-manager.io/certificate-name").has_value();
+  for (const auto* entry : Elements(secret->data())) {
+    if (text_of(entry->key()) != "tls.crt" || !entry->value()) continue;
+    return {std::string(entry->value()->begin(), entry->value()->end()), renewed ? 600 : 28 * kDay};
+  }
+  return {};
+}
+
+// Returns when the last of a namespace's Pods has to end.
+int64_t last_deadline(View& view, const Object& ns) {
+  int64_t out = 0;
+  auto pods = view.list(schema::builtin_kind("", "Pod"), ns.name());
+  for (const Object& pod : pods.value_or(View::Objects()))
+    out = std::max(out, pod.meta().deletion_timestamp().value_or(0));
+  return out;
+}
+
+}  // namespace
+
+Verdict check_claim(View& view, const Object& claim) {
+  if (storage::phase_of(claim) == "Lost") {
+    Finding out = finding_of(claim, Reason::kVolumeMissing, "The claim has lost its volume",
+                             last_write_of(claim));
+    out.missing = {&schema::builtin_kind("", "PersistentVolume"), "", storage::volume_of(claim)};
+    out.message = fmt::format("PersistentVolume \"{}\" doesn't exist", out.missing->name);
+    return out;
+  }
+  int64_t since = creation_of(claim);
+  if (storage::is_bound(claim) || !view.moment().lasted(since, kOrderSeconds)) return {};
+  Finding out = finding_of(claim, Reason::kVolumeMissing, "The claim gets no volume", since);
+  if ((out.missing = missing_class(view, claim))) {
+    out.impact = out.summary = "The claim gets no volume: its StorageClass doesn't exist";
+    out.message = fmt::format("StorageClass \"{}\" doesn't exist", out.missing->name);
+    return out;
+  }
+  auto storage_class = view.find({&schema::builtin_kind("storage.k8s.io", "StorageClass"), "",
+                                  storage::class_of_claim(claim).value_or("")});
+  bool may_wait = !storage_class || (*storage_class && storage::waits_for_consumer(*storage_class));
+  if (may_wait && !claim.annotation(storage::kSelectedNode)) return {};
+  if (!view.moment().lasted(last_write_of(claim), kProvisionSeconds)) return {};
+  auto failed = latest_warning(view, claim, "ProvisioningFailed");
+  out.message = failed ? failed->message : "no volume suits the claim, and none was created for it";
+  if (auto provisioner = claim.annotation(storage::kClaimProvisioner)) {
+    out.message = failed
+                      ? fmt::format("the provisioner {} fails: {}", *provisioner, failed->message)
+                      : fmt::format(
+                            "the provisioner {} hasn't created a volume: check that its "
+                            "driver is installed and runs",
+                            *provisioner);
+  }
+  return out;
+}
+
+void blame_claims(View& view, Finding* finding) {
+  for (const storage::PodClaim& used : storage::claims_of(finding->pod)) {
+    ObjectKey key{&schema::builtin_kind("", "PersistentVolumeClaim"), finding->subject.ns,
+                  used.name};
+    auto claim = view.find(key);
+    if (!claim) continue;
+    if (!*claim || claim->terminating()) {
+      finding->message = fmt::format("PersistentVolumeClaim \"{}\" {}", key.name,
+                                     *claim ? "is being deleted" : "doesn't exist");
+      finding->missing = key;
+    } else if (Verdict own = check_claim(view, *claim)) {
+      finding->message = own->message;
+      finding->missing = own->missing;
+      finding->related = key;
+    } else if (!storage::is_bound(*claim) &&
+               finding->message.find("unbound immediate") != std::string::npos) {
+      finding->related = key;
+    } else {
+      continue;
+    }
+    finding->reason = Reason::kVolumeMissing;
+    return;
+  }
+  // Only the controller knows which node has the volume.
+  if (finding->message.find("isn't attached yet") == std::string::npos) return;
+  if (auto refused = latest_warning(view, finding->pod, "FailedAttachVolume"))
+    finding->message = refused->message;
+}
+
+Verdict check_node(View& view, const Object& node) {
+  const auto* status = node.as<core::v1::Node>()->status();
+  auto found = [&](Reason reason, const char* impact, const core::v1::NodeCondition* c) {
+    int64_t created = creation_of(node);
+    Finding out =
+        finding_of(node, reason, impact, c ? c->last_transition_time().value_or(created) : created);
+    out.message = c ? string_of(c->message()) : "it has never reported";
+    return out;
+  };
+  if (const auto* c = condition_in(status, "Ready", "Unknown"))
+    return found(Reason::kNodeLost, "The node doesn't report, so its Pods don't serve", c);
+  if (const auto* c = condition_in(status, "MachineUnreachable", "True"))
+    return found(Reason::kNodeLost, "The machine doesn't answer, so Services avoid its Pods", c);
+  if (!condition_in(status, "Ready", "True")) {
+    Finding out = found(Reason::kNodeNotReady, "The node isn't ready, so it gets no Pods",
+                        condition_in(status, "Ready", "False"));
+    if (view.moment().lasted(creation_of(node), kNodeStartSeconds) &&
+        view.moment().lasted(out.start, kOrderSeconds))
+      return out;
+  }
+  for (auto [type, impact] :
+       {std::pair("DiskPressure", "The node's disk is full, so it evicts Pods"),
+        std::pair("MemoryPressure", "The node's memory is full, so it evicts Pods"),
+        std::pair("PIDPressure", "The node has too many processes, so it evicts Pods")}) {
+    if (const auto* c = condition_in(status, type, "True"))
+      return found(Reason::kNodeFull, impact, c);
+  }
+  return {};
+}
+
+Verdict check_store(const Object& ns) {
+  auto disk = ns.annotation(wire::kStoreDiskAnnotation);
+  if (!disk || ns.name() != "kube-system") return {};
+  bool full = *disk == wire::kStoreDiskFull;
+  Finding out = finding_of(ns, Reason::kStoreFull,
+                           full ? "The store's disk is nearly full, so it accepts only deletes"
+                                : "The store's disk is nearly full, so the history is shortened",
+                           last_write_of(ns));
+  out.message = "a machine of the control plane is short of disk space";
+  return out;
+}
+
+Verdict check_certificate(View& view, const Object& holder) {
+  auto [pem, notice] = certificate_in(holder);
+  int64_t end = pem.empty() ? 0 : pki::end_of(pem);
+  if (end == 0 || !view.moment().reached(end - notice)) return {};
+  bool expired = view.moment().reached(end);
+  const char* whose =
+      holder.kind().builtin_name() == "ConfigMap" ? "The cluster's CA" : "Its certificate";
+  Finding out =
+      finding_of(holder, expired ? Reason::kCertificateExpired : Reason::kCertificateExpiring,
+                 fmt::format("{} {}", whose, expired ? "has expired" : "expires soon"),
+                 std::max(expired ? end : end - notice, last_write_of(holder)));
+  out.message = fmt::format("the certificate {} at {}", expired ? "expired" : "expires",
+                            codec::format_time(end));
+  if (int64_t hours = (end - view.moment().now) / 3600; !expired && hours >= 2) {
+    out.impact = hours >= 48 ? fmt::format("{} expires in {} days", whose, (hours + 12) / 24)
+                             : fmt::format("{} expires in {} hours", whose, hours);
+  }
+  return out;
+}
+
+Verdict check_deletion(View& view, const Object& object) {
+  auto since = object.meta().deletion_timestamp();
+  if (!since || !view.moment().lasted(*since, kDeletionSeconds)) return {};
+  Finding out = finding_of(object, Reason::kDeletionStuck, "Its deletion is stuck", *since);
+  out.message = fmt::format("it waits for the finalizer {}",
+                            fmt::join(strings_of(object.meta().finalizers()), ", "));
+  if (object.kind().builtin_name() != "Namespace") return out;
+  if (!view.moment().lasted(last_deadline(view, object), kDeletionSeconds)) return {};
+  const auto* ns = object.as<core::v1::Namespace>();
+  std::vector<std::string> parts;
+  for (const char* type : {"NamespaceContentRemaining", "NamespaceFinalizersRemaining"}) {
+    if (const auto* c = condition_in(ns->status(), type, "True"))
+      parts.push_back(string_of(c->message()));
+  }
+  if (!parts.empty()) {
+    out.message = fmt::format("{}", fmt::join(parts, ". "));
+  } else if (Elements(object.meta().finalizers()).empty()) {
+    out.message += fmt::format(
+        "{}", fmt::join(strings_of(get(ns->spec(), &core::v1::NamespaceSpec::finalizers)), ", "));
+  }
+  return out;
+}
+
+}  // namespace kubus::diagnosis

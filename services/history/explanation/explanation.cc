@@ -1,0 +1,449 @@
+#include "services/history/explanation/explanation.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/source_view.h"
+#include "services/history/explanation/cause.h"
+#include "services/history/explanation/changes.h"
+#include "services/history/explanation/operators.h"
+#include "services/history/explanation/webhooks.h"
+#include "services/history/inquiry/last_output.h"
+#include "services/history/inquiry/points.h"
+
+namespace kubus::explanation {
+namespace {
+
+using diagnosis::Finding;
+
+constexpr size_t kMaxRoots = 3;
+
+diagnosis::Moment moment_of(Reader& reader, bool patient) {
+  diagnosis::Moment out;
+  out.now = reader.now_ns() / kSecond;
+  out.patient = patient;
+  return out;
+}
+
+// Of the findings that aren't Problems yet, those that any start or deletion has for a moment.
+bool is_passing(const Finding& finding, int64_t now_ns) {
+  constexpr int64_t kMomentSeconds = 2, kReadySeconds = 10;
+  int64_t age = now_ns / kSecond - finding.start;
+  switch (finding.reason) {
+    case diagnosis::Reason::kDeletionStuck:
+      return true;
+    case diagnosis::Reason::kCannotStart:
+    case diagnosis::Reason::kProbeFailing:
+    case diagnosis::Reason::kNodeNotReady:
+      return age < kReadySeconds;
+    default:
+      return age < kMomentSeconds;
+  }
+}
+
+// The diagnosis takes a workload without replicas for intended. Whoever asks about its Service
+// wants to know why nothing answers.
+std::optional<Finding> without_backends(Reader& reader, const Object& service) {
+  Object endpoints = reader.get({&schema::builtin_kind("", "endpoints"), std::string(service.ns()),
+                                 std::string(service.name())});
+  boost::json::object spec = object_in(json_of(service), "spec");
+  if (!endpoints || object_in(spec, "selector").empty() ||
+      !array_in(json_of(endpoints), "subsets").empty() || !last_backend_of(reader, service.key()))
+    return std::nullopt;
+  Finding out;
+  out.subject = service.key();
+  out.reason = diagnosis::Reason::kNoBackends;
+  out.impact = "It has no Pods, so connections fail";
+  return out;
+}
+
+// A program may listen on ports that its Pod doesn't declare, so this is only a suspicion.
+std::optional<Finding> with_undeclared_port(Reader& reader, const Object& service) {
+  auto backend = last_backend_of(reader, service.key());
+  if (!backend) return std::nullopt;
+  boost::json::object pod = json_of(backend->pod), whole = json_of(service);
+  std::set<int64_t> declared, targets;
+  for (const auto& container : array_in(object_in(pod, "spec"), "containers")) {
+    for (const auto& port : array_in(container, "ports"))
+      declared.insert(number_in(port, "containerPort"));
+  }
+  for (const auto& port : array_in(object_in(whole, "spec"), "ports")) {
+    int64_t target = number_in(port, "targetPort");  // 0: a name, which the diagnosis checks
+    if (target == 0 || declared.contains(target)) return std::nullopt;
+    targets.insert(target);
+  }
+  if (declared.empty() || targets.empty()) return std::nullopt;
+  Finding out;
+  out.subject = service.key();
+  out.reason = diagnosis::Reason::kNoBackends;
+  out.impact = "It may send to the wrong port";
+  out.pod = backend->pod;
+  out.message = fmt::format("its target port is {}, and its Pods declare {}",
+                            fmt::join(targets, ", "), fmt::join(declared, ", "));
+  return out;
+}
+
+std::optional<Finding> problem_of(Reader& reader, const ObjectKey& key) {
+  auto finding = reader.diagnose(key, true);
+  if (finding || reader.options().patient) return finding;
+  finding = reader.diagnose(key, false);
+  if (finding) return is_passing(*finding, reader.now_ns()) ? std::nullopt : finding;
+  Object object = reader.get(key);
+  if (object && !object.terminating() && diagnosis::is_custom(*key.kind)) {
+    // Not every operator reports what goes wrong with the objects that it creates.
+    finding = problem_below(reader, key);
+    if (!finding || is_passing(*finding, reader.now_ns())) return std::nullopt;
+    Finding out;
+    out.subject = key;
+    out.reason = diagnosis::Reason::kNotReady;
+    out.impact = "An object that it owns has a problem";
+    out.start = finding->start;
+    return out;
+  }
+  return object && key.kind->builtin_resource() == "services" ? without_backends(reader, object)
+                                                              : std::nullopt;
+}
+
+// Returns the last lines of the finding's container.
+std::vector<std::string> output_of(Reader& reader, const Finding& finding) {
+  constexpr size_t kMaxOutputLines = 10;
+  if (!finding.pod || (aspect_of(finding.reason) & kRunning) == 0 || !reader.options().output)
+    return {};
+  auto all = inquiry::last_outputs_like(reader, finding.pod, reader.options().at);
+  if (!all && all.error().code == Code::kForbidden)
+    reader.deny_beside(fmt::format("get pods/log in {}", finding.subject.ns));
+  if (!all) return {};
+  std::erase_if(*all, [&](const inquiry::LastOutput& one) {
+    bool other = !finding.container.empty() && one.container != finding.container;
+    return other || (one.pod_uid != finding.pod.uid() && one.finished_at < finding.start);
+  });
+  if (all->empty()) return {};
+  auto own = std::ranges::find(*all, finding.pod.uid(), &inquiry::LastOutput::pod_uid);
+  std::vector<std::string> lines = split((own != all->end() ? *own : all->front()).text, '\n');
+  for (std::string& line : lines) line.erase(line.find_last_not_of(" \t\r") + 1);
+  std::erase(lines, "");
+  if (lines.size() > kMaxOutputLines) lines.erase(lines.begin(), lines.end() - kMaxOutputLines);
+  return lines;
+}
+
+Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  Object subject = reader.get(finding.subject);
+  Case problem{finding, subject ? diagnosis::workload_of(view, subject) : subject,
+               aspect_of(finding.reason), finding.message};
+  if (problem.aspect == kSetup && mentions(finding.message, "the CSI driver"))
+    problem.aspect = kStorage;
+  out->message = finding.message;
+  out->output = output_of(reader, finding);
+  for (const std::string& line : out->output) problem.clues.append("\n").append(line);
+  return problem;
+}
+
+// Returns the problem of the Service behind the webhook whose failure refuses the finding's Pods.
+std::optional<Finding> problem_of_webhook(Reader& reader, const Finding& finding) {
+  auto key = failing_webhook_service(reader, finding);
+  if (!key) return std::nullopt;
+  auto problem = reader.diagnose(*key, false);
+  if (Object service = reader.get(*key); service && !problem)
+    return without_backends(reader, service);
+  // A webhook can block its own Pods.
+  return problem && problem->reason != diagnosis::Reason::kPodsRefused &&
+                 problem->related != finding.subject
+             ? problem
+             : std::nullopt;
+}
+
+// Returns the problem of another object that the finding follows from.
+std::optional<Finding> root_of(Reader& reader, const Finding& finding, const ObjectKey& asked) {
+  if (diagnosis::is_custom(*finding.subject.kind)) return root_of_custom(reader, finding, asked);
+  if (!finding.related) return problem_of_webhook(reader, finding);
+  std::string_view resource = finding.related->kind->builtin_resource();
+  bool leads = finding.consequence || resource == "persistentvolumeclaims" || resource == "nodes";
+  return leads ? reader.diagnose(*finding.related, false) : std::nullopt;
+}
+
+// A program may fail because a Service that it calls has no backends.
+std::optional<Finding> failing_service(Reader& reader, const Case& problem) {
+  for (const ObjectKey& service : services_named(reader, problem)) {
+    auto finding = problem_of(reader, service);
+    if (finding && finding->related != problem.workload.key()) return finding;
+  }
+  return std::nullopt;
+}
+
+void follow(Reader& reader, const Finding& finding, size_t depth, Explanation* out) {
+  auto descend = [&](const Finding& root) {
+    out->root = root.subject;
+    out->root_summary = root.impact;
+    if (root.reason == diagnosis::Reason::kNodeLost &&
+        finding.reason != diagnosis::Reason::kCannotStart)
+      out->since_ns = std::min(out->since_ns, root.start * kSecond);
+    follow(reader, root, depth + 1, out);
+  };
+  if (auto root = depth < kMaxRoots ? root_of(reader, finding, out->subject) : std::nullopt) {
+    descend(*root);
+    // It names the webhook that leads there.
+    if (finding.reason == diagnosis::Reason::kPodsRefused || out->message.empty())
+      out->message = finding.message;
+    return;
+  }
+  Case problem = case_of(reader, finding, out);
+  if (!problem.workload) return;  // deleted meanwhile
+  Repair repair;
+  if (finding.reason == diagnosis::Reason::kDeletionStuck) {
+    find_deletion(reader, finding.pod ? finding.pod.key() : finding.subject, out);
+  } else {
+    bool custom = finding.reason == diagnosis::Reason::kNotReady;
+    repair = custom ? find_custom_cause(reader, problem, out) : find_cause(reader, problem, out);
+    blame_custom_owner(reader, out, &repair);
+    blame_webhook(reader, finding, out, &repair);
+  }
+  // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
+  // a person has changed in it.
+  bool of_node =
+      out->cause && out->cause->object.kind->builtin_resource() == "nodes" && depth < kMaxRoots;
+  auto node = of_node ? reader.diagnose(out->cause->object, false) : std::nullopt;
+  if (node && (out->cause->by_cluster || node->reason == diagnosis::Reason::kNodeLost)) {
+    out->cause = out->trigger = out->reversal = std::nullopt;
+    out->others.clear();
+    out->notes.clear();
+    return descend(*node);
+  }
+  auto service = !out->cause && depth < kMaxRoots ? failing_service(reader, problem) : std::nullopt;
+  if (!service) return find_way_back(reader, &problem, repair, out);
+  std::vector<std::string> output = out->output;
+  out->notes.clear();
+  descend(*service);
+  if (out->output.empty()) out->output = output;
+  if (out->certainty == Certainty::kRecorded) out->certainty = Certainty::kInferred;
+}
+
+Explanation headline_of(Reader& reader, const Finding& finding) {
+  Explanation out;
+  out.subject = finding.subject;
+  out.state = Explanation::State::kProblem;
+  out.reason = diagnosis::name_of(finding.reason);
+  out.summary = finding.impact;
+  out.remaining = finding.remaining;
+  out.since_ns = finding.start * kSecond;
+  out.message = finding.message;
+  out.now_ns = reader.now_ns();
+  return out;
+}
+
+Explanation of_problem(Reader& reader, const Finding& finding) {
+  Explanation out = headline_of(reader, finding);
+  follow(reader, finding, 0, &out);
+  out.missing_rights = reader.take_missing_rights();
+  return out;
+}
+
+Explanation of_deletion(Reader& reader, const ObjectKey& key, bool terminating) {
+  Explanation out;
+  out.subject = key;
+  out.state = Explanation::State::kGone;
+  out.summary = terminating ? "It is terminating" : "It is gone";
+  out.now_ns = reader.now_ns();
+  if (auto waiting = terminating ? reader.diagnose(key, false) : std::nullopt)
+    out.message = waiting->message;
+  Repair repair = find_deletion(reader, key, &out);
+  find_way_back(reader, nullptr, repair, &out);
+  if (terminating && out.cause && out.way_back.undo == 0 && repair.undo == Repair::Undo::kHeals)
+    out.way_back.advice = "an undo is possible when it is gone: ask again then";
+  out.missing_rights = reader.take_missing_rights();
+  return out;
+}
+
+// Returns the changes by people that the object may not have noticed yet, or whose harm no status
+// shows: a deleted Secret, a new policy. Newest first.
+std::vector<Change> changes_around(Reader& reader, const Object& object, uint64_t since) {
+  Case around{{}, object, kCrash | kSetup, ""};
+  std::vector<Input> inputs = inputs_of(reader, around, nullptr);
+  inputs.erase(inputs.begin());  // the object itself
+  std::vector<Change> out;
+  for (Suspect& one : suspects_among(reader, around, inputs, since, nullptr)) {
+    if (one.change.by_person) out.push_back(std::move(one.change));
+  }
+  reader.take_missing_rights();  // nothing is claimed about the others
+  return out;
+}
+
+// An undeclared port counts only if the Service or its Pods have been changed to that.
+std::optional<Explanation> of_wrong_port(Reader& reader, const Object& service) {
+  auto port = with_undeclared_port(reader, service);
+  if (!port) return std::nullopt;
+  Explanation out = of_problem(reader, *port);
+  if (!out.cause || out.cause->type != Change::Type::kChanged) return std::nullopt;
+  return out;
+}
+
+// Checks the ports of the Services that were edited last.
+void add_wrong_ports(Reader& reader, const std::string& ns, std::vector<Explanation>* problems) {
+  constexpr size_t kMaxChecked = 16;
+  std::vector<Object> services = reader.list(schema::builtin_kind("", "services"), ns, "", 0);
+  std::erase_if(services, [&](const Object& service) {
+    return std::ranges::count(*problems, service.key(), &Explanation::subject) > 0;
+  });
+  std::ranges::sort(services, std::greater<>(), &Object::revision);
+  services.resize(std::min(services.size(), kMaxChecked));
+  for (const Object& service : services) {
+    if (auto found = of_wrong_port(reader, service)) problems->push_back(*std::move(found));
+  }
+  reader.take_missing_rights();  // it is only a suspicion
+}
+
+Explanation of_healthy(Reader& reader, const Object& object) {
+  if (object.kind().builtin_resource() == "services") {
+    if (auto suspicion = of_wrong_port(reader, object)) return *std::move(suspicion);
+  }
+  Explanation out;
+  out.subject = object.key();
+  out.summary = "No problem";
+  out.now_ns = reader.now_ns();
+  auto early = reader.diagnose(out.subject, false);
+  if (early && early->reason != diagnosis::Reason::kDeletionStuck) {
+    out.summary = "No problem yet";
+    out.remaining = early->text();
+  }
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  for (const ObjectKey& key : {out.subject, diagnosis::workload_of(view, object).key()}) {
+    std::vector<Change> changes = changes_of(reader, key);
+    auto last = std::ranges::find(changes, true, &Change::by_person);
+    if (!out.last_change && last != changes.end()) out.last_change = *last;
+  }
+  if (out.last_change && out.last_change->type == Change::Type::kCreated)
+    out.last_change->fields.clear();
+  out.missing_rights = reader.take_missing_rights();
+  if (out.last_change) out.others = changes_around(reader, object, out.last_change->revision);
+  return out;
+}
+
+// Returns the namespaces whose deletion ended in the last hour, and that haven't returned.
+std::vector<ObjectKey> deleted_namespaces(Reader& reader, const std::string& ns) {
+  constexpr int64_t kHour = 3600 * kSecond;
+  constexpr size_t kMaxLanePages = 8, kMaxShown = 5;
+  bus::LaneId lane{"", "namespaces", "", ns, ""};
+  auto start = inquiry::revision_of(reader, {0, reader.now_ns() - kHour}, lane);
+  auto range = inquiry::history_range(reader, lane);
+  std::vector<ObjectKey> out;
+  if (!range) return out;
+  Revision after = start ? std::max(*start, range->oldest) : range->oldest;
+  for (size_t page = 0; page < kMaxLanePages; ++page) {
+    inquiry::Events events = reader.events_after(lane, after);
+    for (const kit::EventView& event : events) {
+      if (reader.options().at && event.revision() > reader.options().at) continue;
+      std::erase(out, key_of(event));
+      if (event->type() == wire::EventType::Deleted && event->time() > reader.now_ns() - kHour)
+        out.insert(out.begin(), key_of(event));
+    }
+    if (events.empty()) break;
+    after = events.back().revision();
+  }
+  out.resize(std::min(out.size(), kMaxShown));
+  return out;
+}
+
+// Adds the lost nodes that have Pods of the namespace, if the reader may see them. Their Pods show
+// it only most of a minute later.
+void add_lost_nodes(Reader& reader, const std::string& ns, std::vector<Finding>* out) {
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  for (const Object& node :
+       view.list(schema::builtin_kind("", "nodes"), "").value_or(diagnosis::View::Objects())) {
+    auto finding = diagnosis::diagnose(view, node);
+    if (!finding || finding->reason != diagnosis::Reason::kNodeLost) continue;
+    auto pods =
+        view.list(schema::builtin_kind("", "pods"), ns).value_or(diagnosis::View::Objects());
+    if (std::ranges::any_of(
+            pods, [&](const Object& pod) { return pod.field("spec.nodeName") == node.name(); }))
+      out->push_back(*std::move(finding));
+  }
+}
+
+Result<std::vector<Finding>> all_findings(Reader& reader, const std::string& ns) {
+  std::vector<Finding> out;
+  std::set<ObjectKey> subjects;
+  for (bool patient : {true, false}) {
+    if (!patient && reader.options().patient) break;
+    diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, patient));
+    for (Finding& finding : diagnosis::diagnose_all(view, ns)) {
+      if (!patient && is_passing(finding, reader.now_ns())) continue;
+      if (subjects.insert(finding.subject).second) out.push_back(std::move(finding));
+    }
+    if (!view.status()) return view.status().error();
+    for (const schema::KindInfo* kind : view.denied()) {
+      if (kind->builtin_resource() == "pods") {
+        if (ns.empty())
+          return Error(Code::kForbidden, "you lack the right to list pods in all namespaces");
+        return Error(Code::kForbidden,
+                     fmt::format("you lack the right to list pods in {0}. If you had it, the "
+                                 "namespace or your role may have been deleted: an administrator "
+                                 "can ask `kubus why -n {0}`",
+                                 ns));
+      }
+      reader.deny("list", *kind, ns);
+    }
+  }
+  if (!ns.empty()) add_lost_nodes(reader, ns, &out);
+  std::ranges::stable_sort(out, std::greater<>(), [](const Finding& finding) {
+    return std::pair(finding.subject.kind->builtin_resource() == "nodes", finding.start);
+  });
+  return out;
+}
+
+}  // namespace
+
+Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const Options& options) {
+  Reader reader(source, options);
+  auto found = inquiry::read_objects(reader, {key.kind, key.ns, {key.name}}, "", "", options.at);
+  if (!found && found.error().code != Code::kNotFound) return found.error();
+  Explanation out;
+  if (!found) {
+    out = of_deletion(reader, key, false);
+    if (reader.status() && !out.cause) return found.error();
+  } else if (auto finding = problem_of(reader, key)) {
+    out = of_problem(reader, *finding);
+  } else if (found->front().terminating()) {
+    out = of_deletion(reader, key, true);
+  } else {
+    out = of_healthy(reader, found->front());
+  }
+  if (!reader.status()) return reader.status().error();
+  return out;
+}
+
+Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
+                             const Options& options) {
+  Reader reader(source, options);
+  auto findings = all_findings(reader, ns);
+  if (!findings) return findings.error();
+  Overview out;
+  out.missing_rights = reader.take_missing_rights();
+  size_t explained = 0;
+  for (const Finding& finding : *findings) {
+    // What only follows from a listed node costs no search.
+    bool of_node = finding.related && finding.related->kind->builtin_resource() == "nodes" &&
+                   std::ranges::count(out.problems, *finding.related, &Explanation::subject) > 0;
+    bool explains = of_node || explained++ < options.max_explained;
+    out.problems.push_back(explains ? of_problem(reader, finding) : headline_of(reader, finding));
+  }
+  out.unexplained = explained - std::min(explained, options.max_explained);
+  if (!options.patient) add_wrong_ports(reader, ns, &out.problems);
+  for (const ObjectKey& key : deleted_namespaces(reader, ns))
+    out.deletions.push_back(of_deletion(reader, key, false));
+  if (!ns.empty() && out.problems.empty() && out.deletions.empty()) {
+    // A mistyped name must get no all-clear.
+    auto found = inquiry::read_objects(reader, {&schema::builtin_kind("", "namespaces"), "", {ns}},
+                                       "", "", options.at);
+    if (!found && found.error().code == Code::kNotFound) return found.error();
+  }
+  if (!reader.status()) return reader.status().error();
+  return out;
+}
+
+}  // namespace kubus::explanation

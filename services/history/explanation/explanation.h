@@ -1,0 +1,106 @@
+// The answer of `kubus why`: what is wrong with an object, who caused it, and the way back.
+// Everything is read through a Source, so an answer has nothing that its reader may not read.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/history/inquiry/fields.h"
+#include "services/history/inquiry/source.h"
+
+namespace kubus::explanation {
+
+// One recorded change of one object.
+struct Change {
+  enum class Type : uint8_t { kCreated, kChanged, kDeleted };
+  Type type = Type::kChanged;
+  ObjectKey object;
+  uint64_t revision = 0;
+  int64_t time_ns = 0;
+  std::string author;  // a person, or the program that wrote
+  bool by_person = false;
+  bool by_cluster = false;  // by one of its components
+  bool by_undo = false, by_helm = false;
+  // The fields that matter, the most telling first. Without values for Secrets and pruned versions.
+  std::vector<inquiry::FieldChange> fields;
+};
+
+enum class Certainty : uint8_t {
+  kRecorded,  // the problem names the object or field that `cause` changed
+  kInferred,  // `cause` is a difference between what worked and what doesn't
+  kNoChange,  // nothing that the object depends on has changed
+  kUnknown,   // rights or history are missing, or no cause was sought
+};
+
+struct WayBack {
+  uint64_t undo = 0;   // the revision to undo; its dry run has passed. 0: none
+  std::string then;    // a command that must follow; "" if the undo is enough
+  std::string advice;  // what to do if there is no undo, or what an undo won't restore
+};
+
+struct Explanation {
+  enum class State : uint8_t { kHealthy, kProblem, kGone };
+  ObjectKey subject;
+  State state = State::kHealthy;
+  std::string reason;     // of a problem, as in a Problem object
+  std::string summary;    // "2 of 3 Pods have crashed 4 times"
+  std::string remaining;  // "One old Pod still serves"
+  int64_t since_ns = 0;   // 0: unknown
+  // The object whose problem explains the subject's, with its summary; unset if there is none.
+  std::optional<ObjectKey> root;
+  std::string root_summary;
+  std::string message;              // of the component that reported the problem
+  std::vector<std::string> output;  // the last lines of the failed container
+  Certainty certainty = Certainty::kUnknown;
+  std::optional<Change> cause;
+  std::optional<Change> last_change;  // of a healthy object, by a person
+  std::optional<Change> trigger;      // the later change with which `cause` took effect
+  std::optional<Change> reversal;     // took `cause` back, after the failure that the state shows
+  std::vector<Change> others;         // other differences from what worked, the likeliest first
+  std::vector<std::string> notes;     // sentences about the cause
+  WayBack way_back;
+  std::vector<std::string> missing_rights;  // "get secrets in shop"
+  int64_t now_ns = 0;                       // the time that ages refer to
+};
+
+struct Options {
+  Revision at;                // 0: now
+  int64_t time_ns = 0;        // of `at`; 0: Source::now_ns()
+  bool output = true;         // read the last output of failed containers
+  bool way_back = true;       // try the undo in a dry run
+  bool patient = false;       // omit what may still be a normal transient, as Problems do
+  size_t max_explained = 20;  // explain_all() seeks the causes of this many problems
+};
+
+// kNotFound: the object has no history. kForbidden: the reader may not read it.
+Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const Options& options);
+
+struct Overview {
+  std::vector<Explanation> problems;   // those of nodes, then the others; the newest first
+  size_t unexplained = 0;              // problems whose cause wasn't sought
+  std::vector<Explanation> deletions;  // of namespaces, in the last hour
+  std::vector<std::string> missing_rights;
+};
+// Explains the problems of a namespace; "": of the whole cluster. kForbidden: the reader may not
+// list its Pods. kNotFound: there is no such namespace.
+Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
+                             const Options& options);
+
+// Returns up to 8 lines of up to 100 columns, and more for an operator's message. Safe for
+// terminals. Names of objects outside the namespace `ns` are followed by "-n NAMESPACE".
+std::string to_text(const Explanation& explanation, const std::string& ns);
+// Returns each incident once: a node with the workloads that it affects, a Pod without its claim.
+std::string to_text(const Overview& overview, const std::string& ns);
+boost::json::object to_json(const Explanation& explanation);
+// Returns {"problems": […], "deletions": […], "missingRights": […]}.
+boost::json::object to_json(const Overview& overview);
+
+// Returns "deployment/api", followed by " -n shop" unless the object is in the namespace `ns`.
+std::string name_in(const ObjectKey& key, const std::string& ns);
+// Returns "ann changed configmap/api-config at 05:38:37", without values.
+std::string short_text(const Change& change, const std::string& ns, int64_t now_ns);
+
+}  // namespace kubus::explanation

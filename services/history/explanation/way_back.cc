@@ -1,0 +1,291 @@
+// The undo that would heal a problem, or else advice.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "schemas/lib/base/json_fields.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/cause.h"
+#include "services/history/explanation/changes.h"
+#include "services/history/undo/undo.h"
+
+namespace kubus::explanation {
+namespace {
+
+using diagnosis::Reason;
+using inquiry::UndoStep;
+
+std::string placement_advice(const diagnosis::Finding& finding) {
+  if (mentions(finding.message, "node.kubernetes.io/unreachable"))
+    return "a node is lost: ask an administrator to check it";
+  std::vector<std::string> labels;
+  boost::json::object pod = json_of(finding.pod);
+  const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
+  for (const auto& label : selector)
+    labels.push_back(
+        fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
+  if (!labels.empty() && mentions(finding.message, "selector"))
+    return fmt::format("give a node the labels {}, or change the nodeSelector",
+                       fmt::join(labels, ","));
+  constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
+  // The scheduler separates its reasons with commas.
+  if (mentions(finding.message, kControlPlane) && finding.message.find(", ") == std::string::npos)
+    return fmt::format("add a node, or allow Pods on these: `kubus taint nodes --all {}-`",
+                       kControlPlane);
+  return "change what the Pods request, or add a node with `kubus token create`";
+}
+
+std::string advice_for(const Case& problem) {
+  const diagnosis::Finding& finding = problem.finding;
+  std::string subject = name_in(finding.subject, "");
+  if (finding.missing && !finding.missing_key.empty()) {
+    return fmt::format("add the key {} to {}", finding.missing_key,
+                       name_in(*finding.missing, finding.subject.ns));
+  }
+  if (finding.missing)
+    return fmt::format("create {}, or name one that exists",
+                       name_in(*finding.missing, finding.subject.ns));
+  if (mentions(finding.message, "the CSI driver"))
+    return "check that the CSI driver's Pods run, and read their logs";
+  switch (finding.reason) {
+    case Reason::kOutOfMemory:
+      return "raise the container's memory limit";
+    case Reason::kImageUnavailable:
+      return "check the image's name and pull secrets, or load it with `kubus image import`";
+    case Reason::kUnschedulable:
+      return placement_advice(finding);
+    case Reason::kQuotaExceeded:
+      return "raise the quota, or request less";
+    case Reason::kNodeLost:
+    case Reason::kNodeNotReady:
+      if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
+      return fmt::format(
+          "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
+          finding.subject.name);
+    case Reason::kNodeFull:
+      return "free some on its machine, or add a node";
+    case Reason::kStoreFull:
+      return "free disk space on the machines of the control plane, or delete large objects";
+    case Reason::kDeletionStuck:
+      if (finding.pod && !mentions(finding.message, "finalizer"))
+        return "ask an administrator to check the Pod's node";
+      return "finish what the deletion waits for, or remove the finalizer";
+    case Reason::kCertificateExpiring:
+    case Reason::kCertificateExpired:
+      return "renew the certificate";
+    case Reason::kNoBackends:
+      return "correct the selector and the ports, or start the Pods";
+    default:
+      if (problem.aspect == kCrash && finding.pod)
+        return fmt::format("none is known; read `kubus logs {}`", name_in(finding.pod.key(), ""));
+      return fmt::format("none is known; see `kubus describe {}`", subject);
+  }
+}
+
+// Returns the command that replaces the failing Pods; "" if nothing would create new ones.
+std::string restart_of(const Case& problem) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if (resource == "deployments" || resource == "daemonsets")
+    return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
+  if (resource == "pods" || !problem.finding.pod) return "";
+  return fmt::format("kubus delete {}", name_in(problem.finding.pod.key(), ""));
+}
+
+// Returns the command without which the failing Pods would stay as they are after the undo.
+std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
+  const Object& pod = problem.finding.pod;
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if (!pod) return "";
+  // An ordered StatefulSet waits for its failing Pod before it replaces any.
+  if (resource == "statefulsets" && cause.object == problem.workload.key() &&
+      !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
+    return fmt::format("kubus delete {}", name_in(pod.key(), ""));
+  // A container that crashes reads its inputs again at each start. Limits are part of the Pod.
+  bool in_pod = cause.object.kind->builtin_resource() == "limitranges";
+  if (!in_pod && !(repair.read_once && problem.aspect == kProbe)) return "";
+  return restart_of(problem);
+}
+
+// Returns what remains to be said about the Pods after the undo.
+std::string after_undo(const Case& problem, const Repair& repair) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if (problem.finding.reason == Reason::kJobFailed && resource == "jobs")
+    return "Then create the Job again.";
+  // The kubelet waits for up to five minutes between the starts of a crashing container.
+  bool backs_off = problem.finding.reason == Reason::kCrashing && repair.read_once;
+  if (std::string restart = restart_of(problem); backs_off && !restart.empty())
+    return fmt::format("To heal the Pods sooner: {}", restart);
+  bool stays = problem.finding.reason == Reason::kPodFailed ||
+               (repair.read_once && problem.aspect == kProbe);
+  return resource == "pods" && stays ? "Then create the Pod again." : "";
+}
+
+// Returns what remains to be done about a cause that has been taken back.
+std::string after_reversal(Reader& reader, const Case& problem, const Repair& repair,
+                           const Explanation& e) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  Attempt last = last_attempt_of(problem.finding, reader.now_ns() / kSecond);
+  bool in_pod = problem.finding.pod && becomes_part_of_pods(*e.cause);
+  if (!in_pod && last.retried >= e.reversal->time_ns / kSecond)
+    return "none is needed: the Pod runs again, and the problem ends if it keeps running";
+  if (resource == "cronjobs") return "none is needed: the next run starts without the change";
+  if (std::string command = follow_up(problem, repair, *e.cause); !command.empty())
+    return fmt::format("the Pods still have the change: {}", command);
+  std::string rest = after_undo(problem, repair);
+  if (rest.starts_with("Then ") || (in_pod && resource == "pods"))
+    return fmt::format("create the {} again", problem.workload.kind().kind);
+  if (in_pod) return "none is needed: the Pods that have the change are being replaced";
+  if (!repair.read_once || !problem.finding.pod)
+    return "none is needed: the cluster tries again, after a pause";
+  return fmt::format("none is needed: the Pod reads {} again at its next start{}{}",
+                     name_in(e.cause->object, e.subject.ns), rest.empty() ? "" : ". ", rest);
+}
+
+// Returns the command that reverts the upgrade that a change was part of; "" if it was none. An
+// undo would revert one of its requests, and Helm's next upgrade would bring that back.
+std::string helm_rollback(Reader& reader, const Change& change) {
+  if (!change.by_helm) return "";
+  boost::json::object whole = json_of(last_version_of(reader, change.object));
+  const boost::json::object& marks = object_in(object_in(whole, "metadata"), "annotations");
+  std::string release = string_in(marks, "meta.helm.sh/release-name");
+  std::string ns = string_in(marks, "meta.helm.sh/release-namespace");
+  // Anybody can write annotations, and the command will be pasted into a shell.
+  constexpr std::string_view kInNames = "abcdefghijklmnopqrstuvwxyz0123456789-.";
+  if (release.empty() || ns.empty() ||
+      (release + ns).find_first_not_of(kInNames) != std::string::npos)
+    return "";
+  auto records = inquiry::read_objects(reader, {&schema::builtin_kind("", "secrets"), ns, {}},
+                                       fmt::format("owner=helm,name={}", release), "",
+                                       Revision(change.revision));
+  if (!records || records->empty())
+    return fmt::format("helm rollback {0} REVISION -n {1}; `helm history {0} -n {1}` lists them",
+                       release, ns);
+  for (const Object& record : *records) {
+    std::string_view version = record.label("version").value_or("");
+    if (record.label("status") == "deployed" &&
+        version.find_first_not_of("0123456789") == std::string_view::npos)
+      return fmt::format("helm rollback {} {} -n {}", release, version, ns);
+  }
+  return "";
+}
+
+struct Trial {
+  bool passed = false;
+  std::string remark;  // why not, or what else the undo does
+};
+
+std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
+                         const ObjectKey& target) {
+  auto widens = std::ranges::find_if(plan.steps, [&](const UndoStep& step) {
+    return step.key != target && !inquiry::access_warning(step).empty();
+  });
+  if (widens != plan.steps.end()) {
+    return fmt::format("It can also widen access, by {}: see its plan.",
+                       name_in(widens->key, change.object.ns));
+  }
+  size_t lost = 0, others = 0;
+  const UndoStep* other = nullptr;
+  for (const UndoStep& step : plan.steps) {
+    lost += step.lost ? 1 : 0;
+    bool acts = step.action == UndoStep::Action::kPatch || step.action == UndoStep::Action::kDelete;
+    if (!acts || step.key == target) continue;
+    ++others;
+    other = &step;
+  }
+  auto objects = [](size_t n) { return n == 1 ? "one object" : fmt::format("{} objects", n); };
+  if (lost == 1) {
+    const UndoStep& step = *std::ranges::find(plan.steps, true, &UndoStep::lost);
+    return fmt::format("It doesn't restore all of {}: see its plan.",
+                       name_in(step.key, change.object.ns));
+  }
+  if (lost > 0) return fmt::format("It names {} that won't return entirely.", objects(lost));
+  if (others == 0 || change.type == Change::Type::kDeleted) return "";
+  if (others == 1) {
+    return fmt::format("It also {} {}.",
+                       other->action == UndoStep::Action::kDelete ? "deletes" : "reverts",
+                       name_in(other->key, change.object.ns));
+  }
+  return fmt::format("It also reverts {} of the same command.", objects(others));
+}
+
+// `target`: the object that the undo must change or delete.
+Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
+  if (change.by_cluster || !reader.status()) return {};
+  auto plan = inquiry::plan_undo(reader.source(), change.revision, inquiry::UndoScope::kNearby);
+  Status checked = plan ? inquiry::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
+  if (!checked) {
+    Code code = checked.error().code;
+    if (code == Code::kTimeout || code == Code::kUnavailable) reader.fail(checked.error());
+    if (code == Code::kMethodNotAllowed)
+      return {false,
+              fmt::format("an undo of revision {} can't be tried on a file", change.revision)};
+    if (code == Code::kConflict) return {false, "later changes prevent an undo"};
+    return {false, fmt::format("no undo: {}", checked.error().message)};
+  }
+  auto step = std::ranges::find(plan->steps, target, &UndoStep::key);
+  if (step == plan->steps.end()) return {};
+  if (step->action != UndoStep::Action::kNothing)
+    return {true, change.by_helm ? std::string(inquiry::kHelmWarning)
+                                 : side_effects(*plan, change, target)};
+  if (!step->lost) return {};
+  if (step->note.find(" cannot ") == std::string::npos)
+    return {false, fmt::format("no undo: {}", step->note)};
+  static constexpr const char* kVerbs[] = {"delete", "patch", "create"};  // by Change::Type
+  reader.deny(kVerbs[static_cast<size_t>(change.type)], *target.kind, target.ns);
+  return {false, fmt::format("or ask an administrator to undo revision {}", change.revision)};
+}
+
+std::string joined(const std::string& first, std::string_view between, const std::string& second) {
+  return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : between, second);
+}
+
+}  // namespace
+
+void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
+  WayBack& way = out->way_back;
+  way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  if (out->reversal && problem != nullptr) {
+    if (!diagnosis::is_custom(*out->cause->object.kind))
+      way.advice = after_reversal(reader, *problem, repair, *out);
+    return;
+  }
+  if (!out->cause || repair.undo == Repair::Undo::kNoHelp || !reader.options().way_back) return;
+  if (std::string rollback = helm_rollback(reader, *out->cause); !rollback.empty()) {
+    way.advice = rollback;
+    return;
+  }
+  bool removes = repair.undo == Repair::Undo::kRemoves;
+  const Change* undone = &*out->cause;
+  // Deleting only a claim would leave its Pod waiting.
+  ObjectKey whole = out->root || problem == nullptr ? out->subject : problem->workload.key();
+  Trial trial = try_undo(reader, *undone, removes ? whole : undone->object);
+  if (!trial.passed && repair.trigger_heals) {
+    Trial second = try_undo(reader, *out->trigger, out->trigger->object);
+    if (second.passed) {
+      undone = &*out->trigger;
+      std::string remark =
+          joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark);
+      if (trial.remark.starts_with("or ")) remark += fmt::format(" Or {}.", trial.remark.substr(3));
+      trial = {true, remark};
+    }
+  }
+  if (!trial.passed) {
+    if (way.advice.empty() && trial.remark.starts_with("or ")) trial.remark.erase(0, 3);
+    if (!removes) way.advice = joined(way.advice, "; ", trial.remark);
+    return;
+  }
+  way.undo = undone->revision;
+  if (removes) {
+    constexpr std::string_view kNone = "none is known; ";
+    if (way.advice.starts_with(kNone)) way.advice.erase(0, kNone.size());
+    way.advice = fmt::format("It deletes {}. {}", name_in(whole, whole.ns),
+                             joined(trial.remark, " ", fmt::format("Or {}.", way.advice)));
+    return;
+  }
+  if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);
+  way.advice =
+      joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
+}
+
+}  // namespace kubus::explanation

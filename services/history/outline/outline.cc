@@ -1,0 +1,257 @@
+#include "services/history/outline/outline.h"
+
+#include <boost/json/value.hpp>
+
+#include "bus/pruned.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/problems/v1/problems_generated.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/references/references.h"
+
+namespace kubus::outline {
+namespace {
+
+using schema::builtin_kind;
+
+bool has_tracks(const schema::KindInfo& kind) {
+  if (kind.group.empty() && (kind.builtin_name() == "Node" || kind.builtin_name() == "Namespace"))
+    return true;
+  return diagnosis::is_workload(kind);
+}
+
+// Objects of these kinds are often parts of a workload.
+bool may_be_part(const schema::KindInfo& kind) {
+  return kind.builtin_name() == "Pod" || kind.builtin_name() == "ReplicaSet" ||
+         kind.builtin_name() == "Job";
+}
+
+// Users can write Problems too, with texts of any length.
+std::string short_text(std::string_view text) {
+  constexpr size_t kMaxBytes = 253;
+  return printable(utf8_prefix(text, kMaxBytes));
+}
+
+template <class Problem>
+Trouble::Step step_of(const Object& problem, Moment at, const schema::Registry& kinds) {
+  Trouble::Step out{at, problem.key(), "", "", problem.meta().creation_timestamp().value_or(0)};
+  const auto* spec = problem.as<Problem>()->spec();
+  if (spec == nullptr) return out;
+  out.reason = short_text(text_of(spec->reason()));
+  out.impact = short_text(text_of(spec->impact()));
+  out.start = spec->start().value_or(out.start);
+  const auto* subject = spec->subject();
+  const auto* kind =
+      subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
+              : nullptr;
+  if (kind == nullptr) return out;
+  out.subject.kind = kind;
+  out.subject.name = short_text(text_of(subject->name()));
+  return out;
+}
+
+// Returns the workload of a part, as far as the part itself tells.
+std::optional<ObjectKey> whole_of(const Object& part) {
+  std::string_view uid = diagnosis::controller_uid(part);
+  if (uid.empty()) return std::nullopt;
+  for (const auto* owner : *part.meta().owner_references()) {
+    const auto* kind = schema::builtin_registry().by_api_version(text_of(owner->api_version()),
+                                                                 text_of(owner->kind()));
+    if (kind == nullptr || text_of(owner->uid()) != uid) continue;
+    ObjectKey key{kind, std::string(part.ns()), string_of(owner->name())};
+    auto hash = part.label("pod-template-hash");
+    if (kind->builtin_name() != "ReplicaSet" || !hash || !key.name.ends_with(*hash)) return key;
+    key.name.resize(key.name.size() - std::min(key.name.size(), hash->size() + 1));
+    key.kind = &builtin_kind("apps", "deployments");
+    return key;
+  }
+  return std::nullopt;
+}
+
+std::vector<ObjectKey> uses_of(const Object& workload) {
+  std::vector<ObjectKey> out;
+  boost::json::value value = codec::to_value(workload.kind(), workload.bytes());
+  for (auto& reference : references::references_of(workload.kind(), value.as_object()))
+    out.push_back(std::move(reference.target));
+  return out;
+}
+
+// Keeps the step that applies at the horizon, and later ones.
+template <class Step>
+void drop_steps_before(uint64_t horizon, std::vector<Step>* steps) {
+  auto next = first_after(*steps, horizon);
+  if (next != steps->begin()) steps->erase(steps->begin(), next - 1);
+}
+
+void drop_changes_to(uint64_t revision, Track* track) {
+  track->changes.erase(track->changes.begin(), std::ranges::upper_bound(track->changes, revision));
+  if (track->changes.size() < track->changes.capacity() / 4) track->changes.shrink_to_fit();
+}
+
+}  // namespace
+
+const std::vector<const schema::KindInfo*>& workload_kinds() {
+  static const auto kAll = [] {
+    std::vector<const schema::KindInfo*> all;
+    for (const schema::KindInfo* kind : schema::builtin_registry().kinds()) {
+      if (kind->stored && diagnosis::is_workload(*kind)) all.push_back(kind);
+    }
+    return all;
+  }();
+  return kAll;
+}
+
+bool Outline::needs(const schema::KindInfo& kind) {
+  if (kind.builtin_name() == "Lease") return kind.group != "coordination.k8s.io";
+  return kind.builtin_name() != "Event" || !kind.group.empty();
+}
+
+void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
+  const auto& event = *flatbuffers::GetRoot<wire::Event>(bytes.data());
+  bool tracked = has_tracks(kind);
+  bool problem = kind.group == "kubus.io" && kind.kind.ends_with("Problem");
+  auto view =
+      inquiry::author_of(text_of(event.actor()), text_of(event.user())) == inquiry::Author::kPerson
+          ? kit::EventView::from(bytes, kinds_)
+          : std::nullopt;
+  if (!tracked && !problem && !view) return;
+  ObjectKey key{&kind, string_of(event.namespace_()), string_of(event.name())};
+  Moment at{event.revision(), event.time()};
+  bool gone = event.type() == wire::EventType::Deleted;
+  Object object;
+  if (const auto* body = event.object(); body != nullptr && body->size() > 0)
+    object = Object::trusted(kind, bytes.part({body->data(), body->size()}));
+  if (tracked || problem) note_pruning(key, at.revision, bus::is_pruned(event), gone);
+  if (tracked) add_step(key, at, object, gone);
+  if (problem) add_trouble(key, at, object, gone);
+  if (view && inquiry::by_person(*view)) {
+    add_change({at, std::move(key), short_text(inquiry::author_name(*view)), nullptr,
+                static_cast<uint8_t>(event.type())},
+               object);
+  }
+}
+
+void Outline::note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone) {
+  bool follows_pruned = unknown_.erase(key) > 0;
+  if (pruned || follows_pruned) pruned_[std::string(key.kind->resource)] = revision - 1;
+  if (pruned && !gone) unknown_.insert(key);
+}
+
+void Outline::add_step(const ObjectKey& key, Moment at, const Object& object, bool gone) {
+  auto found = tracks_.find(key);
+  bool exists = found != tracks_.end() && found->second.steps.back().condition;
+  bool part =
+      object ? !diagnosis::controller_uid(object).empty() : !exists && may_be_part(*key.kind);
+  if (gone || part) {
+    if (!exists) return;
+    found->second.steps.push_back({at, 0, std::nullopt});
+    found->second.generation = -1;
+    return set_uses(&*found, {});
+  }
+  if (found == tracks_.end()) found = tracks_.emplace(key, Track()).first;
+  Track& track = found->second;
+  Track::Step step{at, exists ? track.steps.back().created : at.time_ns / 1'000'000'000,
+                   Condition()};
+  if (object) {
+    step.created = object.meta().creation_timestamp().value_or(step.created);
+    step.condition = condition_of(object);
+  }
+  if (!exists || track.steps.back().condition != step.condition) track.steps.push_back(step);
+  // Reading references is slow, and there can be very many Pods.
+  if (!object || !key.kind->namespaced || key.kind->builtin_name() == "Pod") return;
+  if (std::exchange(track.generation, object.generation()) != object.generation())
+    set_uses(&*found, uses_of(object));
+}
+
+void Outline::set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses) {
+  for (const ObjectKey& used : track->second.uses) {
+    auto users = users_.find(used);
+    if (users == users_.end()) continue;
+    users->second.erase(track->first);
+    if (users->second.empty()) users_.erase(users);
+  }
+  for (const ObjectKey& used : uses) users_[used].insert(track->first);
+  track->second.uses = std::move(uses);
+}
+
+void Outline::add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone) {
+  if (gone) {
+    if (auto found = troubles_.find(key); found != troubles_.end())
+      found->second.steps.push_back({at, {}, "", "", 0});
+  } else if (object) {
+    troubles_[key].steps.push_back(key.kind->namespaced
+                                       ? step_of<problems::v1::Problem>(object, at, kinds_)
+                                       : step_of<problems::v1::ClusterProblem>(object, at, kinds_));
+  }
+}
+
+void Outline::add_change(Change change, const Object& object) {
+  // A track that ended earlier could be forgotten before the change is.
+  auto mark = [&](const ObjectKey& key) {
+    auto found = tracks_.find(key);
+    if (found == tracks_.end() || key.kind->builtin_name() == "Namespace") return;
+    Track& track = found->second;
+    if (!track.steps.back().condition && track.steps.back().at.revision != change.at.revision)
+      return;
+    if (!track.changes.empty() && track.changes.back() == change.at.revision) return;
+    track.changes.push_back(change.at.revision);
+    ++change.marks;
+    if (change.row == nullptr) change.row = &found->first;
+  };
+  mark(change.object);
+  if (auto whole = object ? whole_of(object) : std::nullopt) mark(*whole);
+  if (auto users = users_.find(change.object);
+      users != users_.end() && users->second.size() <= kMaxUsers)
+    std::ranges::for_each(users->second, mark);
+  marks_ += change.marks;
+  changes_.push_back(std::move(change));
+  drop_excess_changes();
+}
+
+void Outline::drop_excess_changes() {
+  while (changes_.size() > max_changes_ || marks_ > 2 * max_changes_) {
+    dropped_ = changes_.front().at.revision;
+    marks_ -= changes_.front().marks;
+    stale_marks_ += changes_.front().marks;
+    changes_.pop_front();
+  }
+  if (stale_marks_ <= max_changes_) return;
+  stale_marks_ = 0;
+  for (auto& [key, track] : tracks_) drop_changes_to(dropped_, &track);
+}
+
+void Outline::forget_before(uint64_t horizon) {
+  for (; !changes_.empty() && changes_.front().at.revision <= horizon; changes_.pop_front())
+    marks_ -= changes_.front().marks;
+  for (auto& [key, track] : tracks_) {
+    drop_steps_before(horizon, &track.steps);
+    drop_changes_to(horizon, &track);
+  }
+  for (auto& [key, trouble] : troubles_) drop_steps_before(horizon, &trouble.steps);
+  std::erase_if(tracks_, [&](const auto& one) {
+    const Track::Step& last = one.second.steps.back();
+    return !last.condition && last.at.revision <= horizon;
+  });
+  std::erase_if(troubles_, [&](const auto& one) {
+    const Trouble::Step& last = one.second.steps.back();
+    return last.subject.kind == nullptr && last.at.revision <= horizon;
+  });
+}
+
+void Outline::keep_only(const std::function<bool(const ObjectKey&)>& exists) {
+  for (auto track = tracks_.begin(); track != tracks_.end();) {
+    bool stays = exists(track->first);
+    if (!stays) set_uses(&*track, {});
+    track = stays ? std::next(track) : tracks_.erase(track);
+  }
+  std::erase_if(troubles_, [&](const auto& one) { return !exists(one.first); });
+  std::erase_if(unknown_, [&](const ObjectKey& key) { return !exists(key); });
+}
+
+}  // namespace kubus::outline

@@ -1,0 +1,138 @@
+// The outline of a history: when workloads and nodes changed their condition, when Problems were
+// open, and what people changed. It has no values of objects, and is built from events. Pure.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "services/history/outline/health.h"
+
+namespace kubus::wire {
+struct Event;
+}
+
+namespace kubus::outline {
+
+struct Moment {
+  uint64_t revision = 0;
+  int64_t time_ns = 0;
+};
+
+// The order in which people read: by namespace, then name.
+struct ByName {
+  bool operator()(const ObjectKey& a, const ObjectKey& b) const {
+    return std::tie(a.ns, a.name, a.kind->number) < std::tie(b.ns, b.name, b.kind->number);
+  }
+};
+
+// The history of a workload that is no part of another one, of a node or of a namespace.
+struct Track {
+  struct Step {
+    Moment at;
+    int64_t created = 0;                 // Unix seconds
+    std::optional<Condition> condition;  // nullopt: it is gone
+  };
+  std::vector<Step> steps;
+  std::vector<uint64_t> changes;  // revisions of people's changes to it, or to what it uses
+  std::vector<ObjectKey> uses;    // now
+  int64_t generation = -1;        // at which `uses` was read
+};
+
+// The history of a Problem or ClusterProblem.
+struct Trouble {
+  struct Step {
+    Moment at;
+    ObjectKey subject;  // without a kind: it is resolved
+    std::string reason, impact;
+    int64_t start = 0;  // Unix seconds
+  };
+  std::vector<Step> steps;
+};
+
+// A change by a person.
+struct Change {
+  Moment at;
+  ObjectKey object;
+  std::string author;
+  const ObjectKey* row = nullptr;  // the key of a Track that has it
+  uint8_t type = 0;                // wire::EventType
+  uint8_t marks = 0;               // how many tracks have it
+};
+
+// Returns the first of the steps or changes after that revision.
+template <class Steps>
+auto first_after(Steps& steps, uint64_t revision) {
+  return std::partition_point(steps.begin(), steps.end(),
+                              [&](const auto& step) { return step.at.revision <= revision; });
+}
+// Returns the step that applies at that revision; nullptr: the first is later.
+template <class Step>
+const Step* step_at(const std::vector<Step>& steps, uint64_t revision) {
+  auto next = first_after(steps, revision);
+  return next == steps.begin() ? nullptr : &*(next - 1);
+}
+
+// The kinds of tracks, except Node and Namespace.
+const std::vector<const schema::KindInfo*>& workload_kinds();
+
+class Outline {
+ public:
+  using Tracks = std::map<ObjectKey, Track, ByName>;
+  using Troubles = std::map<ObjectKey, Trouble, ByName>;
+
+  // The changes of an object that more workloads use are on none of their tracks.
+  static constexpr size_t kMaxUsers = 64;
+
+  // Keeps the latest `max_changes` changes by people, or fewer if the tracks would have more than
+  // twice as many. That limits memory, and the work of an answer.
+  explicit Outline(const schema::Registry& kinds, size_t max_changes = 100'000)
+      : kinds_(kinds), max_changes_(max_changes) {}
+  Outline(const Outline&) = delete;
+
+  // Whether add() needs events of the kind. Leases and Event objects are left out.
+  static bool needs(const schema::KindInfo& kind);
+  // Takes a well-formed wire::Event, in order of revision.
+  void add(const schema::KindInfo& kind, const Payload& event);
+  // Drops what only questions about revisions before `horizon` need.
+  void forget_before(uint64_t horizon);
+  // Drops the objects whose deletion add() has missed. Call right after forget_before() with a
+  // horizon that no added event is behind.
+  void keep_only(const std::function<bool(const ObjectKey&)>& exists);
+
+  const Tracks& tracks() const { return tracks_; }
+  const Troubles& troubles() const { return troubles_; }
+  const std::deque<Change>& changes() const { return changes_; }
+  // The last change that was dropped because there were too many; 0: none.
+  uint64_t dropped() const { return dropped_; }
+  // For kinds of which add() got pruned versions: the last revision at which one of them applied.
+  const std::map<std::string, uint64_t>& pruned() const { return pruned_; }  // by resource
+
+ private:
+  void add_step(const ObjectKey& key, Moment at, const Object& object, bool gone);
+  void add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone);
+  void add_change(Change change, const Object& object);
+  void drop_excess_changes();
+  void note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone);
+  void set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses);
+
+  const schema::Registry& kinds_;
+  size_t max_changes_;
+  Tracks tracks_;
+  Troubles troubles_;
+  std::deque<Change> changes_;
+  std::map<ObjectKey, std::set<ObjectKey, ByName>, ByName> users_;  // the reverse of Track::uses
+  uint64_t dropped_ = 0;
+  size_t marks_ = 0;        // the sum for `changes_`
+  size_t stale_marks_ = 0;  // of dropped changes, still in tracks
+  std::map<std::string, uint64_t> pruned_;
+  std::set<ObjectKey, ByName> unknown_;  // objects whose last added version is pruned
+};
+
+}  // namespace kubus::outline

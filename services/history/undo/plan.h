@@ -1,0 +1,37 @@
+// The plan of an undo: the changes of a command, and the steps that undo them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "services/history/inquiry/events.h"
+#include "services/history/inquiry/source.h"
+#include "services/history/undo/request.h"
+#include "services/history/undo/step.h"
+
+namespace kubus::inquiry {
+
+struct Consequence {
+  kit::EventView event;
+  std::string handling;  // why it needs no step
+};
+
+struct UndoPlan {
+  uint64_t revision = 0;  // that was asked for
+  UndoScope scope = UndoScope::kCommand;
+  Events request;  // all changes of the command, oldest first, without objects
+  std::vector<UndoStep> steps;
+  std::vector<Consequence> consequences;  // that need no step
+  // Resources that the reader may not list, and that may have had dependents of a deleted object.
+  std::vector<std::string> unchecked;
+  bool conflicts = false;
+  Revision undone_at;  // of the last write of an execution; 0: nothing was written
+};
+
+// Compares the state before the command with the current one, so a plan has only the steps that are
+// still needed. An object whose earlier version can't be read gets a `lost` step. Fails like
+// changes_with().
+Result<UndoPlan> plan_undo(Source& source, uint64_t revision,
+                           UndoScope scope = UndoScope::kCommand);
+
+}  // namespace kubus::inquiry

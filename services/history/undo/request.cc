@@ -1,0 +1,225 @@
+#include "services/history/undo/request.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+
+#include "bus/kit/request_group.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/inquiry/points.h"
+#include "services/history/undo/undo.h"
+
+namespace kubus::inquiry {
+namespace {
+
+constexpr uint64_t kFirstWindow = 16, kMaxWindow = 1000;  // revisions of one read
+constexpr int64_t kMaxPauseNs = 10'000'000'000;           // between two requests of a command
+// Revisions between two changes that the reader may see.
+constexpr uint64_t kMaxGapInRequest = 512, kMaxGapInCommand = 200'000, kMaxGapNearby = 1000;
+constexpr uint64_t kMaxSearched = 500'000;  // revisions, for the last change by a person
+
+// Returns the readable events from `first` to `last`, without objects.
+Result<Events> events_between(Source& source, uint64_t first, uint64_t last) {
+  constexpr size_t kMaybeFull = size_t{256} << 10;  // bytes of a page
+  Events out;
+  while (first <= last) {
+    std::vector<uint64_t> revisions(last - first + 1);
+    std::iota(revisions.begin(), revisions.end(), first);
+    auto page = trace(source, revisions, {});
+    if (!page) return page.error();
+    size_t bytes = 0;
+    for (const kit::EventView& e : *page) bytes += e.payload().size();
+    out.insert(out.end(), page->begin(), page->end());
+    if (bytes < kMaybeFull) break;
+    first = page->back().revision().value() + 1;
+  }
+  return out;
+}
+
+// Reads the history from a revision in one direction, in growing windows.
+class Walk {
+ public:
+  Walk(Source& source, uint64_t start, bool forward)
+      : source_(source), at_(start), forward_(forward) {}
+
+  bool reached(uint64_t end) const { return forward_ ? at_ >= end : at_ <= end; }
+
+  // Returns the next events, nearest first, and none behind `end`.
+  Result<Events> next(uint64_t end) {
+    uint64_t count = std::min(window_, forward_ ? end - at_ : at_ - end);
+    uint64_t first = forward_ ? at_ + 1 : at_ - count;
+    auto events = events_between(source_, first, first + count - 1);
+    if (events && !forward_) std::reverse(events->begin(), events->end());
+    at_ = forward_ ? at_ + count : first;
+    window_ = std::min(window_ * 4, kMaxWindow);
+    return events;
+  }
+
+ private:
+  Source& source_;
+  uint64_t at_, window_ = kFirstWindow;
+  bool forward_;
+};
+
+class Siblings {
+ public:
+  Siblings(Source& source, kit::EventView own, HistoryRange range, UndoScope scope)
+      : source_(source), own_(std::move(own)), range_(range), scope_(scope) {
+    if (scope != UndoScope::kRequest) group_ = kit::group_of(text_of(own_->request_id()));
+  }
+
+  Status collect(bool forward, Events* out) {
+    Walk walk(source_, own_.revision().value(), forward);
+    for (uint64_t end = reach_of(own_, forward); !walk.reached(end);) {
+      auto events = walk.next(end);
+      if (!events) return events.error();
+      size_t known = out->size();
+      for (const kit::EventView& e : *events) {
+        if (belongs(e)) {
+          out->push_back(e);
+        } else if (group_.empty()) {
+          return {};  // the revisions of a request are consecutive
+        }
+      }
+      if (out->size() > known) end = reach_of(out->back(), forward);
+    }
+    return {};
+  }
+
+ private:
+  bool belongs(const kit::EventView& e) const {
+    if (text_of(e->actor()) != text_of(own_->actor()) ||
+        text_of(e->user()) != text_of(own_->user()))
+      return false;
+    std::string_view id = text_of(e->request_id());
+    return group_.empty() ? id == text_of(own_->request_id()) : kit::group_of(id) == group_;
+  }
+
+  // Returns the farthest revision at which the change next to `e` can be.
+  uint64_t reach_of(const kit::EventView& e, bool forward) {
+    uint64_t at = e.revision().value();
+    uint64_t gap = scope_ == UndoScope::kNearby ? kMaxGapNearby : kMaxGapInCommand;
+    if (group_.empty()) gap = kMaxGapInRequest;
+    uint64_t end = forward ? std::min(at + gap, range_.newest.value())
+                           : std::max(at - std::min(at, gap), range_.oldest.value() + 1);
+    if (group_.empty()) return end;
+    // Fails if the time is outside of the history, which then is the limit.
+    auto paused =
+        revision_of(source_, {.time_ns = e->time() + (forward ? kMaxPauseNs : -kMaxPauseNs)});
+    // A clock that was set back shows a time again, at a later revision.
+    if (!paused || (!forward && paused->value() > at)) return end;
+    return forward ? std::min(end, paused->value()) : std::max(end, paused->value());
+  }
+
+  Source& source_;
+  kit::EventView own_;
+  HistoryRange range_;
+  UndoScope scope_;
+  std::string group_;
+};
+
+bool is_change_by_person(const kit::EventView& e) {
+  return by_person(e) && !is_record(e.builtin_resource());
+}
+
+// Each command of Helm ends with a write of its record. Undoing only that blocks the release.
+Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
+  constexpr std::string_view kRecords = "sh.helm.release.v1.";
+  std::string_view name = text_of(e->name());
+  if (!made_by_helm(e) || !name.starts_with(kRecords)) return e.revision().value();
+  name.remove_prefix(kRecords.size());
+  return Error(Code::kBadRequest,
+               fmt::format("the last change is {0}'s Helm command for the release {1}, which undo "
+                           "can't revert as a whole; use `helm rollback {1} -n {2}`, or undo one "
+                           "object with `kubus undo KIND/NAME`",
+                           author_name(e), printable(name.substr(0, name.rfind(".v"))),
+                           text_of(e->namespace_())));
+}
+
+}  // namespace
+
+bool made_by_helm(const kit::EventView& e) {
+  return text_of(e->manager()) == "helm" || text_of(e->source()).find("Helm/") != std::string::npos;
+}
+
+bool deletes(const kit::EventView& e) {
+  std::vector<std::string> changed = strings_of(e->changed());
+  return e->type() == wire::EventType::Deleted ||
+         std::ranges::find(changed, "metadata.deletionTimestamp") != changed.end();
+}
+
+Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) {
+  auto range = history_range(source);
+  if (!range) return range.error();
+  if (revision > range->newest.value()) {
+    return Error(Code::kBadRequest, fmt::format("revision {} is in the future; the newest is {}",
+                                                revision, range->newest.value()));
+  }
+  if (revision <= range->oldest.value())
+    return Error(Code::kExpired, fmt::format("revision {} was compacted", revision));
+  auto out = trace(source, {revision}, {});
+  if (!out) return out;
+  if (out->empty()) {
+    return Error(Code::kForbidden,
+                 fmt::format("revision {} is no change of an object that you may read; undo needs "
+                             "the right to get the object",
+                             revision));
+  }
+  if (text_of(out->front()->request_id()).empty()) return out;
+  Siblings siblings(source, out->front(), *range, scope);
+  if (Status s = siblings.collect(false, &*out); !s) return s.error();
+  std::reverse(out->begin(), out->end());
+  if (Status s = siblings.collect(true, &*out); !s) return s.error();
+  return out;
+}
+
+Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key) {
+  constexpr uint32_t kPage = 100;
+  VersionRange range;
+  range.limit = kPage;
+  for (;;) {
+    auto versions = versions_of(source, key, range);
+    if (!versions) return versions.error();
+    auto found = std::ranges::find_if(*versions, [](const auto& e) { return by_person(e); });
+    if (found != versions->end()) return found->revision().value();
+    if (versions->size() < kPage || versions->back().revision().value() == 1) break;
+    range.to = Revision(versions->back().revision().value() - 1);
+  }
+  return Error(Code::kNotFound, fmt::format("the history has no change of {} by a person; `kubus "
+                                            "history` shows the revisions of other changes",
+                                            typed_name(*key.kind, key.name)));
+}
+
+Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns) {
+  auto range = history_range(source);
+  if (!range) return range.error();
+  uint64_t newest = range->newest.value();
+  uint64_t end = std::max(newest - std::min(newest, kMaxSearched), range->oldest.value()) + 1;
+  auto wanted = [&](const kit::EventView& e) {
+    bool is_namespace = e.builtin_resource() == "namespaces";
+    return is_change_by_person(e) &&
+           (ns.empty() || text_of(is_namespace ? e->name() : e->namespace_()) == ns);
+  };
+  for (Walk walk(source, newest + 1, false); !walk.reached(end);) {
+    auto events = walk.next(end);
+    if (!events) return events.error();
+    auto found = std::ranges::find_if(*events, wanted);
+    if (found != events->end()) return unless_record_of_helm(*found);
+  }
+  if (!ns.empty()) {
+    auto seen = read_object(source, {&schema::builtin_kind("", "namespaces"), "", ns});
+    if (!seen && seen.error().code == Code::kForbidden) return seen.error();
+  }
+  return Error(
+      Code::kNotFound,
+      fmt::format(
+          "no person changed anything that you may read{}{} since revision {}; name an object or a "
+          "revision",
+          ns.empty() ? "" : " in namespace ", ns, end));
+}
+
+}  // namespace kubus::inquiry

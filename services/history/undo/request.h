@@ -1,0 +1,34 @@
+// Finds the changes that one request or one command made.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "services/history/inquiry/events.h"
+#include "services/history/inquiry/source.h"
+
+namespace kubus::inquiry {
+
+enum class UndoScope : uint8_t {
+  kCommand,  // all requests of the same group (bus/kit/request_group.h), such as one `kubus apply`
+  kRequest,
+  // As kCommand, but a thousand changes by others in a row also end the command. Its search is
+  // short on a busy cluster too. For dry runs.
+  kNearby,
+};
+
+// Returns whether the change began or finished a deletion.
+bool deletes(const kit::EventView& e);
+
+// Helm doesn't mark the requests of a command, and keeps its own record of what it has applied.
+bool made_by_helm(const kit::EventView& e);
+inline constexpr std::string_view kHelmWarning =
+    "Helm made this change, and won't learn of the undo. `helm rollback` reverts the entire "
+    "release.";
+
+// Returns the changes that belong to the one at `revision`, as far as the reader may see them:
+// oldest first, without objects. A pause of ten seconds ends a command. kBadRequest: the revision
+// is in the future; kExpired: it was compacted; kForbidden: the reader may not see it.
+Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope);
+
+}  // namespace kubus::inquiry

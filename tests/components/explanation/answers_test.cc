@@ -1,0 +1,788 @@
+// The answers of `kubus why`, from a real store. The test plays the controllers and the kubelet.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include <boost/json.hpp>
+
+#include "bus/kit/request_group.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/history/explanation/explanation.h"
+#include "services/history/undo/undo.h"
+#include "tests/components/explanation/user_source.h"
+
+namespace kubus::explanation {
+namespace {
+
+namespace json = boost::json;
+using store::testing::Got;
+using store::testing::kind;
+using store::testing::parse;
+using testing::HasSubstr;
+using testing::Not;
+
+class Why : public testing::Test {
+ protected:
+  Why() {
+    for (const char* user : {"ann", "bob", "carl", "system:evictor"})
+      w_.grant(user, "", user, R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+    w_.grant("vic", "default", "vic",
+             R"({"apiGroups":["","apps"],"verbs":["get","list","watch"],"resources":
+                 ["pods","replicasets","events","configmaps","services","limitranges"]})");
+    EXPECT_TRUE(w_.create_node("n1"));
+    create("ann", "configmaps",
+           R"({"metadata":{"name":"settings"},"data":{"PORT":"8080","IDLE":"1"}})");
+    create("ann", "secrets", R"({"metadata":{"name":"login"},"stringData":{"word":"hunter2"}})");
+    create("ann", "replicasets", R"({"metadata":{"name":"api"},"spec":{"replicas":1,
+      "selector":{"matchLabels":{"app":"api"}},"template":{"metadata":{"labels":{"app":"api"}},
+      "spec":{"nodeSelector":{"disk":"ssd"},"containers":[{"name":"c","image":"api:1","env":[
+        {"name":"PORT","valueFrom":{"configMapKeyRef":{"name":"settings","key":"PORT"}}},
+        {"name":"WORD","valueFrom":{"secretKeyRef":{"name":"login","key":"word"}}}]}]}}}})");
+    change("ann", "nodes", "n1", R"({"metadata":{"labels":{"disk":"ssd","rack":"a"}}})");
+  }
+
+  void wait(int seconds) { w_.world.run_for(std::chrono::seconds(seconds)); }
+  std::string now() { return codec::format_time(w_.host("store").ports().clock.wall_seconds()); }
+  static ObjectKey key(const char* resource, const std::string& name) {
+    return {&kind(resource), kind(resource).namespaced ? "default" : "", name};
+  }
+  uint64_t done(const Got& got) {
+    EXPECT_TRUE(got) << got.message();
+    wait(3);
+    return got.revision();
+  }
+  uint64_t create(const char* user, const char* resource, std::string_view object) {
+    return done(w_.create_as(user, resource, "default", object));
+  }
+  uint64_t change(const char* user, const char* resource, const char* name,
+                  std::string_view patch) {
+    return done(w_.as(user, kit::merge_patch_request(key(resource, name), patch, {})));
+  }
+  uint64_t remove(const char* user, const char* resource, const char* name) {
+    return done(w_.as(user, kit::delete_request(key(resource, name), 0, {})));
+  }
+  uint64_t set_container(const char* user, const char* field, const json::value& value) {
+    json::value spec = w_.get("replicasets", "default", "api").at("spec");
+    spec.at_pointer("/template/spec/containers/0").as_object()[field] = value;
+    return change(user, "replicasets", "api", json::serialize(json::object{{"spec", spec}}));
+  }
+  uint64_t restart(const char* user) {
+    return change(user, "replicasets", "api", R"({"spec":{"template":{"metadata":{"annotations":
+                                                 {"kubectl.kubernetes.io/restartedAt":"now"}}}}})");
+  }
+
+  void add_pod(const char* name, const char* node) {
+    Got set = w_.get("replicasets", "default", "api");
+    json::object pod = set.at("spec.template").as_object();
+    make_object(pod, "spec")["nodeName"] = node;
+    make_object(pod, "metadata")["name"] = name;
+    make_object(pod, "metadata")["ownerReferences"] = parse(fmt::format(
+        R"([{{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"api","uid":"{}","controller":true}}])",
+        set.text("metadata.uid")));
+    Got created = w_.create("pods", "default", json::serialize(pod));
+    EXPECT_TRUE(created) << created.message();
+  }
+  void report(const char* name, bool ready, const std::string& container) {
+    done(w_.patch("pods", "default", name,
+                  fmt::format(R"({{"status":{{"phase":"Running","conditions":[{{"type":"Ready",
+                    "status":"{}","lastTransitionTime":"{}"}}],"containerStatuses":[{{"name":"c",
+                    "image":"api","imageID":"","ready":{},{}}}]}}}})",
+                              ready ? "True" : "False", now(), ready, container),
+                  "status"));
+  }
+  void run_pod(const char* name) {
+    add_pod(name, "n1");
+    report(name, true,
+           fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+    wait(20);
+  }
+  void crash(const char* name) {
+    report(name, false,
+           fmt::format(R"("restartCount":3,"state":{{"waiting":{{"reason":"CrashLoopBackOff"}}}},
+      "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{0}","finishedAt":"{0}"}}}})",
+                       now()));
+  }
+  void crash_new_pod(const char* name) {
+    add_pod(name, "n1");
+    crash(name);
+  }
+  void block_new_pod(const char* name, const char* reason, const std::string& message) {
+    add_pod(name, "n1");
+    json::object waiting{{"reason", reason}, {"message", message}};
+    report(name, false,
+           fmt::format(R"("restartCount":0,"state":{{"waiting":{}}})", json::serialize(waiting)));
+    wait(5);
+  }
+  void refuse_new_pod(const char* name, const char* message) {
+    add_pod(name, "");
+    done(w_.patch("pods", "default", name,
+                  fmt::format(R"({{"status":{{"conditions":[{{"type":"PodScheduled",
+      "status":"False","reason":"Unschedulable","message":"{}","lastTransitionTime":"{}"}}]}}}})",
+                              message, now()),
+                  "status"));
+    wait(5);
+  }
+
+  Explanation why(const char* user = "ann", const ObjectKey& about = key("replicasets", "api"),
+                  const Options& options = {}) {
+    UserSource source(w_, user);
+    auto answer = explain(source, about, options);
+    calls_ = source.calls;
+    pod_lists_ = source.pod_lists;
+    traced_ = source.traced;
+    EXPECT_TRUE(answer) << answer.error().message;
+    if (!answer) return {};
+    text_ = to_text(*answer, "default");
+    std::vector<std::string> lines = split(text_, '\n');
+    EXPECT_LE(lines.size(), 8U) << text_;
+    for (const std::string& line : lines)
+      EXPECT_LE(std::ranges::count_if(line, [](char c) { return (c & 0xC0) != 0x80; }), 100)
+          << line;
+    return *answer;
+  }
+  void expect_cause(const Explanation& answer, uint64_t revision, Certainty certainty) {
+    EXPECT_EQ(answer.cause.value_or(Change()).revision, revision) << text_;
+    EXPECT_EQ(answer.certainty, certainty) << text_;
+    EXPECT_EQ(answer.way_back.undo, revision) << text_;
+  }
+
+  void undo(const char* user, uint64_t revision) {
+    UserSource source(w_, user);
+    auto plan = inquiry::plan_undo(source, revision);
+    ASSERT_TRUE(plan && inquiry::execute_undo(source, &*plan));
+    wait(3);
+  }
+  void expect_reverted(uint64_t revision, const char* by, const char* advice) {
+    Explanation answer = why();
+    EXPECT_EQ(answer.cause.value_or(Change()).revision, revision) << text_;
+    EXPECT_EQ(answer.way_back.undo, 0U) << text_;
+    EXPECT_THAT(text_, HasSubstr(fmt::format("reverted      by {} at", by)));
+    EXPECT_THAT(text_, HasSubstr(advice));
+  }
+
+  store::testing::ApiWorld w_;
+  std::string text_;
+  size_t calls_ = 0, pod_lists_ = 0, traced_ = 0;
+};
+
+TEST_F(Why, BlamesWhoChangedTheInputAndNotWhoRestartedOrCameLater) {
+  change("carl", "configmaps", "settings", R"({"data":{"PORT":"8081"}})");
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  change("carl", "configmaps", "settings", R"({"data":{"IDLE":"2"}})");
+  restart("bob");
+  crash_new_pod("new");
+  expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr(R"(PORT "8081" → "80B0")"));
+  EXPECT_THAT(text_,
+              HasSubstr("with bob's restart. Nothing else differs from the Pod that works."));
+
+  set_container("carl", "args", json::array{"--verbose"});
+  remove("carl", "pods", "new");
+  crash_new_pod("newer");
+  expect_cause(why(), broke, Certainty::kInferred);
+  expect_cause(why("ann", key("pods", "newer")), broke, Certainty::kInferred);
+}
+
+TEST_F(Why, PrefersAChangedValueToAnAddedOneAndNamesBoth) {
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  set_container("carl", "args", json::array{"--verbose"});
+  crash_new_pod("new");
+  expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("also changed  carl changed replicaset/api"));
+}
+
+TEST_F(Why, AsksForARestartIfRunningPodsKeepTheOldValue) {
+  set_container("ann", "readinessProbe", parse(R"({"tcpSocket":{"port":8080}})"));
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"9090"}})");
+  add_pod("new", "n1");
+  report("new", false,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+  wait(60);
+  Explanation answer = why();
+  expect_cause(answer, broke, Certainty::kInferred);
+  EXPECT_EQ(answer.way_back.then, "kubus delete pod/new -n default");
+}
+
+TEST_F(Why, SaysThatNobodyChangedAnything) {
+  set_container("carl", "image", "api:2");
+  run_pod("only");
+  change("bob", "replicasets", "api", R"({"metadata":{"labels":{"team":"b"}}})");
+  change("bob", "configmaps", "settings", R"({"data":{"PORT":"1"}})");
+  change("bob", "configmaps", "settings", R"({"data":{"PORT":"8080"}})");
+  crash("only");
+  expect_cause(why(), 0, Certainty::kNoChange);
+  EXPECT_THAT(text_, HasSubstr("nobody changed anything"));
+}
+
+TEST_F(Why, NamesARevertedChangeUntilThePodHasFailedWithoutIt) {
+  change("ann", "configmaps", "settings", R"({"data":{"PORT":"8081"}})");
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  uint64_t added = set_container("carl", "args", json::array{"--verbose"});
+  add_pod("new", "n1");
+  std::string failed = now();
+  crash("new");
+  undo("bob", broke);
+  wait(100);
+  expect_reverted(broke, "bob", "reads configmap/settings again at its next start");
+
+  report("new", true,
+         fmt::format(R"("restartCount":4,"state":{{"running":{{"startedAt":"{0}"}}}},
+    "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{1}","finishedAt":"{1}"}}}})",
+                     now(), failed));
+  expect_reverted(broke, "bob", "the Pod runs again");
+
+  remove("bob", "pods", "new");
+  crash_new_pod("newer");
+  expect_cause(why(), added, Certainty::kInferred);
+}
+
+TEST_F(Why, KnowsRevertedSecretsDeletionsCreationsAndTemplates) {
+  run_pod("old");
+  uint64_t broke = change("carl", "secrets", "login", R"({"stringData":{"word":"swordfish"}})");
+  crash_new_pod("a");
+  undo("bob", broke);
+  expect_reverted(broke, "bob", "at its next start");
+  crash("a");
+  expect_cause(why(), 0, Certainty::kNoChange);
+  remove("bob", "pods", "a");
+
+  broke = remove("carl", "secrets", "login");
+  block_new_pod("b", "CreateContainerConfigError", R"(Secret "login" not found)");
+  undo("ann", broke);
+  expect_reverted(broke, "ann", "none is needed");
+  remove("bob", "pods", "b");
+
+  broke = set_container("carl", "image", "api:typo");
+  block_new_pod("c", "ErrImagePull", "api:typo was not found");
+  set_container("bob", "image", "api:1");
+  expect_reverted(broke, "bob", "are being replaced");
+  remove("bob", "pods", "c");
+
+  broke =
+      create("carl", "networkpolicies",
+             R"({"metadata":{"name":"deny"},"spec":{"podSelector":{},"policyTypes":["Egress"]}})");
+  crash("old");
+  remove("ann", "networkpolicies", "deny");
+  expect_reverted(broke, "ann", "tries again");
+}
+
+TEST_F(Why, ReadsLittleOnABusyCluster) {
+  run_pod("old");
+  wire::RequestT edit =
+      kit::merge_patch_request(key("configmaps", "settings"), R"({"data":{"PORT":"80B0"}})", {});
+  edit.id = kit::id_in_group("command");
+  uint64_t broke = w_.as("ann", std::move(edit)).revision();
+  for (int i = 1; i <= 1500; ++i)
+    ASSERT_TRUE(w_.patch("nodes", "", "n1",
+                         fmt::format(R"({{"status":{{"capacity":{{"pods":"{}"}}}}}})", i),
+                         "status"));
+  crash_new_pod("new");
+  expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_LT(traced_, 1200U);
+}
+
+TEST_F(Why, ListsPodsOnceIfNoneHasGone) {
+  done(w_.patch("replicasets", "default", "api",
+                R"({"status":{"observedGeneration":1,"replicas":1,"readyReplicas":1}})", "status"));
+  crash_new_pod("first");
+  wait(700);
+  crash_new_pod("second");
+  remove("bob", "pods", "first");
+  why();
+  EXPECT_GT(pod_lists_, 1U);
+
+  wait(700);
+  crash("second");
+  why();
+  EXPECT_EQ(pod_lists_, 2U) << "now, and before the creation of the second";
+}
+
+TEST_F(Why, SaysThatAQuotaHasBeenRestoredOrRaisedSinceTheRefusal) {
+  create("ann", "resourcequotas", R"({"metadata":{"name":"team"},"spec":{"hard":{"pods":"9"}}})");
+  run_pod("old");
+  run_pod("second");
+  uint64_t broke = change("carl", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"2"}}})");
+  change("bob", "replicasets", "api", R"({"spec":{"replicas":4}})");
+  done(w_.patch("replicasets", "default", "api",
+                fmt::format(R"({{"status":{{"replicas":2,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "pods \"api-x\" is forbidden: exceeded quota: team, used: pods=2"}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  undo("ann", broke);
+  wait(35);
+  expect_reverted(broke, "ann", "tries again");
+  change("ann", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"12"}}})");
+  wait(600);
+  change("ann", "resourcequotas", "team", R"({"spec":{"hard":{"pods":"15"}}})");
+  why();
+  EXPECT_THAT(text_, HasSubstr("reported      exceeded quota: team, used: pods=2"));
+  EXPECT_THAT(text_, HasSubstr("Then ann changed resourcequota/team"));
+}
+
+TEST_F(Why, NamesTheWebhookThatRefusesPods) {
+  run_pod("old");
+  done(w_.create("validatingwebhookconfigurations", "", R"({"metadata":{"name":"gate"},"webhooks":[{
+    "name":"gate.example.com","clientConfig":{"url":"https://gate.example.com"},
+    "sideEffects":"None","admissionReviewVersions":["v1"]}]})"));
+  change("bob", "replicasets", "api", R"({"spec":{"replicas":4}})");
+  done(w_.patch("replicasets", "default", "api",
+                fmt::format(R"({{"status":{{"replicas":1,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "Internal error occurred: failed calling webhook \"gate.example.com\": timeout"}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  why();
+  EXPECT_THAT(text_, HasSubstr("The webhook gate.example.com"));
+  EXPECT_THAT(text_, ::testing::Not(HasSubstr("bob")));
+}
+
+TEST_F(Why, FollowsAWebhookToWhoStoppedItsPodsUntilItHasEndpointsAgain) {
+  run_pod("old");
+  create("ann", "services", R"({"metadata":{"name":"hook"},
+                                "spec":{"selector":{"app":"api"},"ports":[{"port":443}]}})");
+  create("ann", "endpoints", R"({"metadata":{"name":"hook"},"subsets":[{"ports":[{"port":443}],
+    "addresses":[{"ip":"10.1.0.2","targetRef":{"kind":"Pod","name":"old"}}]}]})");
+  done(w_.create("validatingwebhookconfigurations", "", R"({"metadata":{"name":"gate"},"webhooks":[{
+    "name":"gate.example.com","clientConfig":{"service":{"namespace":"default","name":"hook"}},
+    "sideEffects":"None","admissionReviewVersions":["v1"]}]})"));
+  uint64_t fault = change("bob", "replicasets", "api", R"({"spec":{"replicas":0}})");
+  remove("system:evictor", "pods", "old");
+  change("system:evictor", "endpoints", "hook", R"({"subsets":null})");
+  create("carl", "replicasets", R"({"metadata":{"name":"web"},"spec":{"replicas":1,
+    "selector":{"matchLabels":{"app":"web"}},"template":{"metadata":{"labels":{"app":"web"}},
+    "spec":{"containers":[{"name":"c","image":"web"}]}}}})");
+  done(w_.patch("replicasets", "default", "web",
+                fmt::format(R"({{"status":{{"replicas":0,"conditions":[{{"type":"ReplicaFailure",
+    "status":"True","reason":"FailedCreate","lastTransitionTime":"{}","message":
+    "failed calling webhook \"gate.example.com\": no endpoints available for service \"hook\""}}]}}}})",
+                            now()),
+                "status"));
+  wait(45);
+  EXPECT_EQ(why("ann", key("replicasets", "web")).way_back.undo, fault) << text_;
+  EXPECT_THAT(text_, HasSubstr("bob changed replicaset/api"));
+
+  undo("ann", fault);
+  change("system:evictor", "endpoints", "hook",
+         R"({"subsets":[{"ports":[{"port":443}],"addresses":[{"ip":"10.1.0.3"}]}]})");
+  create("ann", "endpointslices", R"({"metadata":{"name":"hook","labels":
+    {"kubernetes.io/service-name":"hook"}},"addressType":"IPv4","ports":[{"port":443}],
+    "endpoints":[{"addresses":["10.1.0.3"]}]})");
+  EXPECT_FALSE(why("ann", key("replicasets", "web")).cause) << text_;
+  EXPECT_THAT(text_, HasSubstr("has one again"));
+}
+
+// Lamps name a Socket, which names a Secret. The test plays their operator.
+class WhyCustom : public Why {
+ protected:
+  WhyCustom() {
+    w_.grant(kOperator, "", "operator", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+    for (const char* name : {"Lamp", "Socket"}) {
+      done(w_.create("customresourcedefinitions", "",
+                     fmt::format(R"({{"metadata":{{"name":"{0}s.example.com"}},"spec":{{
+        "group":"example.com","scope":"Namespaced","names":{{"plural":"{0}s","kind":"{1}"}},
+        "versions":[{{"name":"v1","served":true,"storage":true,"subresources":{{"status":{{}}}},
+        "schema":{{"openAPIV3Schema":
+          {{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}}}}]}}}})",
+                                 to_lower(name), name)));
+    }
+    add("socket", R"({"power":{"loginSecretRef":{"name":"login","key":"word"}}})");
+  }
+
+  // Each kind has one object.
+  ObjectKey the(const char* word) {
+    return {w_.host("store").ports().kinds.by_user_word(word), "default", "a"};
+  }
+  uint64_t add(const char* word, const char* spec) {
+    json::value object = parse(fmt::format(R"({{"metadata":{{"name":"a"}},"spec":{}}})", spec));
+    return done(w_.as("ann", kit::create_request(*the(word).kind, "default", object, {}).value()));
+  }
+  uint64_t add_lamp() {
+    return add("lamp", R"({"socketRef":{"name":"a","kind":"Socket"},"secretName":"light"})");
+  }
+  uint64_t edit(const char* word, const char* patch) {
+    return done(w_.as("bob", kit::merge_patch_request(the(word), patch, {})));
+  }
+  void fail(const char* word, const std::string& message = "it fails") {
+    kit::WriteOptions options;
+    options.subresource = "status";
+    std::string patch = fmt::format(R"({{"status":{{"conditions":[{{"type":"Ready",
+      "status":"False","lastTransitionTime":"{}","message":"{}"}}]}}}})",
+                                    now(), message);
+    done(w_.as(kOperator, kit::merge_patch_request(the(word), patch, options)));
+    wait(15);
+  }
+
+  static constexpr const char* kOperator = "system:serviceaccount:default:operator";
+};
+
+TEST_F(WhyCustom, BlamesWhoBrokeTheObjectThatItNames) {
+  uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
+  fail("socket", "no voltage");
+  wait(3600);
+  add_lamp();
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("because       socket.example.com/a"));
+  EXPECT_THAT(text_, HasSubstr("no voltage"));
+}
+
+TEST_F(WhyCustom, FollowsReferencesToADeletedSecret) {
+  add_lamp();
+  uint64_t fault = remove("bob", "secrets", "login");
+  fail("socket");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, BlamesAnEarlierDeletionAndNoResultOfTheOperator) {
+  create(kOperator, "secrets", R"({"metadata":{"name":"light"}})");
+  uint64_t fault = done(w_.as("bob", kit::delete_request(the("socket"), 0, {})));
+  add_lamp();
+  change(kOperator, "secrets", "light", R"({"stringData":{"a":"b"}})");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, BlamesItsOwnChangeIfThatNamesABrokenObject) {
+  add("lamp", "{}");
+  edit("socket", R"({"spec":{"volts":0}})");
+  fail("socket");
+  uint64_t fault = edit("lamp", R"({"spec":{"socketRef":{"name":"a"}}})");
+  fail("lamp");
+  expect_cause(why("ann", the("lamp")), fault, Certainty::kInferred);
+}
+
+TEST_F(WhyCustom, ShowsAllOfTheOperatorsMessage) {
+  uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
+  std::string message;
+  for (int i = 0; i < 60; ++i) message += fmt::format("step{}: failed: ", i);
+  fail("socket", message + "set volts.");
+  UserSource source(w_, "ann");
+  std::string text = to_text(explain(source, the("socket"), {}).value(), "default");
+  for (int i = 0; i < 60; ++i) EXPECT_THAT(text, HasSubstr(fmt::format("step{}:", i)));
+  EXPECT_THAT(text, HasSubstr("volts."));
+  EXPECT_THAT(text, HasSubstr(fmt::format("kubus undo {}", fault)));
+}
+
+TEST_F(Why, PointsToHelmForItsChanges) {
+  run_pod("old");
+  kit::WriteOptions helm;
+  helm.field_manager = "helm";
+  create("ann", "secrets", R"({"metadata":{"name":"sh.helm.release.v1.shop.v1",
+    "labels":{"owner":"helm","name":"shop","version":"1","status":"deployed"}}})");
+  create("ann", "secrets", R"({"metadata":{"name":"sh.helm.release.v1.shop.v2"}})");
+  change("ann", "configmaps", "settings", R"({"metadata":{"annotations":
+    {"meta.helm.sh/release-name":"shop","meta.helm.sh/release-namespace":"default"}}})");
+  uint64_t broke =
+      done(w_.as("ann", kit::merge_patch_request(key("configmaps", "settings"),
+                                                 R"({"data":{"PORT":"80B0"}})", helm)));
+  done(w_.as("ann",
+             kit::merge_patch_request(key("secrets", "sh.helm.release.v1.shop.v2"),
+                                      R"({"metadata":{"labels":{"status":"deployed"}}})", helm)));
+  UserSource source(w_, "ann"), stranger(w_, "vic");
+  auto last = inquiry::last_change_by_person_in(source, "default");
+  ASSERT_FALSE(last);
+  EXPECT_THAT(last.error().message, HasSubstr("`helm rollback shop -n default`"));
+  EXPECT_EQ(inquiry::last_change_by_person_in(stranger, "kube-system").error().code,
+            Code::kForbidden);
+  crash_new_pod("new");
+  Explanation answer = why();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, broke);
+  EXPECT_EQ(answer.way_back.undo, 0U);
+  EXPECT_EQ(answer.way_back.advice, "helm rollback shop 1 -n default");
+}
+
+TEST_F(Why, ForgetsATemplateChangeThatWasRevertedBeforeThePodWorked) {
+  undo("bob", set_container("ann", "image", "api:typo"));
+  run_pod("only");
+  crash("only");
+  expect_cause(why(), 0, Certainty::kNoChange);
+}
+
+TEST_F(Why, FindsASecondFaultBehindARepairedOne) {
+  run_pod("old");
+  uint64_t first = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  crash_new_pod("a");
+  uint64_t second = set_container("bob", "command", json::array{"/bin/serve"});
+  undo("ann", first);
+  remove("ann", "pods", "a");
+  crash_new_pod("b");
+  expect_cause(why(), second, Certainty::kInferred);
+}
+
+TEST_F(Why, SaysThatAnUndoWouldNameADeletedObject) {
+  run_pod("old");
+  uint64_t broke = set_container("ann", "env", parse(R"([{"name":"PORT","value":"80B0"}])"));
+  remove("ann", "configmaps", "settings");
+  UserSource source(w_, "ann");
+  auto plan = inquiry::plan_undo(source, broke);
+  ASSERT_TRUE(plan);
+  Status complete = inquiry::check_complete(*plan, "incomplete");
+  ASSERT_FALSE(complete);
+  EXPECT_THAT(complete.error().message,
+              HasSubstr("`kubus undo configmap/settings` brings it back"));
+}
+
+TEST_F(Why, ShowsALostNodeOnceWithItsWorkloads) {
+  run_pod("only");
+  auto overview = [&] {
+    UserSource source(w_, "ann");
+    auto all = explain_all(source, "default", {});
+    return all ? to_text(*all, "default") : all.error().message;
+  };
+  done(w_.patch("nodes", "", "n1",
+                R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})", "status"));
+  EXPECT_THAT(overview(), testing::StartsWith("node/n1: "));
+  done(w_.patch(
+      "pods", "default", "only",
+      R"({"status":{"conditions":[{"type":"Ready","status":"False","reason":"NodeNotReady"}]}})",
+      "status"));
+  EXPECT_THAT(overview(), testing::EndsWith("\n  affects       replicaset/api\n"));
+  why("vic");
+  EXPECT_THAT(text_, HasSubstr("its node n1 isn't ready"));
+
+  done(w_.as(
+      "system:evictor",
+      kit::merge_patch_request(
+          key("nodes", "n1"),
+          R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable","effect":"NoExecute"}]}})",
+          {})));
+  remove("bob", "pods", "only");
+  refuse_new_pod("new", "1 node(s) had untolerated taint {node.kubernetes.io/unreachable: }");
+  EXPECT_EQ(why().root, key("nodes", "n1")) << text_;
+  EXPECT_THAT(text_, HasSubstr("kubus doctor"));
+  why("vic");
+  EXPECT_THAT(text_, HasSubstr("a node is lost"));
+
+  done(w_.as(
+      "ann",
+      kit::merge_patch_request(
+          key("nodes", "n1"),
+          R"({"spec":{"taints":[{"key":"node.kubernetes.io/unreachable","effect":"NoSchedule"}]}})",
+          {})));
+  EXPECT_EQ(why().root, key("nodes", "n1")) << text_;
+}
+
+TEST_F(Why, TakesNoPodForWorkingWhoseCrashWasReportedLate) {
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  std::string began = now();
+  run_pod("new");
+  report("new", true,
+         fmt::format(R"("restartCount":2,"state":{{"running":{{"startedAt":"{0}"}}}},
+    "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{1}","finishedAt":"{1}"}}}})",
+                     now(), began));
+  expect_cause(why(), broke, Certainty::kInferred);
+}
+
+TEST(WhyText, KeepsSentencesWhole) {
+  Explanation e;
+  e.subject = {&kind("pods"), "default", "web"};
+  e.state = Explanation::State::kProblem;
+  e.summary = "The Pod waits for a volume";
+  e.since_ns = e.now_ns = 1'000'000'000;
+  e.message = std::string(150, 'm');
+  e.output = {"output"};
+  e.cause = Change{.object = e.subject, .author = std::string(90, 'a'), .fields = {}};
+  e.notes = {fmt::format("A note that has a long word, {}.", std::string(70, 'n'))};
+  e.way_back = {7, "",
+                fmt::format("It deletes {}. It also reverts 2 objects. Then {}.",
+                            std::string(65, 'd'), std::string(90, 't'))};
+  std::string text = to_text(e, "default");
+  EXPECT_THAT(text, HasSubstr("waits for a volume (since "));
+  EXPECT_THAT(text, testing::EndsWith(" It also reverts 2 objects.\n"));
+  EXPECT_THAT(text, Not(HasSubstr("A note")));
+}
+
+TEST_F(Why, CountsNoCompanionOfANamespaceAsAPersonsChange) {
+  done(w_.create_as("ann", "namespaces", "", R"({"metadata":{"name":"shop"}})"));
+  UserSource source(w_, "ann");
+  auto last = inquiry::last_change_by_person_in(source, "shop");
+  ASSERT_TRUE(last);
+  EXPECT_EQ(std::to_string(*last),
+            w_.get("namespaces", "", "shop").text("metadata.resourceVersion"));
+  EXPECT_FALSE(
+      inquiry::last_change_by_person(source, {&kind("serviceaccounts"), "shop", "default"}));
+}
+
+TEST_F(Why, NamesTheKeyOfASecretAndOnlyToItsReaders) {
+  run_pod("old");
+  uint64_t broke = change("carl", "secrets", "login", R"({"stringData":{"word":"swordfish"}})");
+  restart("bob");
+  crash_new_pod("new");
+  Explanation answer = why();
+  expect_cause(answer, broke, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr(": key word"));
+  for (const char* value : {"hunter2", "swordfish", "aHVudGVyMg", "c3dvcmRmaXNo"})
+    EXPECT_THAT(json::serialize(to_json(answer)), Not(HasSubstr(value)));
+
+  answer = why("vic");
+  expect_cause(answer, 0, Certainty::kUnknown);
+  EXPECT_THAT(answer.missing_rights, testing::Contains("get secrets in default"));
+  EXPECT_THAT(json::serialize(to_json(answer)), Not(HasSubstr("carl")));
+  UserSource stranger(w_, "nobody");
+  EXPECT_EQ(explain(stranger, key("replicasets", "api"), {}).error().code, Code::kForbidden);
+}
+
+TEST_F(Why, FindsWhoDeletedAMissingSecret) {
+  run_pod("old");
+  uint64_t broke = remove("carl", "secrets", "login");
+  restart("bob");
+  block_new_pod("new", "CreateContainerConfigError", R"(Secret "login" not found)");
+  expect_cause(why(), broke, Certainty::kRecorded);
+  Explanation gone = why("ann", key("secrets", "login"));
+  EXPECT_EQ(gone.state, Explanation::State::kGone);
+  expect_cause(gone, broke, Certainty::kRecorded);
+}
+
+TEST_F(Why, DoesNotBlameAWorkloadForItsCsiDriver) {
+  set_container("carl", "command", json::array{"sleep"});
+  block_new_pod("new", "ContainerCreating",
+                R"(volume "v": the CSI driver disks.io: it isn't registered on this node)");
+  wait(20);
+  Explanation answer = why();
+  EXPECT_FALSE(answer.cause) << text_;
+  EXPECT_EQ(answer.certainty, Certainty::kUnknown);
+  EXPECT_THAT(text_, HasSubstr("check that the CSI driver's Pods run"));
+}
+
+TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
+  run_pod("old");
+  uint64_t broke = change("carl", "nodes", "n1", R"({"metadata":{"labels":{"disk":null}}})");
+  change("bob", "nodes", "n1", R"({"metadata":{"labels":{"rack":"b"}}})");
+  remove("bob", "pods", "old");
+  refuse_new_pod("new", "1 node(s) didn't match Pod's node affinity/selector");
+  expect_cause(why(), broke, Certainty::kRecorded);
+  EXPECT_THAT(why("vic").missing_rights, testing::Contains("list nodes"));
+  EXPECT_THAT(text_, HasSubstr("give a node the labels disk=ssd"));
+  EXPECT_THAT(text_, Not(HasSubstr("carl")));
+
+  change("carl", "nodes", "n1", R"({"metadata":{"labels":{"disk":"ssd"}}})");
+  remove("bob", "pods", "new");
+  run_pod("healed");
+  broke =
+      change("ann", "nodes", "n1", R"({"spec":{"taints":[{"key":"gpu","effect":"NoSchedule"}]}})");
+  refuse_new_pod("newer",
+                 "0/3 nodes are available: 1 node(s) had untolerated taint {gpu: }, 1 node(s) were "
+                 "unschedulable, "
+                 "1 node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }.");
+  expect_cause(why(), broke, Certainty::kRecorded);
+  EXPECT_THAT(text_, HasSubstr("taints[gpu]"));
+  EXPECT_THAT(text_, HasSubstr("available: 1 node(s) had untolerated taint {gpu: }"));
+}
+
+TEST_F(Why, SaysWhatADeletionWaitsFor) {
+  change("ann", "configmaps", "settings", R"({"metadata":{"finalizers":["example.com/keep"]}})");
+  uint64_t deleted = remove("bob", "configmaps", "settings");
+  EXPECT_EQ(why("ann", key("configmaps", "settings")).cause.value_or(Change()).revision, deleted);
+  EXPECT_THAT(text_, HasSubstr("example.com/keep"));
+}
+
+TEST_F(Why, SuspectsAPolicyThatNoPodNames) {
+  run_pod("only");
+  uint64_t broke =
+      create("carl", "networkpolicies",
+             R"({"metadata":{"name":"deny"},"spec":{"podSelector":{},"policyTypes":["Egress"]}})");
+  crash("only");
+  expect_cause(why(), broke, Certainty::kInferred);
+}
+
+TEST_F(Why, ShowsHarmThatNoStatusShows) {
+  set_container("ann", "ports", parse(R"([{"containerPort":8080}])"));
+  run_pod("only");
+  create("ann", "services", R"({"metadata":{"name":"api"},"spec":{"selector":{"app":"api"},
+                                "ports":[{"port":80,"targetPort":8080}]}})");
+  create("ann", "endpoints", R"({"metadata":{"name":"api"},"subsets":[{"ports":[{"port":8080}],
+    "addresses":[{"ip":"10.1.0.2","targetRef":{"kind":"Pod","name":"only"}}]}]})");
+  EXPECT_EQ(why("ann", key("services", "api")).state, Explanation::State::kHealthy);
+  uint64_t broke =
+      change("bob", "services", "api", R"({"spec":{"ports":[{"port":80,"targetPort":8081}]}})");
+  expect_cause(why("ann", key("services", "api")), broke, Certainty::kInferred);
+  UserSource source(w_, "ann");
+  auto all = explain_all(source, "default", {});
+  ASSERT_TRUE(all && all->problems.size() == 1);
+  EXPECT_EQ(all->problems[0].way_back.undo, broke);
+
+  remove("carl", "secrets", "login");
+  EXPECT_EQ(why().state, Explanation::State::kHealthy);
+  EXPECT_THAT(text_, HasSubstr("carl deleted secret/login"));
+}
+
+TEST_F(Why, OffersNoUndoThatWouldFail) {
+  run_pod("old");
+  uint64_t broke = change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  crash_new_pod("new");
+  Explanation answer = why("vic");
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, broke);
+  EXPECT_EQ(answer.way_back.undo, 0U);
+  EXPECT_THAT(answer.missing_rights, testing::Contains("patch configmaps in default"));
+
+  change("carl", "configmaps", "settings", R"({"data":{"PORT":"80B1"}})");
+  answer = why();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, broke);
+  EXPECT_EQ(answer.way_back.undo, 0U);
+  EXPECT_THAT(text_, HasSubstr(R"(set PORT of configmap/settings back to "8080")"));
+}
+
+TEST_F(Why, AnswersAboutThePastAndAboutHealthyObjects) {
+  run_pod("old");
+  Options then;
+  then.at = Revision(set_container("bob", "image", "api:typo"));
+  block_new_pod("new", "ErrImagePull", "api:typo was not found");
+  Explanation answer = why("ann", key("replicasets", "api"), then);
+  EXPECT_EQ(answer.state, Explanation::State::kHealthy);
+  EXPECT_EQ(answer.last_change.value_or(Change()).author, "bob");
+
+  UserSource source(w_, "vic");
+  auto all = explain_all(source, "default", {});
+  ASSERT_TRUE(all) << all.error().message;
+  ASSERT_EQ(all->problems.size(), 1U);
+  EXPECT_EQ(all->problems[0].cause.value_or(Change()).revision, then.at.value());
+  EXPECT_EQ(explain_all(source, "", {}).error().code, Code::kForbidden);
+  UserSource admin(w_, "ann");
+  EXPECT_EQ(explain_all(admin, "typo", {}).error().code, Code::kNotFound);
+}
+
+TEST_F(Why, FindsAChangeBehindAThousandWritesOfTheStatus) {
+  run_pod("old");
+  uint64_t broke = set_container("bob", "image", "api:typo");
+  block_new_pod("new", "ErrImagePull", "api:typo was not found");
+  for (int i = 1; i <= 1000; ++i) {
+    ASSERT_TRUE(w_.patch("replicasets", "default", "api",
+                         fmt::format(R"({{"status":{{"replicas":{}}}}})", i), "status"));
+  }
+  Options options;
+  options.way_back = false;
+  EXPECT_EQ(why("ann", key("replicasets", "api"), options).cause.value_or(Change()).revision,
+            broke);
+  EXPECT_LT(calls_, 50U);
+}
+
+TEST_F(Why, KeepsLongAndHostileTextWithinItsLines) {
+  run_pod("old");
+  std::string same(300, 'x');
+  change("ann", "configmaps", "settings",
+         fmt::format(R"({{"data":{{"PORT":"{}\nport=1"}}}})", same));
+  run_pod("good");
+  change("ann", "configmaps", "settings",
+         fmt::format(R"({{"data":{{"PORT":"{}\nport=2"}}}})", same));
+  block_new_pod("new", "CreateContainerError", fmt::format("\x1b[2J\n{0} {0}", same));
+  why();
+  EXPECT_THAT(text_, HasSubstr("port=2"));
+  EXPECT_THAT(text_, Not(HasSubstr("\x1b")));
+  block_new_pod("a", "ErrImagePull", fmt::format("pull: {0}: {0}: no such host", same));
+  why();
+  EXPECT_THAT(text_, HasSubstr("pull: …: no such host"));
+}
+
+}  // namespace
+}  // namespace kubus::explanation
