@@ -19,9 +19,18 @@ LAYERS = {
     "schemas": set(),
     "bus": {"schemas"},
     "services/common": {"schemas", "bus"},
-    "services": {"schemas", "bus", "services/common"},
+    "services/history": {"schemas", "bus", "services/common"},
+    "services/dashboard": {"schemas", "bus", "services/common"},
+    "services": {"schemas", "bus", "services/common", "services/history"},
+    "services/gateway": {"schemas", "bus", "services/common", "services/history", "services/dashboard"},
     "agents": {"schemas", "bus", "services/common"},
-    "cli": {"schemas", "bus", "services/common", "agents/machine"},
+    "agents/machine": {"schemas", "bus", "services/common", "services/history"},
+    "cli": {"schemas", "bus", "services/common", "services/history", "services/dashboard", "agents/machine"},
+}
+# Folders of a component, the lowest first. Each, with its subfolders, may include only those before it.
+STOREYS = {
+    "services/common": ("host", "net", "kinds"),
+    "services/history": ("records", "replay", "inquiry", "references", "diagnosis", "outline", "undo", "explanation", "graph"),
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
 MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
@@ -69,6 +78,12 @@ def component_of(name):
     return parts[0] if parts[0] in ("schemas", "bus", "cli", "tests") else "/".join(parts[:2])
 
 
+def storey_of(name: str) -> int | None:
+    storeys = STOREYS.get(component_of(name), ())
+    folder = name.removeprefix(component_of(name) + "/").partition("/")[0]
+    return storeys.index(folder) if folder in storeys else None
+
+
 def check_includes(name, text, findings):
     area = name.split("/")[0]
     if area == "tests":
@@ -79,6 +94,9 @@ def check_includes(name, text, findings):
             continue
         target = m.group(1) + "/" + m.group(2)
         mine, theirs = component_of(name), component_of(target)
+        low, high = storey_of(name), storey_of(target)
+        if mine == theirs and low is not None and high is not None and low < high:
+            findings.append(f"{name}:{number}: {target} is in a higher layer")
         if mine == theirs or theirs in LAYERS.get(mine, LAYERS[area]):
             continue
         findings.append(f"{name}:{number}: {mine} must not include {target}")
@@ -240,6 +258,8 @@ def self_test():
     cases = {
         "schemas/a.cc": '#include "bus/x.h"\n',
         "services/a/b.cc": '#include "services/c/d.h"\n',
+        "services/common/net/a.cc": '#include "services/history/undo/undo.h"\n',
+        "services/common/host/a.cc": '#include "services/common/net/http/http.h"\n',
         "services/a/clock.cc": "auto t = std::chrono::steady_clock::now();\n",
         "services/a/thread.cc": "std::thread t;\n",
         "services/a/socket.cc": "#include <sys/socket.h>\n",
