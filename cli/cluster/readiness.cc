@@ -11,8 +11,8 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/host/node/network_plugin.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli {
@@ -34,7 +34,7 @@ bool is_ready(const Object& node) {
 }
 
 bool lacks_only_network_plugin(const Object& node) {
-  return text_in(ready_condition_of(node), "message").starts_with(kNoNetworkPlugin);
+  return text_in(ready_condition_of(node), "message").starts_with(phrase::kNoNetworkPlugin);
 }
 
 std::string last_line(const std::string& path) {

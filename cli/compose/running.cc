@@ -15,6 +15,7 @@
 #include "cli/objects/resources.h"
 #include "cli/objects/rollouts.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -125,9 +126,9 @@ std::string trouble_of(Session& session, const Object& pod, const std::string& s
   }
   std::string waiting = line_at(container, "/state/waiting/message");
   if (!waiting.empty()) return waiting;
-  constexpr std::string_view kProbe = "Readiness probe failed:";
+  std::string probe = std::string(phrase::kReadiness) + phrase::kProbeFailed;
   std::string warning = last_warning(session, pod);
-  if (warning.starts_with(kProbe)) warning.replace(0, kProbe.size(), "its healthcheck failed:");
+  if (warning.starts_with(probe)) warning.replace(0, probe.size(), "its healthcheck failed:");
   return warning;
 }
 

@@ -13,6 +13,7 @@
 #include "cli/command/remote.h"
 #include "cli/users/bindings.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/yaml.h"
@@ -140,7 +141,7 @@ Result<wire::RequestT> person_request(Session& session, const std::string& name,
 
 // Returns the error of the operation that failed, without the position in the request.
 Status send_atomically(Session& session, wire::RequestT request) {
-  constexpr std::string_view kFailed = " of this request failed: ";
+  constexpr std::string_view kFailed = phrase::kOperationFailed;
   auto answer = session.call(std::move(request));
   if (answer) return {};
   Error error = answer.error();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/pods.h"
 
@@ -324,7 +325,7 @@ void Engine::preempt(const Candidate& c, Refusal* refusal, Decision* d) {
       c.demand->preempts && any_lower ? planner_.preempt(c.demand, budgets_) : std::nullopt;
   if (!found) {
     if (any_lower && c.demand->preempts)
-      refusal->message += " preemption: " + planner_.why_no_preemption(c.demand);
+      refusal->message += phrase::kPreemption + planner_.why_no_preemption(c.demand);
     preempting_.erase(c.key);
     nominations_.drop(c.key);
     return;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/phrases.h"
+
 namespace kubus::scheduler {
 namespace {
 
@@ -34,9 +36,9 @@ std::string explain_counts(const std::map<std::string, size_t>& reasons, size_t 
   for (const auto& [reason, count] : reasons) sorted.emplace_back(count, reason);
   std::stable_sort(sorted.begin(), sorted.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
-  std::string text = "0/" + std::to_string(nodes) + " nodes are available: ";
+  std::string text = "0/" + std::to_string(nodes) + phrase::kNodesAvailable;
   for (size_t i = 0; i < sorted.size(); ++i) {
-    if (i > 0) text += ", ";
+    if (i > 0) text += phrase::kReasonSeparator;
     text += std::to_string(sorted[i].first) + " " + sorted[i].second;
   }
   return text + ".";
@@ -313,7 +315,7 @@ const Refusal& View::refusal() {
   for (const Plugin* f : filters_) {
     std::string why = snapshot_.nodes() > 0 ? f->refusal(*demand_) : "";
     if (why.empty()) continue;
-    out.message = "0/" + std::to_string(snapshot_.nodes()) + " nodes are available: " + why + ".";
+    out.message = "0/" + std::to_string(snapshot_.nodes()) + phrase::kNodesAvailable + why + ".";
     break;
   }
   explained_ = std::move(out);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/metrics/metrics.h"
+#include "services/common/host/image/containerd_errors.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -46,7 +47,8 @@ Error error_of(const grpc::Status& status, const char* what) {
       break;
   }
   // containerd gives this answer, without a code, while it loads its containers after a start.
-  if (status.error_message() == "server is not initialized yet") code = Code::kUnavailable;
+  if (containerd_error::matches(status.error_message(), containerd_error::kStarting))
+    code = Code::kUnavailable;
   return Error(code, std::string(what) + ": " + status.error_message());
 }
 

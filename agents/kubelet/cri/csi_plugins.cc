@@ -10,6 +10,7 @@
 #include "agents/kubelet/cri/calls.h"
 #include "csi.grpc.pb.h"
 #include "plugin_registration.grpc.pb.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
@@ -172,8 +173,8 @@ class GrpcCsiPlugins final : public CsiPlugins {
         *stub, prepare, request, timeout, what,
         [stub, socket, done = std::move(done), convert](Result<Response*> r) {
           if (r) return done(convert(**r));
-          if (r.error().message.find("failed to connect to all addresses") == std::string::npos)
-            return done(r.error());
+          constexpr std::string_view kGrpcNoListener = "failed to connect to all addresses";
+          if (!has_phrase(r.error().message, kGrpcNoListener)) return done(r.error());
           done(Error(Code::kUnavailable, fmt::format("nothing listens at {}", socket)));
         });
   }

@@ -15,6 +15,7 @@
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/storage/v1/storage_generated.h"
@@ -157,7 +158,9 @@ class CsiAttempt : public std::enable_shared_from_this<CsiAttempt> {
   }
 
   void on_attachment(const std::string& name, const Object& found) {
-    if (!found) return wait("the volume isn't attached yet; another node may still have it");
+    if (!found)
+      return wait(
+          fmt::format("the volume {}; another node may still have it", phrase::kNotAttached));
     const auto* status = found.as<storage::v1::VolumeAttachment>()->status();
     if (found.terminating())
       return wait("the volume is being detached, and is attached after that");

@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/csi/requests.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "schemas/lib/base/phrases.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -208,9 +209,9 @@ void CsiVolumes::finish(const std::string& id, const std::string& target, bool t
   if (tore_down && outcome.status) return remove_use(id, target);
   if (Status s = save_record(tools_.state_dir, volume); !s) ports_.log.warn(s.error().message);
   if (!outcome.status)
-    outcome.status = Error(
-        outcome.status.error().code,
-        fmt::format("the CSI driver {}: {}", volume.handle.driver, outcome.status.error().message));
+    outcome.status = Error(outcome.status.error().code,
+                           fmt::format("{} {}: {}", phrase::kCsiDriver, volume.handle.driver,
+                                       outcome.status.error().message));
   bus::Instant now = ports_.clock.now();
   use.error = outcome.status;
   use.waits = outcome.waits;

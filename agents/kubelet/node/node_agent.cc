@@ -5,8 +5,8 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/node_heartbeat.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/network_plugin.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -145,7 +145,7 @@ void NodeAgent::judge() {
   report_.ready = prepared_ && state_.runtime_ready && state_.network_ready;
   report_.why_not = !prepared_ ? prepared_.error().message
                     : waits_for_plugin()
-                        ? std::string(kNoNetworkPlugin) + cni_conf_dir_ + " yet: " + state_.message
+                        ? phrase::kNoNetworkPlugin + cni_conf_dir_ + " yet: " + state_.message
                     : state_.message.empty() ? "the runtime isn't ready"
                                              : "the runtime: " + state_.message;
   if (report_.ready) report_.why_not.clear();

@@ -5,7 +5,9 @@
 
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/units.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/image/containerd_errors.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -91,12 +93,12 @@ void add_resources(const DesiredContainer& c, const ContainerStatus* last, const
 }  // namespace
 
 std::string with_advice(const std::string& message) {
-  auto says = [&](const char* words) { return message.find(words) != std::string::npos; };
-  if (says("unable to set memory limit") || says("memory limit too low"))
+  if (containerd_error::matches(message, containerd_error::kMemoryTooLow))
     return message + "; raise resources.limits.memory";
-  if (says("no such file or directory") || says("executable file not found"))
+  if (containerd_error::matches(message, containerd_error::kProgramMissing))
     return message + "; check that the image contains the program in `command`";
-  if (says("permission denied") && says("exec:"))
+  if (containerd_error::matches(message, containerd_error::kNoPermission) &&
+      containerd_error::matches(message, containerd_error::kExec))
     return message + "; the program in `command` isn't executable";
   return message;
 }
@@ -114,7 +116,8 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
   if (!last) {
     state = not_started(pod, c, memory);
   } else if (runs(*last) && run && !run->hook_done) {
-    state = waiting("ContainerCreating", "its postStart hook is still running");
+    state = waiting("ContainerCreating",
+                    std::string("its ") + phrase::kPostStart + " hook is still running");
   } else if (runs(*last)) {
     state = {{"running", {{"startedAt", time_of(last->started_at)}}}};
     out.stage = Stage::kRunning;

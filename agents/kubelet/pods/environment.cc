@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kubelet {
@@ -109,7 +110,7 @@ class Builder {
     auto at = contents->find(key);
     if (at != contents->end()) return std::optional(at->second);
     if (optional.value_or(false)) return std::optional<std::string>();
-    return Error(Code::kNotFound, described(source) + " has no key \"" + key + "\"");
+    return Error(Code::kNotFound, described(source) + " " + phrase::kHasNoKey + key + "\"");
   }
 
   const Object& pod_;

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/image/containerd_errors.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -132,12 +133,6 @@ std::vector<ImageName> names_on_mirrors(const ImageName& image,
   return out;
 }
 
-bool says(const std::string& words, std::initializer_list<const char*> any) {
-  std::string lower = to_lower(words);
-  return std::any_of(any.begin(), any.end(),
-                     [&](const char* w) { return lower.find(w) != std::string::npos; });
-}
-
 }  // namespace
 
 std::vector<Credentials> credentials_for(const ImageName& image,
@@ -176,17 +171,16 @@ std::vector<Credentials> credentials_to_try(const ImageName& image,
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
                          const std::vector<std::string>& absent, bool has_secrets) {
   std::string out = "image \"" + image + "\" can't be pulled: " + words;
-  if (says(words, {"401", "403", "unauthorized", "authorization", "insufficient_scope", "denied",
-                   "no basic auth"})) {
+  if (containerd_error::matches(words, containerd_error::kPullDenied)) {
     out += tried > 0 ? "; the registry rejected the credentials of the pull secrets or of the node"
            : has_secrets
                ? "; the registry requires credentials, and none of the Pod's pull secrets "
                  "names this registry or its mirror"
                : "; the registry requires credentials: add a Secret of type "
                  "kubernetes.io/dockerconfigjson to imagePullSecrets";
-  } else if (says(words, {"not found"})) {
+  } else if (containerd_error::matches(words, containerd_error::kImageMissing)) {
     out += "; check its name and tag";
-  } else if (says(words, {"dial tcp", "refused", "no such host", "timeout"})) {
+  } else if (containerd_error::matches(words, containerd_error::kRegistryUnreachable)) {
     out += "; this node can't reach the registry";
   }
   for (const std::string& name : absent) out += "; the pull secret \"" + name + "\" doesn't exist";

@@ -4,6 +4,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kubelet {
@@ -68,7 +69,7 @@ void PodWorkers::record_back_off(const std::string& uid, Worker& worker, const D
 void PodWorkers::on_probe_failed(const Prober::Key& key, ProbeKind kind,
                                  const std::string& message) {
   record(key.uid, key.container, true, "Unhealthy",
-         std::string(name_of(kind)) + " probe failed: " + message);
+         std::string(name_of(kind)) + phrase::kProbeFailed + " " + message);
 }
 
 }  // namespace kubus::kubelet

@@ -2,6 +2,7 @@
 
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 
@@ -107,7 +108,8 @@ std::map<std::string, std::string> contents_of(const Object& source) {
 }
 
 std::string described(const RefKey& key) {
-  return (key.resource == "secrets" ? "Secret \"" : "ConfigMap \"") + key.name + "\"";
+  return (key.resource == "secrets" ? phrase::kSecretNamed : phrase::kConfigMapNamed) + key.name +
+         "\"";
 }
 
 Result<std::map<std::string, std::string>> look_up(const Lookup& lookup, const RefKey& key,

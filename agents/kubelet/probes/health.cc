@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agents/kubelet/units.h"
+#include "schemas/lib/base/phrases.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -17,7 +18,7 @@ std::unique_ptr<const Probe> on_heap(std::optional<Probe> probe) {
 }  // namespace
 
 const char* name_of(ProbeKind kind) {
-  constexpr const char* kNames[] = {"Startup", "Liveness", "Readiness"};
+  constexpr const char* kNames[] = {phrase::kStartup, phrase::kLiveness, phrase::kReadiness};
   return kNames[static_cast<size_t>(kind)];
 }
 

@@ -15,6 +15,7 @@
 #include "agents/kubelet/volumes/views.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/os/files.h"
@@ -79,7 +80,7 @@ class Files {
         files_[string_of(item->path())] = {at->second, item->mode().value_or(mode_)};
       } else if (!optional) {
         return Error(Code::kNotFound,
-                     described(key) + " has no key \"" + string_of(item->key()) + "\"");
+                     described(key) + " " + phrase::kHasNoKey + string_of(item->key()) + "\"");
       }
     }
     return {};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/cel/text.h"
 
 namespace kubus::cel {
@@ -98,7 +99,7 @@ void Functions::add_for(std::string_view types, std::string_view signature, Impl
 }
 
 Value no_such_overload() {
-  return Value::error("no such overload");
+  return Value::error(phrase::kNoSuchOverload);
 }
 
 }  // namespace kubus::cel

@@ -1,6 +1,7 @@
 // The evaluation of x-kubernetes-validations.
 #include <fmt/format.h>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/structural/checks.h"
 
 namespace kubus::structural {
@@ -147,7 +148,7 @@ class RuleCheck {
              fmt::format("'operation cancelled: actual cost limit exceeded': {} due to call cost "
                          "exceeds limit for rule: {}",
                          kNoFurtherRules, name));
-    } else if (error.text().starts_with("no such overload")) {
+    } else if (error.text().starts_with(phrase::kNoSuchOverload)) {
       broken(place, path,
              fmt::format("'{}': call arguments did not match a supported operator, function or "
                          "macro signature for rule: {}",

@@ -1,5 +1,6 @@
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/validation/validation.h"
 
@@ -40,8 +41,8 @@ void FieldErrors::not_supported(std::string field, const json::value& value,
   std::string detail;
   for (const std::string& a : allowed)
     detail += (detail.empty() ? "supported values: \"" : ", \"") + a + '"';
-  add_cause(&causes_, {"FieldValueNotSupported", with("Unsupported value: " + shown(value), detail),
-                       std::move(field)});
+  add_cause(&causes_, {"FieldValueNotSupported",
+                       with(phrase::kUnsupportedValue + shown(value), detail), std::move(field)});
 }
 
 void FieldErrors::forbidden(std::string field, std::string_view detail) {

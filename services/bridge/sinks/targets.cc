@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "bus/subscription_subjects.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
@@ -282,8 +283,9 @@ class HttpTarget : public MessageSink {
     // Servers quote credentials in errors, in any encoding.
     bool hidden = line.empty() || endpoint_.confidential;
     Delivery out;
-    out.problem = Error(Code::kUnavailable, fmt::format("the target answers {}{}{}", answer->status,
-                                                        hidden ? "" : ": ", hidden ? "" : line));
+    out.problem =
+        Error(Code::kUnavailable, fmt::format("{}{}{}{}", phrase::kTargetAnswers, answer->status,
+                                              hidden ? "" : ": ", hidden ? "" : line));
     if (answer->retry_after_seconds) out.not_before = seconds(*answer->retry_after_seconds);
     return out;
   }

@@ -8,6 +8,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -68,7 +69,7 @@ bool is_wanted(const subscriptions::Filter& filter, const kit::EventView& event)
 // The text after an HTTP status can differ at each retry, as with a request id. Reporting each
 // would keep the cluster from rest.
 bool is_same_answer(std::string_view a, std::string_view b) {
-  size_t answer = a.find("the target answers ");
+  size_t answer = a.find(phrase::kTargetAnswers);
   return answer != a.npos && a.substr(0, a.find(':', answer)) == b.substr(0, b.find(':', answer));
 }
 

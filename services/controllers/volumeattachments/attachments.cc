@@ -16,6 +16,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/pods/pods.h"
@@ -237,7 +238,7 @@ class Attachments : public Controller {
       std::string trouble;
       if (attachment) {
         if (state_of(attachment) && state_of(attachment)->attach_error())
-          trouble = fmt::format("the CSI driver {} can't attach it: {}", handle.driver,
+          trouble = fmt::format("{} {} can't attach it: {}", phrase::kCsiDriver, handle.driver,
                                 text_of(state_of(attachment)->attach_error()->message()));
       } else if (holder.empty() || storage::allows_many_nodes(needs.volume)) {
         attach(pass, needs.volume, node);

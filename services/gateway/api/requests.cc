@@ -8,6 +8,7 @@
 
 #include "bus/kit/request_group.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
@@ -79,7 +80,7 @@ void convert_applied(const schema::KindInfo& kind, const schema::KindInfo& stora
 
 // Adds Kubernetes' words to `line 9: duplicate field "spec.a"`: its clients look for them.
 void name_duplicate_key(std::string* problem) {
-  size_t at = problem->find(": duplicate field \"");
+  size_t at = problem->find(std::string(": ") + phrase::kDuplicateField);
   if (at == std::string::npos) return;
   size_t key = problem->find_last_of(".\"", problem->size() - 2) + 1;
   problem->insert(at, fmt::format(": key \"{} already set in map", problem->substr(key)));

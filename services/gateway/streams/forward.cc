@@ -3,6 +3,7 @@
 #include <charconv>
 #include <map>
 
+#include "services/common/host/image/containerd_errors.h"
 #include "services/common/net/bytestream/spdy.h"
 #include "services/gateway/streams/channel_forward.h"
 #include "services/gateway/streams/protocols.h"
@@ -30,9 +31,8 @@ struct Connection {
 
 // Whether the runtime reached the Pod, and only this connection was refused or broken off.
 bool is_end_of_one_connection(const Error& error) {
-  auto has = [&](const char* words) { return error.message.find(words) != std::string::npos; };
-  return has("error forwarding port") &&
-         (has("connection refused") || has("connection reset by peer") || has("broken pipe"));
+  return containerd_error::matches(error.message, containerd_error::kForwarding) &&
+         containerd_error::matches(error.message, containerd_error::kConnectionEnded);
 }
 
 class Forward : public std::enable_shared_from_this<Forward> {

@@ -6,6 +6,7 @@
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/namespace_generated.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/storage/provisioning.h"
@@ -116,8 +117,7 @@ void blame_claims(View& view, Finding* finding) {
       finding->message = own->message;
       finding->missing = own->missing;
       finding->related = key;
-    } else if (!storage::is_bound(*claim) &&
-               finding->message.find("unbound immediate") != std::string::npos) {
+    } else if (!storage::is_bound(*claim) && has_phrase(finding->message, phrase::kUnboundClaims)) {
       finding->related = key;
     } else {
       continue;
@@ -126,7 +126,7 @@ void blame_claims(View& view, Finding* finding) {
     return;
   }
   // Only the controller knows which node has the volume.
-  if (finding->message.find("isn't attached yet") == std::string::npos) return;
+  if (!has_phrase(finding->message, phrase::kNotAttached)) return;
   if (auto refused = latest_warning(view, finding->pod, "FailedAttachVolume"))
     finding->message = refused->message;
 }

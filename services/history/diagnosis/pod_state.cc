@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 
@@ -80,7 +81,7 @@ class PodReader {
   bool on_lost_node() const { return unready_ && text_of(unready_->reason()) == "NodeNotReady"; }
 
   static std::string end_text(const core::v1::ContainerStateTerminated& end) {
-    std::string out = fmt::format("exit code {}", end.exit_code().value_or(0));
+    std::string out = fmt::format("{}{}", phrase::kExitCode, end.exit_code().value_or(0));
     std::string_view reason = text_of(end.reason()), message = text_of(end.message());
     if (!reason.empty() && reason != "Error") out += fmt::format(", {}", reason);
     return message.empty() ? out : fmt::format("{}: {}", out, message);
@@ -173,11 +174,11 @@ class PodReader {
       if (moment_.lasted(since, seconds)) report(found, since, std::move(message), &c);
     };
     if (reason.find("Image") != reason.npos) return after(0, Reason::kImageUnavailable);
-    if (message.find("ConfigMap \"") != message.npos || message.find("Secret \"") != message.npos)
+    if (has_phrase(message, phrase::kConfigMapNamed) || has_phrase(message, phrase::kSecretNamed))
       return after(kOrderSeconds, Reason::kConfigMissing);
     if (reason != "ContainerCreating" && reason != "PodInitializing")
       return after(kOrderSeconds, Reason::kCannotStart);
-    if (!message.empty() && message.find("postStart") == message.npos)
+    if (!message.empty() && !has_phrase(message, phrase::kPostStart))
       return after(kObstacleSeconds, Reason::kCannotStart);
     // Init containers may take any time.
     if (reason == "PodInitializing") return;

@@ -6,6 +6,7 @@
 #include "schemas/apps/v1/statefulset_generated.h"
 #include "schemas/batch/v1/batch_generated.h"
 #include "schemas/core/v1/replication_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::diagnosis {
@@ -173,11 +174,11 @@ class WorkloadReader {
         out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
       blame_claims(view_, out);
     } else if (out->reason == Reason::kConfigMissing) {
-      bool map = out->message.find("ConfigMap \"") != out->message.npos;
-      out->missing = {&schema::builtin_kind("", map ? "ConfigMap" : "Secret"),
-                      std::string(out->pod.ns()),
-                      between(out->message, map ? "ConfigMap \"" : "Secret \"", "\"")};
-      out->missing_key = between(out->message, "has no key \"", "\"");
+      bool map = has_phrase(out->message, phrase::kConfigMapNamed);
+      out->missing = {
+          &schema::builtin_kind("", map ? "ConfigMap" : "Secret"), std::string(out->pod.ns()),
+          between(out->message, map ? phrase::kConfigMapNamed : phrase::kSecretNamed, "\"")};
+      out->missing_key = between(out->message, phrase::kHasNoKey, "\"");
     } else if (out->message == kOnLostNode && spec) {
       out->reason = Reason::kNodeLost;
       out->related = {&schema::builtin_kind("", "Node"), "", string_of(spec->node_name())};
@@ -195,13 +196,16 @@ class WorkloadReader {
 
   // The status doesn't show that the kubelet ended a container because of a probe.
   void blame_probes(const core::v1::PodSpec* spec, Finding* out) {
-    int code = std::atoi(between(out->message + ",", "exit code ", ",").c_str());
+    int code = std::atoi(between(out->message + ",", phrase::kExitCode, ",").c_str());
     if (code != 0 && code != 137 && code != 143) return;
     for (const auto* c : Elements(get(spec, &core::v1::PodSpec::containers))) {
       if (text_of(c->name()) != out->container || !(c->liveness_probe() || c->startup_probe()))
         continue;
-      auto failed = latest_warning(view_, out->pod, "Unhealthy", "Liveness probe");
-      if (!failed) failed = latest_warning(view_, out->pod, "Unhealthy", "Startup probe");
+      auto failure_of = [&](const std::string& probe) {
+        return latest_warning(view_, out->pod, "Unhealthy", probe + phrase::kProbeFailed);
+      };
+      auto failed = failure_of(phrase::kLiveness);
+      if (!failed) failed = failure_of(phrase::kStartup);
       // Events of one Pod are limited to one in five minutes.
       if (!failed || failed->last + 900 < out->start) return;
       out->reason = Reason::kProbeFailing;
@@ -236,8 +240,8 @@ class WorkloadReader {
     out->working_pod = working_pod_;
     if (kind_ == "Pod" || kind_ == "Job" || !known_ || wanted_ == 0) return;
     if (working_ == 0) {
-      out->remaining = "No Pod serves";
-      out->summary += ". None serves";
+      out->remaining = phrase::kNoPodServes;
+      out->summary += fmt::format(". {}", phrase::kNoneServes);
       return;
     }
     auto version = [](const Object& pod) {
@@ -271,8 +275,8 @@ class WorkloadReader {
     for (const Part& part : parts_) {
       auto refusal = refusal_of(part);
       if (!refusal || !view_.moment().lasted(refusal->first, kOrderSeconds)) continue;
-      std::string quota = between(refusal->message, "exceeded quota: ", ",");
-      if (quota.empty()) quota = between(refusal->message, "failed quota: ", ":");
+      std::string quota = between(refusal->message, phrase::kExceededQuota, ",");
+      if (quota.empty()) quota = between(refusal->message, phrase::kFailedQuota, ":");
       Finding out =
           finding_of(workload_, quota.empty() ? Reason::kPodsRefused : Reason::kQuotaExceeded, "",
                      refusal->first);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/changes.h"
@@ -65,7 +66,7 @@ class Investigation {
     });
     if (!suspects_.empty()) {
       blame_first_suspect();
-    } else if (mentions(problem_.finding.message, "the CSI driver")) {
+    } else if (mentions(problem_.finding.message, phrase::kCsiDriver)) {
       out_.certainty = Certainty::kUnknown;
       note("Changes of the driver's own workloads weren't checked.");
     } else if (!blame_old_deletion() && !blame_creation()) {

@@ -7,6 +7,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
@@ -137,7 +138,7 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
   Object subject = reader.get(finding.subject);
   Case problem{finding, subject ? diagnosis::workload_of(view, subject) : subject,
                aspect_of(finding.reason), finding.message};
-  if (problem.aspect == kSetup && mentions(finding.message, "the CSI driver"))
+  if (problem.aspect == kSetup && mentions(finding.message, phrase::kCsiDriver))
     problem.aspect = kStorage;
   out->message = finding.message;
   out->output = output_of(reader, finding);

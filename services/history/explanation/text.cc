@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
@@ -77,12 +78,13 @@ std::string_view sentences_within(std::string_view text, size_t columns, size_t 
 // reason, so links after the first go.
 std::string gist_of(std::string message) {
   constexpr size_t kMaxBytes = 150;
-  constexpr std::string_view kRefusal = " is forbidden: ";
+  constexpr std::string_view kRefusal = phrase::kIsForbidden;
   message.erase(message.find_last_not_of(" \r\n") + 1);
-  if (size_t at = message.find(kRefusal); at != std::string::npos && message.starts_with("pods "))
+  std::string resource = message.substr(0, message.find(' '));
+  if (size_t at = message.find(kRefusal); at != std::string::npos && resource == "pods")
     return message.substr(at + kRefusal.size());
-  if (message.find(" nodes are available: ") != std::string::npos)
-    return message.substr(0, message.find(" preemption: "));
+  if (has_phrase(message, phrase::kNodesAvailable))
+    return message.substr(0, message.find(phrase::kPreemption));
   size_t first = message.find(": ");
   if (message.size() <= kMaxBytes || first > kMaxBytes / 2) return message;
   size_t rest = message.find(": ", message.size() - (kMaxBytes - first));
@@ -194,7 +196,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind)) {
     // Operators put the remedy into the message, often at its end.
     rows.push_back({kUnabridged, "reported", e.message, kMaxMessageLines});
-  } else if (e.output.empty() || !e.message.starts_with("exit code")) {
+  } else if (e.output.empty() || !e.message.starts_with(phrase::kExitCode)) {
     // An exit code says little beside the program's own words.
     rows.push_back({6, "reported", gist_of(e.message), 3});
   }

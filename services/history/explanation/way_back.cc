@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changes.h"
@@ -17,7 +18,8 @@ using diagnosis::Reason;
 using inquiry::UndoStep;
 
 std::string placement_advice(const diagnosis::Finding& finding) {
-  if (mentions(finding.message, "node.kubernetes.io/unreachable"))
+  constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
+  if (mentions(finding.message, kLostTaint))
     return "a node is lost: ask an administrator to check it";
   std::vector<std::string> labels;
   boost::json::object pod = json_of(finding.pod);
@@ -25,16 +27,18 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   for (const auto& label : selector)
     labels.push_back(
         fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
-  if (!labels.empty() && mentions(finding.message, "selector"))
+  if (!labels.empty() && mentions(finding.message, phrase::kSelector))
     return fmt::format("give a node the labels {}, or change the nodeSelector",
                        fmt::join(labels, ","));
   constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
-  // The scheduler separates its reasons with commas.
-  if (mentions(finding.message, kControlPlane) && finding.message.find(", ") == std::string::npos)
+  if (mentions(finding.message, kControlPlane) &&
+      !has_phrase(finding.message, phrase::kReasonSeparator))
     return fmt::format("add a node, or allow Pods on these: `kubus taint nodes --all {}-`",
                        kControlPlane);
   return "change what the Pods request, or add a node with `kubus token create`";
 }
+
+constexpr std::string_view kNoWayKnown = "none is known; ";
 
 std::string advice_for(const Case& problem) {
   const diagnosis::Finding& finding = problem.finding;
@@ -46,7 +50,7 @@ std::string advice_for(const Case& problem) {
   if (finding.missing)
     return fmt::format("create {}, or name one that exists",
                        name_in(*finding.missing, finding.subject.ns));
-  if (mentions(finding.message, "the CSI driver"))
+  if (mentions(finding.message, phrase::kCsiDriver))
     return "check that the CSI driver's Pods run, and read their logs";
   switch (finding.reason) {
     case Reason::kOutOfMemory:
@@ -68,7 +72,7 @@ std::string advice_for(const Case& problem) {
     case Reason::kStoreFull:
       return "free disk space on the machines of the control plane, or delete large objects";
     case Reason::kDeletionStuck:
-      if (finding.pod && !mentions(finding.message, "finalizer"))
+      if (finding.pod && strings_of(finding.pod.meta().finalizers()).empty())
         return "ask an administrator to check the Pod's node";
       return "finish what the deletion waits for, or remove the finalizer";
     case Reason::kCertificateExpiring:
@@ -78,8 +82,8 @@ std::string advice_for(const Case& problem) {
       return "correct the selector and the ports, or start the Pods";
     default:
       if (problem.aspect == kCrash && finding.pod)
-        return fmt::format("none is known; read `kubus logs {}`", name_in(finding.pod.key(), ""));
-      return fmt::format("none is known; see `kubus describe {}`", subject);
+        return fmt::format("{}read `kubus logs {}`", kNoWayKnown, name_in(finding.pod.key(), ""));
+      return fmt::format("{}see `kubus describe {}`", kNoWayKnown, subject);
   }
 }
 
@@ -107,18 +111,23 @@ std::string follow_up(const Case& problem, const Repair& repair, const Change& c
   return restart_of(problem);
 }
 
+// Returns whether the Job or Pod stays as it is when the cause is gone.
+bool needs_recreation(const Case& problem, const Repair& repair) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if (resource == "jobs") return problem.finding.reason == Reason::kJobFailed;
+  return resource == "pods" && (problem.finding.reason == Reason::kPodFailed ||
+                                (repair.read_once && problem.aspect == kProbe));
+}
+
 // Returns what remains to be said about the Pods after the undo.
 std::string after_undo(const Case& problem, const Repair& repair) {
-  std::string_view resource = problem.workload.kind().builtin_resource();
-  if (problem.finding.reason == Reason::kJobFailed && resource == "jobs")
-    return "Then create the Job again.";
+  if (needs_recreation(problem, repair))
+    return fmt::format("Then create the {} again.", problem.workload.kind().kind);
   // The kubelet waits for up to five minutes between the starts of a crashing container.
   bool backs_off = problem.finding.reason == Reason::kCrashing && repair.read_once;
   if (std::string restart = restart_of(problem); backs_off && !restart.empty())
     return fmt::format("To heal the Pods sooner: {}", restart);
-  bool stays = problem.finding.reason == Reason::kPodFailed ||
-               (repair.read_once && problem.aspect == kProbe);
-  return resource == "pods" && stays ? "Then create the Pod again." : "";
+  return "";
 }
 
 // Returns what remains to be done about a cause that has been taken back.
@@ -133,7 +142,7 @@ std::string after_reversal(Reader& reader, const Case& problem, const Repair& re
   if (std::string command = follow_up(problem, repair, *e.cause); !command.empty())
     return fmt::format("the Pods still have the change: {}", command);
   std::string rest = after_undo(problem, repair);
-  if (rest.starts_with("Then ") || (in_pod && resource == "pods"))
+  if (needs_recreation(problem, repair) || (in_pod && resource == "pods"))
     return fmt::format("create the {} again", problem.workload.kind().kind);
   if (in_pod) return "none is needed: the Pods that have the change are being replaced";
   if (!repair.read_once || !problem.finding.pod)
@@ -172,7 +181,8 @@ std::string helm_rollback(Reader& reader, const Change& change) {
 
 struct Trial {
   bool passed = false;
-  std::string remark;  // why not, or what else the undo does
+  std::string remark;        // why not, or what else the undo does
+  bool alternative = false;  // the remark names another way back
 };
 
 std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
@@ -229,11 +239,11 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
     return {true, change.by_helm ? std::string(inquiry::kHelmWarning)
                                  : side_effects(*plan, change, target)};
   if (!step->lost) return {};
-  if (step->note.find(" cannot ") == std::string::npos)
+  if (!has_phrase(step->note, phrase::kCannot))
     return {false, fmt::format("no undo: {}", step->note)};
   static constexpr const char* kVerbs[] = {"delete", "patch", "create"};  // by Change::Type
   reader.deny(kVerbs[static_cast<size_t>(change.type)], *target.kind, target.ns);
-  return {false, fmt::format("or ask an administrator to undo revision {}", change.revision)};
+  return {false, fmt::format("ask an administrator to undo revision {}", change.revision), true};
 }
 
 std::string joined(const std::string& first, std::string_view between, const std::string& second) {
@@ -266,19 +276,17 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
       undone = &*out->trigger;
       std::string remark =
           joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark);
-      if (trial.remark.starts_with("or ")) remark += fmt::format(" Or {}.", trial.remark.substr(3));
+      if (trial.alternative) remark += fmt::format(" Or {}.", trial.remark);
       trial = {true, remark};
     }
   }
   if (!trial.passed) {
-    if (way.advice.empty() && trial.remark.starts_with("or ")) trial.remark.erase(0, 3);
-    if (!removes) way.advice = joined(way.advice, "; ", trial.remark);
+    if (!removes) way.advice = joined(way.advice, trial.alternative ? "; or " : "; ", trial.remark);
     return;
   }
   way.undo = undone->revision;
   if (removes) {
-    constexpr std::string_view kNone = "none is known; ";
-    if (way.advice.starts_with(kNone)) way.advice.erase(0, kNone.size());
+    if (way.advice.starts_with(kNoWayKnown)) way.advice.erase(0, kNoWayKnown.size());
     way.advice = fmt::format("It deletes {}. {}", name_in(whole, whole.ns),
                              joined(trial.remark, " ", fmt::format("Or {}.", way.advice)));
     return;

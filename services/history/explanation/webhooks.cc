@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "services/history/explanation/changes.h"
 
@@ -18,17 +19,17 @@ struct NamedWebhook {
 };
 
 std::optional<NamedWebhook> webhook_in(Reader& reader, const diagnosis::Finding& finding) {
-  constexpr std::string_view kBefore = " webhook \"";
+  const std::string before = fmt::format(" {}\"", phrase::kWebhook);
   constexpr uint32_t kMaxConfigurations = 500;
-  size_t start = finding.message.find(kBefore);
+  size_t start = finding.message.find(before);
   // A Pod whose binding is refused exists, and can't start.
   bool refused = finding.reason == diagnosis::Reason::kPodsRefused ||
                  finding.reason == diagnosis::Reason::kCannotStart;
   if (!refused || start == std::string::npos) return std::nullopt;
-  std::string_view rest = std::string_view(finding.message).substr(start + kBefore.size());
+  std::string_view rest = std::string_view(finding.message).substr(start + before.size());
   NamedWebhook out;
   out.name = rest.substr(0, rest.find('"'));
-  out.fails = !rest.substr(out.name.size()).starts_with("\" denied");
+  out.fails = !rest.substr(out.name.size()).starts_with(fmt::format("\"{}", phrase::kDenied));
   for (const char* kind : {"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}) {
     for (const Object& object :
          reader.list(schema::builtin_kind("admissionregistration.k8s.io", kind), "", "",
@@ -59,8 +60,8 @@ std::optional<ObjectKey> service_of_webhook(const Object& configuration, std::st
 }
 
 bool is_back(Reader& reader, const ObjectKey& service, std::string_view error) {
-  if (!mentions(error, "no endpoints available") &&
-      !mentions(error, fmt::format("\"{}\" not found", service.name)))
+  if (!mentions(error, phrase::kNoEndpoints) &&
+      !mentions(error, fmt::format("\"{}\"{}", service.name, phrase::kNotFound)))
     return false;
   for (const Object& slice :
        reader.list(schema::builtin_kind("discovery.k8s.io", "endpointslices"), service.ns,

@@ -7,6 +7,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -75,10 +76,10 @@ class SentenceWriter {
     } else if (event_->type() == wire::EventType::Deleted) {
       did("deleted");
     } else if (!action() && (leads_with_preferred() || (!bookkeeping() && !state()))) {
-      did("changed");
+      did(phrase::kChanged);
       fields(": ", 0);
     }
-    if (text_of(event_->manager()) == patch::kUndoManager) out_.words(" (an undo)");
+    if (text_of(event_->manager()) == patch::kUndoManager) out_.words(phrase::kUndoMark);
     return std::move(out_);
   }
 
@@ -274,7 +275,7 @@ class SentenceWriter {
     if (became("[type=Complete].status", "True")) return is("finished");
     if (became("[type=Failed].status", "True")) return is("failed");
     if (const FieldChange* ready = set(kReadyPath)) {
-      if (*ready->after == "True") return is("is ready");
+      if (*ready->after == "True") return is(phrase::kIsReady);
       if (ready->before == json::value("True")) return is("is no longer ready");
     }
     if (const FieldChange* phase = set("status.phase"); phase && phase->after->is_string()) {
@@ -293,17 +294,17 @@ class SentenceWriter {
 
   bool pod_state() {
     if (became("status.phase", "Succeeded")) return is("finished");
-    if (became("tate.terminated.reason", "OOMKilled")) return is("ran out of memory");
+    if (became("tate.terminated.reason", "OOMKilled")) return is(phrase::kOutOfMemory);
     const FieldChange* exit = set(".state.terminated.exitCode");
     if (exit == nullptr) exit = set(".lastState.terminated.exitCode");
     if (exit != nullptr && *exit->after != 0) {
       bool deleted = !text_in(part("metadata"), "deletionTimestamp").empty();
-      is(deleted ? "stopped with exit code " : "crashed with exit code ");
+      is(std::string(deleted ? "stopped" : phrase::kCrashed) + " with exit code ");
       value(exit->after);
       return true;
     }
-    if (became("[type=PodScheduled].reason", "Unschedulable")) return is("fits on no node");
-    if (became(kReadyPath, "True")) return is("is ready");
+    if (became("[type=PodScheduled].reason", "Unschedulable")) return is(phrase::kFitsNowhere);
+    if (became(kReadyPath, "True")) return is(phrase::kIsReady);
     if (const FieldChange* waiting = set(".state.waiting.reason")) {
       if (*waiting->after == "ContainerCreating" || *waiting->after == "PodInitializing")
         return is("is starting");

@@ -7,6 +7,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/replay/lane_source.h"
 
@@ -20,7 +21,7 @@ bus::LaneId readable_lane() {
 
 // Stores of earlier releases have no filtered lanes, and serve during an upgrade.
 bool is_from_earlier_store(const Result<kit::Answer>& answer) {
-  return !answer && answer.error().message == "the lane is malformed";
+  return !answer && answer.error().message == phrase::kMalformedLane;
 }
 
 wire::RequestT point_request(const Point& point) {
@@ -36,8 +37,7 @@ Result<Revision> revision_at(Source& source, int64_t time_ns) {
   if (answer) return Revision(answer->outcome().head());
   if (!is_from_earlier_store(answer)) return answer.error();
   auto listed = source.call(replay::revision_at_request(time_ns));
-  if (!listed && listed.error().message == "the history doesn't go back that far")
-    return Revision();
+  if (!listed && listed.error().message == phrase::kBeforeHistory) return Revision();
   if (!listed) return listed.error();
   return Revision(listed->outcome().revision());
 }

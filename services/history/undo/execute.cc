@@ -11,6 +11,7 @@
 #include "bus/kit/request_group.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -53,7 +54,7 @@ Result<wire::RequestT> request_of(const UndoStep& step) {
 
 // Removes the index of the failed operation from the error of an atomic request, and returns it.
 size_t take_failed_operation(Error* error) {
-  constexpr std::string_view kStart = "operation ", kEnd = " of this request failed: ";
+  constexpr std::string_view kStart = phrase::kOperation, kEnd = phrase::kOperationFailed;
   std::string& text = error->message;
   size_t index = 0, end = text.find(kEnd);
   if (!text.starts_with(kStart) || end == std::string::npos) return 0;
@@ -215,7 +216,8 @@ class Sender {
         creates && (error.code == Code::kNotFound || (error.code == Code::kConflict && replanned_));
     if (error.code != Code::kForbidden && error.code != Code::kInvalid && !impossible) return false;
     step->lost = true;
-    if (error.message.find("spec.clusterIP") != std::string::npos && drop_addresses(step)) {
+    auto of_address = [](const Cause& cause) { return cause.field.starts_with("spec.clusterIP"); };
+    if (std::ranges::any_of(error.causes, of_address) && drop_addresses(step)) {
       step->note = "its address is taken, so it gets another one";
       return true;
     }

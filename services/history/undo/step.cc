@@ -9,6 +9,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
@@ -397,7 +398,7 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
     if (s.action == Action::kCreate && of_machine && machines.contains(s.key.name))
       s = as_lost(std::move(s), "a removed machine must join again");
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))
-      s = nothing(std::move(s), "it is deleted with its namespace");
+      s = nothing(std::move(s), phrase::kDeletedWithNamespace);
     if (s.action == Action::kCreate && created.contains(s.key.ns) && comes_with_namespace(s.key))
       s = after_namespace(std::move(s), nullptr);
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "schemas/lib/base/phrases.h"
 #include "services/scheduler/plugins/plugin.h"
 
 namespace kubus::scheduler {
@@ -54,7 +55,7 @@ class NodeAffinity final : public Plugin {
     return matches_node_affinity(demand, node);
   }
   void explain(const Demand&, NodeRef, Reasons* out) const override {
-    out->push_back("node(s) didn't match Pod's node affinity/selector");
+    out->push_back(std::string("node(s) didn't match Pod's node affinity/") + phrase::kSelector);
   }
 
   bool scores(const Demand& demand) const override { return !demand.preferred.empty(); }

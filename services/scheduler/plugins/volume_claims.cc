@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
@@ -155,7 +156,7 @@ std::string VolumeClaims::add(const std::string& key, const std::string& owner,
 std::string VolumeClaims::add_unbound(const Object& claim, Resolved* out) const {
   Object c = find_in(classes_, "", storage::class_of_claim(claim).value_or(""));
   if (!c || !storage::waits_for_consumer(c) || !storage::volume_of(claim).empty())
-    return "pod has unbound immediate PersistentVolumeClaims";
+    return std::string("pod has ") + phrase::kUnboundClaims + " PersistentVolumeClaims";
   Unbound one{claim, c, {}, std::string(claim.annotation(storage::kSelectedNode).value_or(""))};
   std::string key = claim_key(claim);
   for (const auto& [uid, r] : reservations_) {

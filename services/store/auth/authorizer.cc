@@ -5,6 +5,7 @@
 
 #include "bus/actors.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/join.h"
@@ -106,7 +107,7 @@ class FixedRoles final : public Authorizer {
     if (is_member(a.actor, view) && may(a, view)) return {};
     if (a.kind != nullptr) return forbidden(user_of(a), attributes_of(a));
     return Error(Code::kForbidden,
-                 "\"" + user_of(a) + "\" cannot " + std::string(wire::info(a.verb).name) +
+                 "\"" + user_of(a) + "\"" + phrase::kCannot + std::string(wire::info(a.verb).name) +
                      (a.node.empty() ? " the whole cluster" : " the events of a node"));
   }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/rbac/v1/rbac_generated.h"
 #include "services/store/errors/errors.h"
@@ -164,8 +165,8 @@ Error forbidden(std::string_view user, const Attributes& a, std::string_view why
   std::string text(a.resource);
   if (!a.group.empty()) text.append(".").append(a.group);
   if (!a.name.empty()) text += " " + in_quotes(a.name);
-  text += std::string(text.empty() ? "" : " is ") + "forbidden: User " + in_quotes(user) +
-          " cannot " + std::string(a.verb);
+  text += std::string(text.empty() ? "" : " is ") + phrase::kForbiddenUser + in_quotes(user) +
+          phrase::kCannot + std::string(a.verb);
   if (!a.path.empty()) {
     text += " path " + in_quotes(a.path);
   } else {

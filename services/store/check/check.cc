@@ -54,7 +54,7 @@ Result<CheckReport> check_state(const CheckOptions& options) {
   const secrets::KeyRing* ring = options.secrets_keys.empty() ? nullptr : &keys;
   for (int i = 1;; ++i) {
     auto report = attempt(options, ring);
-    bool again = !report && i < kTries && report.error().message.starts_with("journal: ");
+    bool again = !report && i < kTries && report.error().message.starts_with(kJournalFault);
     if (!again) return report;
   }
 }

@@ -20,7 +20,7 @@ std::string place(const std::string& path, size_t offset) {
   return path + " at offset " + std::to_string(offset);
 }
 Error wrong(const std::string& where, const std::string& what) {
-  return Error(Code::kInvalid, "journal: " + where + ": " + what);
+  return Error(Code::kInvalid, kJournalFault + where + ": " + what);
 }
 std::string revision_text(uint64_t revision) {
   return "revision " + std::to_string(revision);

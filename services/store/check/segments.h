@@ -10,6 +10,9 @@
 
 namespace kubus::store {
 
+// The start of each kInvalid error of Segments.
+inline constexpr char kJournalFault[] = "journal: ";
+
 class Segments {
  public:
   // Reads all files. kInvalid: a batch that no store can have written; kUnavailable: I/O.

@@ -1,5 +1,7 @@
 #include "services/store/errors/errors.h"
 
+#include "schemas/lib/base/phrases.h"
+
 namespace kubus::store {
 
 std::string in_quotes(std::string_view name) {
@@ -7,7 +9,8 @@ std::string in_quotes(std::string_view name) {
 }
 
 Error not_found(const schema::KindInfo& kind, std::string_view name) {
-  return Error(Code::kNotFound, kind.qualified_resource() + " " + in_quotes(name) + " not found");
+  return Error(Code::kNotFound,
+               kind.qualified_resource() + " " + in_quotes(name) + phrase::kNotFound);
 }
 
 Error already_exists(const schema::KindInfo& kind, std::string_view name) {

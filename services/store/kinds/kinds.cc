@@ -163,6 +163,7 @@ const KindBehaviour& behaviour(const KindInfo& kind) {
   static const std::map<std::pair<std::string_view, std::string_view>, const KindBehaviour*> kOwn =
       {
 #define KIND(group, kind, type) {{group, #kind}, &behaviour_of_##type()},
+#include "schemas/lib/base/phrases.h"
 #include "services/store/kinds/registered_kinds.inc"
 #undef KIND
       };
@@ -182,8 +183,8 @@ void fill_defaults(const KindInfo& kind, json::object& object) {
 }
 
 Error forbidden(const KindInfo& kind, std::string_view name, std::string_view why) {
-  return Error(Code::kForbidden, kind.qualified_resource() + " \"" + std::string(name) +
-                                     "\" is forbidden: " + std::string(why));
+  return Error(Code::kForbidden, kind.qualified_resource() + " \"" + std::string(name) + "\"" +
+                                     phrase::kIsForbidden + std::string(why));
 }
 
 Error forbidden(const KindInfo& kind, const json::object& object, std::string_view why) {

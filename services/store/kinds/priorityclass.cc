@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/scheduling/v1/scheduling_generated.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/values.h"
@@ -55,7 +56,7 @@ class PriorityClass final : public KindBehaviour {
     return before == nullptr || cause.field != "preemptionPolicy";
   }
   void restate(Cause* cause) const override {
-    bool empty = cause->message.starts_with("Unsupported value: \"\"");
+    bool empty = cause->message.starts_with(phrase::kUnsupportedValue + std::string("\"\""));
     if (cause->field != "preemptionPolicy" || !empty) return;
     cause->reason = "FieldValueRequired";
     cause->message = "Required value";

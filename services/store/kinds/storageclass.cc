@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/store/kinds/default_class.h"
@@ -49,7 +50,8 @@ class StorageClass final : public KindBehaviour {
  public:
   // An empty policy counts as the default one.
   bool reports(const json::object*, const Cause& cause) const override {
-    return cause.field != "reclaimPolicy" || !cause.message.starts_with("Unsupported value: \"\"");
+    return cause.field != "reclaimPolicy" ||
+           !cause.message.starts_with(phrase::kUnsupportedValue + std::string("\"\""));
   }
 
   void validate(const json::object*, const json::object& object,

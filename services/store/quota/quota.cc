@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/quota_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::store {
@@ -61,7 +62,7 @@ std::string Quota::refusal(const std::vector<Quantity>& added) const {
     limited += start + limit.hard.str();
   }
   if (requested.empty()) return "";
-  return "exceeded quota: " + name_ + ", requested: " + requested + ", used: " + used +
+  return phrase::kExceededQuota + name_ + ", requested: " + requested + ", used: " + used +
          ", limited: " + limited;
 }
 
@@ -69,7 +70,7 @@ std::string Quota::missing(const Object& pod) const {
   std::vector<std::string_view> limited;
   for (const Limit& limit : limits_) limited.push_back(limit.resource);
   std::string missing = unspecified_resources(pod, limited);
-  return missing.empty() ? "" : "failed quota: " + name_ + ": must specify " + missing;
+  return missing.empty() ? "" : phrase::kFailedQuota + name_ + ": must specify " + missing;
 }
 
 }  // namespace kubus::store

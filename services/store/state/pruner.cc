@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "services/store/state/clock_resets.h"
 
 namespace kubus::store {
@@ -38,7 +39,7 @@ uint64_t pruned_to(const StateContext& context, uint16_t kind) {
 
 Error value_pruned(const StateContext& context, const schema::KindInfo& kind, Revision at) {
   std::string message = "the values of " + kind.qualified_resource() + " at revision " +
-                        std::to_string(at.value()) + " are no longer kept";
+                        std::to_string(at.value()) + " are " + phrase::kPruned;
   auto keep = context.options.keep_kinds.find(kind.number);
   if (keep != context.options.keep_kinds.end())
     message += ": they are kept for " + duration_text(keep->second);

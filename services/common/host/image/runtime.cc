@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "services/common/host/image/containerd_errors.h"
 #include "services/common/host/image/extract.h"
 #include "services/common/host/image/image.h"
 #include "services/common/host/image/output.h"
@@ -47,7 +48,8 @@ Result<std::string> ctr_import(const std::string& socket, const std::string& arc
   auto help = ctr_images(socket, {"import", "--help"});
   if (help && help->find("--local") != std::string::npos) words.insert(words.end() - 1, "--local");
   auto output = ctr_images(socket, words, runner);
-  if (output || !repeatable || output.error().message.find("not found") == std::string::npos)
+  if (output || !repeatable ||
+      !containerd_error::matches(output.error().message, containerd_error::kImageMissing))
     return output;
   // `docker save` lists all platforms of a pulled image, but includes only one.
   std::erase(words, "--all-platforms");
@@ -95,7 +97,9 @@ Status with_image_at(const std::string& socket, const ImageNames& image, const s
   Result<std::string> mounted = Error(Code::kNotFound, "the image has no name");
   for (const std::string& name : image) {
     mounted = ctr_images(socket, {"mount", name, view});
-    if (mounted || mounted.error().message.find("not found") == std::string::npos) break;
+    if (mounted ||
+        !containerd_error::matches(mounted.error().message, containerd_error::kImageMissing))
+      break;
   }
   Status used = mounted ? use() : Status(mounted.error());
   unmount();

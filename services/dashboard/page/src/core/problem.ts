@@ -1,6 +1,7 @@
 // Words for problems, and their order.
 
 import { safe } from './format';
+import { PHRASE } from './phrases';
 
 /** The reasons whose names aren't their words in camel case. */
 const REASONS = new Map([
@@ -22,7 +23,7 @@ export function reasonWords(reason: string): string {
 
 /** Whether a Problem's `impact` or a diagnosis's `remaining` says that no Pod of the workload serves. */
 export function isDown(impact = ''): boolean {
-  return /(None|No Pod) serves$/.test(impact);
+  return impact.endsWith(PHRASE.noneServes) || impact.endsWith(PHRASE.noPodServes);
 }
 
 /** Returns the outages, then the other problems, each in their order. */

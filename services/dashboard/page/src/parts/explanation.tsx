@@ -2,6 +2,7 @@ import './explanation.css';
 import type { ReactNode } from 'react';
 import { count, formatValue, safe, sentence, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
+import { PHRASE } from '../core/phrases';
 import { isDown, reasonWords } from '../core/problem';
 import { useQuery } from '../core/query';
 import { useSession } from '../core/session';
@@ -188,7 +189,7 @@ interface ExplanationProps {
 export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
   const { remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
   // An exit code says little beside the program's own words.
-  const reported = lastOutput.length > 0 && message?.startsWith('exit code') ? '' : message;
+  const reported = lastOutput.length > 0 && message?.startsWith(PHRASE.exitCode) ? '' : message;
   const home = diagnosis.subject.namespace;
   const file = useSession().mode === 'file';
   return (
@@ -219,7 +220,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
             <pre>{withoutColours(safe(lastOutput.join('\n')))}</pre>
           </Fact>
         )}
-        {file && reported?.startsWith('exit code') && (
+        {file && reported?.startsWith(PHRASE.exitCode) && (
           <Fact label="Last output">
             <p className="muted">An exported file has no output of containers.</p>
           </Fact>

@@ -1,5 +1,6 @@
 import { safe } from '../core/format';
 import { VERBS } from '../core/markers';
+import { PHRASE } from '../core/phrases';
 import type { HistoryEvent } from '../core/types';
 
 export function sentenceOf(event: HistoryEvent): string {
@@ -22,7 +23,9 @@ export function Sentence({ event, brief }: { event: HistoryEvent; brief?: boolea
       {event.byPerson ? <strong>{author}</strong> : <span className="muted">{author}</span>}
       {before}
       {name && <strong>{name}</strong>}
-      {brief && before === ` changed ${event.kind?.toLowerCase()}/` ? after.match(/ \(an undo\)$/)?.[0] : after}
+      {brief && before === ` ${PHRASE.changed} ${event.kind?.toLowerCase()}/`
+        ? after.endsWith(PHRASE.undoMark) && PHRASE.undoMark
+        : after}
     </span>
   );
 }

@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import type { ApiError } from '../core/api';
 import { safe } from '../core/format';
 import { goTo, goToOldest } from '../core/moment';
+import { PHRASE } from '../core/phrases';
 import type { Query } from '../core/query';
 import { useParam } from '../core/router';
 import { Icon, type IconName } from './icon';
@@ -26,7 +27,7 @@ export function Loading({ what }: { what?: string }) {
 }
 
 /** The history has the moment, but not the values of this kind (`--keep-kind`). */
-const isPruned = (error: ApiError) => error.code === 410 && error.message.includes('no longer kept');
+const isPruned = (error: ApiError) => error.code === 410 && error.message.includes(PHRASE.pruned);
 
 function describe(error: ApiError, live: boolean): [IconName, string] {
   if (error.code === 403) return ['lock', "You don't have permission to see this"];

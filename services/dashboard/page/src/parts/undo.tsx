@@ -4,6 +4,7 @@ import { type ApiError, getEvents, postJson, toApiError } from '../core/api';
 import { count, safe, shortPath } from '../core/format';
 import { connection } from '../core/live';
 import { useMoment } from '../core/moment';
+import { PHRASE } from '../core/phrases';
 import { useQuery, useRead } from '../core/query';
 import { setParams } from '../core/router';
 import { useSession } from '../core/session';
@@ -81,7 +82,7 @@ function Notice({ done, children }: { done?: boolean; children: ReactNode }) {
 
 /** The server needs no write for an object that goes with its namespace, but the object is deleted all the same. */
 function deletes({ action, note }: Step): boolean {
-  return action === 'delete' || (action === 'none' && note === 'it is deleted with its namespace');
+  return action === 'delete' || (action === 'none' && note === PHRASE.deletedWithNamespace);
 }
 
 function coversSeveral({ revisions, steps }: Plan): boolean {
@@ -163,7 +164,7 @@ function writes(plan: Plan): boolean {
 function obstacleOf(plan: Plan): string {
   if (plan.conflicts) return 'These fields were changed again later. Undo the later change first, or edit the object.';
   if (plan.complete) return '';
-  const forbidden = plan.steps.some((step) => step.lost && step.note?.includes(' is forbidden: User '));
+  const forbidden = plan.steps.some((step) => step.lost && step.note?.includes(PHRASE.forbiddenUser));
   if (forbidden) return `You don't have permission to undo ${writes(plan) ? 'all of ' : ''}this change.`;
   return writes(plan) ? 'Only a part of this change can be undone.' : "This change can't be undone.";
 }

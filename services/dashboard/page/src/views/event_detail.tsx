@@ -2,6 +2,7 @@ import './event_detail.css';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { count, formatDuration, safe, toMs } from '../core/format';
 import { goTo, useMoment } from '../core/moment';
+import { PHRASE } from '../core/phrases';
 import { isProblem, type Query, useQuery } from '../core/query';
 import { useParam } from '../core/router';
 import type { HistoryEvent } from '../core/types';
@@ -139,12 +140,14 @@ export function Chain({ events, origin, onSelect }: ChainProps) {
   );
 }
 
+const OUTCOMES = [PHRASE.crashed, PHRASE.isReady, PHRASE.fitsNowhere, PHRASE.outOfMemory];
+
 function Relatives({ title, events, ...rest }: ChainProps & { title: string }) {
   const [all, setAll] = useState(false);
   const significant = events.filter(
     (event) =>
       !PLUMBING.includes(event.resource) &&
-      (!event.routine || / (crashed|is ready|fits on|ran out)/.test(event.sentence ?? '')),
+      (!event.routine || OUTCOMES.some((words) => event.sentence?.includes(` ${words}`))),
   );
   const shown = all ? events : (significant.length > 0 ? significant : events).slice(0, SHOWN_RELATIVES);
   if (events.length === 0) return null;

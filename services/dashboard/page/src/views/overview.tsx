@@ -6,6 +6,7 @@ import { paramsOf, refOf } from '../core/kinds';
 import { describe, forgetEvents, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
 import { keyOf, type Overview, type Problem, seesNoWorkloads } from '../core/overview';
+import { PHRASE } from '../core/phrases';
 import { isDown, outagesFirst, reasonWords } from '../core/problem';
 import { isProblem, type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
@@ -190,7 +191,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
   const several = useHasSiblings(event);
   const secret = object.resource === 'secrets' && change.type === 'modified';
   // Other verbs, such as "scaled", say it all.
-  const fields = event?.sentence?.startsWith(`${author} changed `) ? event.changes : undefined;
+  const fields = event?.sentence?.startsWith(`${author} ${PHRASE.changed} `) ? event.changes : undefined;
   return (
     <li className="overview-change">
       <span className="overview-avatar" aria-hidden="true">

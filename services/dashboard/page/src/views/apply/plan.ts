@@ -3,6 +3,7 @@
 import { ApiError } from '../../core/api';
 import { sentence } from '../../core/format';
 import type { Kind } from '../../core/kinds';
+import { PHRASE } from '../../core/phrases';
 import { compareLines, type DifferenceRow, foldEqualLines } from '../../yaml/difference';
 import { linesOf } from '../../yaml/lines';
 import type { Manifest, Remark } from '../../yaml/manifests';
@@ -182,7 +183,7 @@ async function checkStep(send: Send, step: Step, steps: Step[]): Promise<void> {
   if (step.needs) reply = isNamespace(step.needs) ? await checkInNewNamespace(send, step, kind) : undefined;
   if (!reply) return;
   step.warnings = warningsIn(reply.warning).map((text) => remarkOf(manifest, text));
-  if (reply.code === 403 && textAt(reply.body, 'message').includes(' cannot patch resource ')) {
+  if (reply.code === 403 && textAt(reply.body, 'message').includes(`${PHRASE.cannot}patch resource `)) {
     const where = step.namespace && ` in namespace ${step.namespace}`;
     step.errors.push({ line: manifest.line, message: `You may not apply ${kind.plural}${where}.` });
   } else if (!succeeded(reply)) step.errors.push(...objectionsOf(manifest, reply.code, reply.body).errors);

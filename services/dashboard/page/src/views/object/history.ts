@@ -1,4 +1,6 @@
 // The list of an object's versions, without markup.
+
+import { PHRASE } from '../../core/phrases';
 import type { HistoryEvent } from '../../core/types';
 
 /** Joins adjacent routine versions. Every other version is alone in its group. */
@@ -19,5 +21,7 @@ export function withoutName(sentence: string, name: string): string {
   const before = sentence.slice(0, sentence.lastIndexOf(' ', slash) + 1);
   const after = sentence.slice(slash + 1 + name.length);
   if (before === '') return `It${after}`;
-  return before.endsWith(' changed ') && after.startsWith(': ') ? before + after.slice(2) : `${before}it${after}`;
+  return before.endsWith(` ${PHRASE.changed} `) && after.startsWith(': ')
+    ? before + after.slice(2)
+    : `${before}it${after}`;
 }
