@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
-#include <sstream>
 
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_appender.h"
@@ -73,9 +72,23 @@ void append_json_escaped(std::string_view text, std::string* out) {
 
 std::vector<std::string> split(const std::string& text, char separator) {
   std::vector<std::string> out;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, separator);) out.push_back(part);
+  for (std::string_view rest = text; !rest.empty();) out.emplace_back(take_until(&rest, separator));
   return out;
+}
+
+std::vector<std::string_view> split_text(std::string_view text, char separator, size_t max_parts) {
+  std::vector<std::string_view> parts;
+  for (size_t at; parts.size() + 1 < max_parts && (at = text.find(separator)) != text.npos;) {
+    parts.push_back(text.substr(0, at));
+    text.remove_prefix(at + 1);
+  }
+  parts.push_back(text);
+  return parts;
+}
+
+std::string_view trimmed(std::string_view text, std::string_view blanks) {
+  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+  return text.substr(0, text.find_last_not_of(blanks) + 1);
 }
 
 }  // namespace kubus

@@ -3,6 +3,7 @@
 
 #include <flatbuffers/string.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,18 @@ std::string to_lower(std::string_view text);
 
 // "a,b" → "a", "b". An empty last part is left out.
 std::vector<std::string> split(const std::string& text, char separator);
+// Splits at each separator, into up to `max_parts` parts. Empty parts are kept.
+std::vector<std::string_view> split_text(std::string_view text, char separator,
+                                         size_t max_parts = std::string_view::npos);
+// Removes the first part and its separator from `rest`, and returns the part.
+inline std::string_view take_until(std::string_view* rest, char separator) {
+  std::string_view part = rest->substr(0, rest->find(separator));
+  rest->remove_prefix(std::min(part.size() + 1, rest->size()));
+  return part;
+}
+
+// Returns the text without `blanks` at its start and end.
+std::string_view trimmed(std::string_view text, std::string_view blanks = " \t\n\v\f\r");
 
 // Appends the text as a JSON string contains it, without the quotes around it.
 void append_json_escaped(std::string_view text, std::string* out);

@@ -15,6 +15,15 @@ std::string escaped(std::string_view text) {
   return out;
 }
 
+TEST(Strings, SplitsAndTrims) {
+  EXPECT_EQ(split("a,,b,", ','), (std::vector<std::string>{"a", "", "b"}));
+  EXPECT_EQ(split_text("a,", ','), (std::vector<std::string_view>{"a", ""}));
+  EXPECT_EQ(split_text("a,b,c", ',', 2), (std::vector<std::string_view>{"a", "b,c"}));
+  EXPECT_EQ(trimmed("\t a b\r\n"), "a b");
+  EXPECT_EQ(trimmed(" a\t ", " "), "a\t");
+  EXPECT_EQ(trimmed("  "), "");
+}
+
 TEST(JsonText, EscapesAtEveryOffset) {
   const std::string letters = "abcdefghijklmnopqrstuvwxyz";
   const std::pair<char, std::string> cases[] = {{'"', "\\\""},     {'\\', "\\\\"},

@@ -22,16 +22,6 @@ void append_code_point(char32_t code, std::string* out) {
   while (more-- > 0) *out += static_cast<char>(0x80 | (code >> (6 * more) & 0x3F));
 }
 
-std::vector<std::string_view> split_text(std::string_view text, char separator, size_t max_parts) {
-  std::vector<std::string_view> parts;
-  for (size_t at; parts.size() + 1 < max_parts && (at = text.find(separator)) != text.npos;) {
-    parts.push_back(text.substr(0, at));
-    text.remove_prefix(at + 1);
-  }
-  parts.push_back(text);
-  return parts;
-}
-
 std::string in_quotes(std::string_view text) {
   constexpr std::string_view kSpecial = "\a\b\f\n\r\t\v\\\"", kEscapes = "abfnrtv\\\"";
   std::string out(1, '"');

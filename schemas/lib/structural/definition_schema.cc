@@ -5,6 +5,7 @@
 #include <set>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/structural/checks.h"
 
 namespace kubus::structural {

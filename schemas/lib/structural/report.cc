@@ -44,13 +44,6 @@ std::string shown(const json::value& value) {
   return fmt::format("{}…", utf8_prefix(text, kMaxValueBytes));
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\n\v\f\r";
-  size_t first = text.find_first_not_of(kSpace);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) + 1 - first);
-}
-
 bool Report::admit() {
   return ++count_ <= kMaxCauses;
 }

@@ -39,7 +39,6 @@ class Path {
 // Returns the start of a value's JSON.
 std::string shown(const json::value& value);
 std::string number_text(double number);
-std::string_view trimmed(std::string_view text);
 
 // Collects causes. Only the first 1000 are kept, but all are counted.
 class Report {

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/structural/checks.h"
 
 namespace kubus::structural {
