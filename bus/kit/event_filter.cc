@@ -4,21 +4,17 @@
 #include <algorithm>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
 namespace {
 
+using field_path::within;
+
 bool holds(const std::vector<std::string>& list, std::string_view value) {
   return list.empty() || std::find(list.begin(), list.end(), value) != list.end();
-}
-
-// Returns whether `inner` equals `outer` or is a field in it: "spec" contains "spec.replicas" and
-// "spec[…]".
-bool within(std::string_view inner, std::string_view outer) {
-  if (!inner.starts_with(outer)) return false;
-  return inner.size() == outer.size() || inner[outer.size()] == '.' || inner[outer.size()] == '[';
 }
 
 // "…" as the last path means that the event lists only some of the changed paths.
@@ -42,18 +38,16 @@ struct UnknownField {
 };
 
 std::optional<UnknownField> unknown_field(const schema::TypeInfo* type, std::string_view path) {
-  for (size_t at = 0;;) {
-    size_t end = std::min(path.find_first_of(".[", at), path.size());
-    std::string_view name = path.substr(at, end - at);
+  for (std::string_view rest = path;; rest.remove_prefix(1)) {
+    size_t at = path.size() - rest.size();
+    std::string_view name = field_path::take_name(&rest);
     const schema::FieldInfo* field = type != nullptr ? type->find(name) : nullptr;
     // Without its schema, a custom kind may have any field.
     if (field == nullptr && type != nullptr && type->generic()) return std::nullopt;
     if (field == nullptr) return UnknownField{at, name, type != nullptr ? type->nearest(name) : ""};
     if (field->is_map || field->kind == schema::ValueKind::kRawJson) return std::nullopt;
-    if (field->is_list && path.substr(end).starts_with('['))
-      end = std::min(path.find("].", end), path.size() - 1) + 1;
-    if (end == path.size()) return std::nullopt;
-    at = end + 1;
+    if (field->is_list) field_path::skip_item(&rest);
+    if (rest.empty()) return std::nullopt;
     type = field->type;
   }
 }
@@ -117,7 +111,7 @@ bool EventFilter::matches(const EventView& event) const {
     return false;
   auto touches = [&](std::string_view p) {
     return std::any_of(changed.begin(), changed.end(), [&](const std::string& wanted) {
-      return within(p, wanted) || within(wanted, p);
+      return !wanted.empty() && (within(p, wanted) || within(wanted, p));
     });
   };
   if (!changed.empty() && !any_changed(e, touches)) return false;

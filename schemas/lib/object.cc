@@ -4,6 +4,7 @@
 
 #include <flatbuffers/flatbuffers.h>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
@@ -162,12 +163,10 @@ std::optional<std::string> Object::field(std::string_view path) const {
     return component && !component->empty() ? component : field("reportingComponent");
   }
   while (true) {
-    size_t dot = path.find('.');
-    const FieldInfo* f = type->find(path.substr(0, dot));
+    const FieldInfo* f = type->find(field_path::take_name(&path));
     if (!f || f->is_list || f->is_map) return std::nullopt;
-    if (dot == std::string_view::npos) return scalar_text(*table, *f);
-    if (f->kind != ValueKind::kTable) return std::nullopt;
-    path.remove_prefix(dot + 1);
+    if (path.empty()) return scalar_text(*table, *f);
+    if (f->kind != ValueKind::kTable || !field_path::take_dot(&path)) return std::nullopt;
     table = table->GetPointer<const flatbuffers::Table*>(f->voffset);
     if (!table) return std::nullopt;
     type = f->type;

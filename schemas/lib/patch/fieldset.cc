@@ -6,6 +6,8 @@
 #include <boost/json/serialize.hpp>
 #include <map>
 
+#include "schemas/lib/base/field_path.h"
+
 namespace kubus::patch {
 namespace {
 
@@ -69,15 +71,9 @@ std::string bracketed(std::string_view step) {
   return out + ']';
 }
 
-bool plain(std::string_view name) {
-  return !name.empty() && name.find_first_of("./[]\"") == std::string_view::npos;
-}
-
 std::string joined(const std::string& path, std::string_view step) {
   if (step.substr(0, 2) != "f:") return path + bracketed(step);
-  std::string_view name = step.substr(2);
-  if (!plain(name)) return path + '[' + std::string(name) + ']';
-  return path.empty() ? std::string(name) : path + '.' + std::string(name);
+  return field_path::member(path, step.substr(2));
 }
 
 void gather(const FieldSet& set, const std::string& path, size_t most,

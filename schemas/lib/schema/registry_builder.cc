@@ -5,9 +5,10 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <cstdlib>
-#include <sstream>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/field_path.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::schema {
 namespace {
@@ -15,11 +16,8 @@ namespace {
 using reflection::BaseType;
 
 std::vector<std::string> words(const std::string& text, char by) {
-  std::vector<std::string> out;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, by);) {
-    if (!part.empty()) out.push_back(part);
-  }
+  std::vector<std::string> out = split(text, by);
+  std::erase(out, "");
   return out;
 }
 
@@ -342,23 +340,22 @@ class Builder {
   }
 
   // A column's path must lead to a field.
-  static void check_path(const TypeInfo& root, const std::string& path) {
+  static void check_path(const TypeInfo& root, std::string_view path) {
     const TypeInfo* type = &root;
-    for (std::string step : words(path, '.')) {
-      if (size_t list = step.find("[*]"); list != std::string::npos) step.resize(list);
+    while (field_path::take_dot(&path)) {
       KUBUS_CHECK(type != nullptr);
-      const FieldInfo* field = type->find(step);
+      const FieldInfo* field = type->find(field_path::take_name(&path));
       KUBUS_CHECK(field != nullptr);
+      field_path::skip_item(&path);
       type = field->type;
     }
+    KUBUS_CHECK(path.empty());
   }
 
   // "Name|string|name|0|.metadata.name", "Node|string||1|.spec.nodeName|<none>", where the last
   // part is the text for an empty field. Computed columns have no path.
   static Column column_of(const std::string& text, const TypeInfo& type) {
-    std::vector<std::string> parts;
-    std::istringstream in(text);
-    for (std::string part; std::getline(in, part, '|');) parts.push_back(part);
+    std::vector<std::string> parts = split(text, '|');
     KUBUS_CHECK(parts.size() >= 4 && parts.size() <= 6);
     parts.resize(6);
     if (!parts[4].empty()) check_path(type, parts[4]);

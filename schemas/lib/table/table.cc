@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
@@ -61,12 +62,10 @@ constexpr int64_t kMicroseconds = 1'000'000;
 std::vector<const FieldInfo*> steps_of(const schema::TypeInfo& root, std::string_view path) {
   std::vector<const FieldInfo*> steps;
   const schema::TypeInfo* type = &root;
-  for (size_t begin = 1; begin < path.size();) {
-    size_t end = std::min(path.find('.', begin), path.size());
-    std::string_view step = path.substr(begin, end - begin);
-    steps.push_back(type->find(step.substr(0, step.find('['))));
+  while (field_path::take_dot(&path)) {
+    steps.push_back(type->find(field_path::take_name(&path)));
+    field_path::skip_item(&path);
     type = steps.back()->type;
-    begin = end + 1;
   }
   return steps;
 }

@@ -5,6 +5,7 @@
 #include "bus/kit/requests.h"
 #include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/sinks/links.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -21,7 +22,7 @@ bool adopts_own_secret(const kit::EventView& event) {
     return false;
   auto paths = strings_of(event->changed());
   return !paths.empty() && std::ranges::all_of(paths, [](const std::string& path) {
-    return inquiry::within(path, "metadata.ownerReferences");
+    return field_path::within(path, "metadata.ownerReferences");
   });
 }
 

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <cctype>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/quantity.h"
 
 namespace kubus::explanation {
@@ -89,13 +90,7 @@ bool runs_pods(const schema::KindInfo& kind) {
 }
 
 std::string without_keys(std::string_view path) {
-  std::string out;
-  int depth = 0;
-  for (char c : path) {
-    if (c == '[') ++depth;
-    if (depth == 0) out += c;
-    if (c == ']' && depth > 0) --depth;
-  }
+  std::string out = field_path::without_brackets(path);
   constexpr std::string_view kInit = "spec.initContainers";
   return out.starts_with(kInit) ? out.replace(0, kInit.size(), "spec.containers") : out;
 }
@@ -187,7 +182,7 @@ int weight_of(const schema::KindInfo& kind, const inquiry::FieldChange& field, A
   // Rows for a whole struct cover only the fields that have no row of their own.
   size_t nearest = 0;
   for (const Effect& effect : kEffects) {
-    if (effect.resource != resource || !inquiry::within(plain, effect.path)) continue;
+    if (effect.resource != resource || !field_path::within(plain, effect.path)) continue;
     if (effect.typical == 0 && effect.path.size() < nearest) break;
     nearest = effect.path.size();
     if (int weight = weight_in(effect, aspect); weight != 0)

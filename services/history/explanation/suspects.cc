@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/explanation/changes.h"
@@ -24,8 +25,8 @@ bool has_value(std::string_view clues, const std::optional<boost::json::value>& 
 
 bool is_read(const Input& input, const std::string& path) {
   return input.keys.empty() || std::ranges::any_of(input.keys, [&](const std::string& key) {
-           return inquiry::within(inquiry::member_path("data", key), path) ||
-                  inquiry::within(inquiry::member_path("binaryData", key), path);
+           return field_path::within(field_path::member("data", key), path) ||
+                  field_path::within(field_path::member("binaryData", key), path);
          });
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "services/history/inquiry/blame.h"
 #include "services/history/inquiry/event_text.h"
 #include "services/history/inquiry/explanations.h"
@@ -30,7 +31,7 @@ Result<std::vector<uint64_t>> revisions_about(Events versions, const ObjectKey& 
   for (const kit::EventView& e : versions)
     fields.push_back(fields_of(*key.kind->type, value_of(e, true)));
   for (const auto& [path, b] : blame(fields)) {
-    if (within(path, field)) out.push_back(versions[b.version].revision().value());
+    if (field_path::within(path, field)) out.push_back(versions[b.version].revision().value());
   }
   std::sort(out.begin(), out.end());
   out.erase(std::unique(out.begin(), out.end()), out.end());

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
@@ -87,7 +88,7 @@ class SentenceWriter {
   // A state is a good answer to a reader who asked for all of `status`.
   bool leads_with_preferred() const {
     return !changes_.empty() && std::ranges::any_of(style_.preferred, [&](const std::string& path) {
-      return path != "status" && within(changes_.front()->path, path);
+      return path != "status" && field_path::within(changes_.front()->path, path);
     });
   }
 
@@ -217,8 +218,8 @@ class SentenceWriter {
     }
     // The status follows from the action, and so do a component's annotations.
     std::erase_if(changes_, [&](const FieldChange* c) {
-      return c != &lead &&
-             (within(c->path, "status") || (within(c->path, "metadata") && !by_person(event_)));
+      return c != &lead && (field_path::within(c->path, "status") ||
+                            (field_path::within(c->path, "metadata") && !by_person(event_)));
     });
     fields(", and changed ", 1);
     return true;
@@ -237,7 +238,7 @@ class SentenceWriter {
     } else if (const FieldChange* volume = set("spec.volumeName")) {
       did("bound").words(" to ");
       value(volume->after);
-    } else if (!changes_.empty() && within(changes_.front()->path, "spec.taints")) {
+    } else if (!changes_.empty() && field_path::within(changes_.front()->path, "spec.taints")) {
       did("changed the taints of");
       const char* separator = ": ";
       json::value spec = part("spec");
@@ -269,7 +270,8 @@ class SentenceWriter {
 
   // What a component reports in a status. A person's write keeps its author.
   bool state() {
-    if (changes_.empty() || !within(changes_.front()->path, "status") || by_person(event_))
+    if (changes_.empty() || !field_path::within(changes_.front()->path, "status") ||
+        by_person(event_))
       return false;
     if (resource_ == "pods" && pod_state()) return true;
     if (became("[type=Complete].status", "True")) return is("finished");
@@ -334,7 +336,7 @@ bool is_event_kind(const schema::KindInfo* kind) {
 void rank_changes(std::vector<FieldChange>* changes, const std::vector<std::string>& preferred) {
   std::erase_if(*changes, [](const FieldChange& c) { return c.path == kLastAppliedPath; });
   auto rank = [&](const FieldChange& c) {
-    auto holds = [&](const std::string& path) { return within(c.path, path); };
+    auto holds = [&](const std::string& path) { return field_path::within(c.path, path); };
     int part = holds("status")               ? 5
                : holds("metadata")           ? 4
                : c.path.ends_with("].image") ? 1

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 
@@ -28,7 +29,7 @@ class Flattener {
     if (o.empty() && !path.empty()) return leaf(path, o);
     for (const auto& member : o) {
       const schema::FieldInfo* field = type ? type->find(member.key()) : nullptr;
-      std::string inner = member_path(path, member.key());
+      std::string inner = field_path::member(path, member.key());
       if (is_bookkeeping(inner)) continue;
       value(field, field ? field->type : nullptr, member.value(), inner);
     }
@@ -82,18 +83,6 @@ std::string item_name(const schema::FieldInfo* field, const json::value& item) {
     if (part != nullptr) out += (out.empty() ? "" : ",") + key + "=" + word_of(*part);
   }
   return out;
-}
-
-std::string member_path(const std::string& path, std::string_view name) {
-  bool plain = !name.empty() && name.find_first_of("./[]\"") == std::string_view::npos;
-  if (!plain) return path + "[" + std::string(name) + "]";
-  return path.empty() ? std::string(name) : path + "." + std::string(name);
-}
-
-bool within(std::string_view path, std::string_view field) {
-  if (!path.starts_with(field)) return false;
-  return field.empty() || path.size() == field.size() || path[field.size()] == '.' ||
-         path[field.size()] == '[';
 }
 
 Fields fields_of(const schema::TypeInfo& type, const json::value& object) {

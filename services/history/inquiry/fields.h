@@ -18,11 +18,6 @@ namespace kubus::inquiry {
 using Fields = std::map<std::string, boost::json::value>;
 Fields fields_of(const schema::TypeInfo& type, const boost::json::value& object);
 
-// Appends a member to a path, in the form that events use: "metadata.labels.app",
-// "metadata.annotations[example.com/owner]".
-std::string member_path(const std::string& path, std::string_view name);
-// Returns whether `path` is `field` or a field in it.
-bool within(std::string_view path, std::string_view field);
 // Returns what identifies an item of the list: its key fields ("name=web"), or its value in a set;
 // "" if only the index does.
 std::string item_name(const schema::FieldInfo* field, const boost::json::value& item);

@@ -33,16 +33,6 @@ TEST(Fields, PathsNameListItemsByTheirKeys) {
       compare(fields_of(type, deployment(2, "a")), fields_of(type, deployment(2, "a"))).empty());
 }
 
-TEST(Fields, PathsAreWrittenAsEventsWriteThem) {
-  EXPECT_EQ(member_path("metadata.annotations", "example.com/owner"),
-            "metadata.annotations[example.com/owner]");
-  EXPECT_EQ(member_path("", "spec"), "spec");
-  EXPECT_TRUE(within("spec.template.spec", "spec.template"));
-  EXPECT_TRUE(within("spec.containers[name=c].image", "spec.containers"));
-  EXPECT_TRUE(within("spec", ""));
-  EXPECT_FALSE(within("spec.templates", "spec.template"));
-}
-
 TEST(Blame, NamesTheChangeThatLastSetAField) {
   const schema::TypeInfo& type = *kind("apps", "deployments").type;
   auto at = [&](int replicas, const char* image) {

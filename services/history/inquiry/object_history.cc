@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
 #include "services/history/inquiry/blame.h"
 #include "services/history/inquiry/event_text.h"
@@ -59,7 +60,7 @@ Result<std::vector<FieldOrigin>> origins_of(Source& source, const ObjectKey& key
   }
   std::vector<FieldOrigin> out;
   for (const auto& [path, b] : blame(versions)) {
-    if (within(path, field)) out.push_back({path, b.value, (*events)[b.version]});
+    if (field_path::within(path, field)) out.push_back({path, b.value, (*events)[b.version]});
   }
   if (out.empty()) return Error(Code::kNotFound, fmt::format("the object has no field {}", field));
   return out;
@@ -70,7 +71,7 @@ std::string_view FieldOrigin::mutated_by() const {
   if (event->mutations() == nullptr) return last;
   for (const wire::Mutation* mutation : *event->mutations()) {
     for (const std::string& field : strings_of(mutation->paths())) {
-      if (within(path, field)) last = text_of(mutation->by());
+      if (field_path::within(path, field)) last = text_of(mutation->by());
     }
   }
   return last;

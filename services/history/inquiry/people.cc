@@ -10,6 +10,7 @@
 #include "bus/actors.h"
 #include "bus/grants.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/history/inquiry/fields.h"
@@ -32,7 +33,7 @@ bool changes_only(const wire::Event& event, std::string_view field) {
   return std::all_of(event.changed()->begin(), event.changed()->end(), [&](const auto* path) {
     // The list of a large change is cut off, so only the subresource shows what the rest is.
     if (text_of(path) == "…") return text_of(event.subresource()) == field;
-    return within(text_of(path), field);
+    return field_path::within(text_of(path), field);
   });
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 
 namespace kubus::references {
@@ -59,13 +60,13 @@ struct Walk {
   }
 
   void follow(const Row& row, std::string_view path, const json::object& from) {
-    size_t dot = path.find('.');
-    if (dot == std::string_view::npos) return add(row, text_in(from, path), from);
-    const json::value& next = value_in(from, path.substr(0, dot));
-    if (next.is_object()) follow(row, path.substr(dot + 1), next.get_object());
+    std::string_view name = field_path::take_name(&path);
+    if (!field_path::take_dot(&path)) return add(row, text_in(from, name), from);
+    const json::value& next = value_in(from, name);
+    if (next.is_object()) follow(row, path, next.get_object());
     if (!next.is_array()) return;
     for (const json::value& item : next.get_array()) {
-      if (item.is_object()) follow(row, path.substr(dot + 1), item.get_object());
+      if (item.is_object()) follow(row, path, item.get_object());
     }
   }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/codec/member.h"
 #include "services/history/inquiry/fields.h"
 
@@ -64,7 +65,7 @@ class Reverter {
     }
     json::object out = now->as_object();
     for (const std::string& key : changed) {
-      std::string inner = member_path(path, key);
+      std::string inner = field_path::member(path, key);
       const schema::FieldInfo* field = type ? type->find(key) : nullptr;
       Maybe part = value(field, field ? field->type : nullptr, member(before, key),
                          member(after, key), member(now, key), inner);
@@ -141,7 +142,7 @@ void collect_unmet(const json::value& patch, const json::value* have, const std:
     return;
   }
   for (const auto& m : patch.get_object())
-    collect_unmet(m.value(), member(have, m.key()), member_path(path, m.key()), out);
+    collect_unmet(m.value(), member(have, m.key()), field_path::member(path, m.key()), out);
 }
 
 }  // namespace

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
-#include <charconv>
 #include <functional>
 
+#include "schemas/lib/base/field_path.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
 #include "schemas/lib/codec/scalars.h"
@@ -16,6 +17,7 @@ namespace kubus::store {
 namespace {
 
 namespace json = boost::json;
+using field_path::take_bracket, field_path::take_dot, field_path::take_name;
 using schema::FieldInfo;
 using schema::TypeInfo;
 using schema::ValueKind;
@@ -45,33 +47,10 @@ const FieldInfo* field_in(const TypeInfo& type, std::string_view name) {
 
 using Visit = std::function<void(const FieldInfo&, json::value&)>;
 
-std::string_view take_name(std::string_view* path) {
-  size_t end = path->find_first_of(".[");
-  std::string_view name = path->substr(0, end);
-  path->remove_prefix(name.size());
-  return name;
-}
-// Takes "[…]" from the start of the path. Returns false if there is none.
-bool take_bracket(std::string_view* path, std::string_view* inside) {
-  if (!path->starts_with('[')) return false;
-  size_t end = path->find(']');
-  if (end == std::string_view::npos) return false;
-  *inside = path->substr(1, end - 1);
-  path->remove_prefix(end + 1);
-  return true;
-}
-void take_dot(std::string_view* path) {
-  if (path->starts_with('.')) path->remove_prefix(1);
-}
-
 bool selects(std::string_view inside, size_t index, const json::value& item) {
   if (inside.empty() || inside == "*") return true;
   size_t equals = inside.find('=');
-  if (equals == std::string_view::npos) {
-    size_t wanted = 0;
-    auto [end, code] = std::from_chars(inside.data(), inside.data() + inside.size(), wanted);
-    return code == std::errc() && end == inside.data() + inside.size() && wanted == index;
-  }
+  if (equals == std::string_view::npos) return parse_integer<size_t>(inside) == index;
   std::string_view value = inside.substr(equals + 1);
   return kinds::text_in(kinds::object_of(item), inside.substr(0, equals)) == value;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "schemas/lib/base/field_path.h"
 #include "services/store/kinds/pod_template.h"
 
 namespace kubus::store::kinds {
@@ -30,17 +31,6 @@ constexpr std::array kRestated = {
     Restated{".topologySpreadConstraints.whenUnsatisfiable", kNotSupported},
 };
 
-std::string without_indices(std::string_view path) {
-  std::string out;
-  bool inside = false;
-  for (char c : path) {
-    inside = inside || c == '[';
-    if (!inside) out += c;
-    inside = inside && c != ']';
-  }
-  return out;
-}
-
 // Moves the error to the struct or list that holds the field.
 void move_up(Cause* cause, char until) {
   cause->field.resize(std::min(cause->field.size(), cause->field.rfind(until)));
@@ -49,7 +39,7 @@ void move_up(Cause* cause, char until) {
 }  // namespace
 
 void restate_pod_cause(Cause* cause) {
-  std::string fields = without_indices(cause->field);
+  std::string fields = field_path::without_brackets(cause->field);
   for (const Restated& r : kRestated) {
     if (!fields.ends_with(r.fields)) continue;
     bool missing = cause->reason == "FieldValueRequired";

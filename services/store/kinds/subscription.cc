@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/codec.h"
@@ -33,15 +34,14 @@ std::string check_schema_path(const json::value& root, std::string_view path) {
       return "";
     if (text_in(*node, "type") == "array") {
       node = &value_in(*node, "items");
-      if (rest.starts_with('[')) rest.remove_prefix(std::min(rest.find("]."), rest.size() - 1) + 1);
+      field_path::skip_item(&rest);
       continue;
     }
     if (rest.starts_with('[')) return "";  // a name with dots or slashes
-    if (rest.starts_with('.')) rest.remove_prefix(1);
-    std::string_view name = rest.substr(0, rest.find_first_of(".["));
+    field_path::take_dot(&rest);
+    std::string_view name = field_path::take_name(&rest);
     const json::object& properties = object_in(*node, "properties");
     node = properties.if_contains(name);
-    rest.remove_prefix(name.size());
     if (node != nullptr) continue;
     std::vector<std::string> known;
     for (const auto& property : properties) known.emplace_back(property.key());

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -33,11 +34,11 @@ bool selects(std::string_view selector, const json::value& element, size_t index
 }
 
 bool has_value(const json::value& v, std::string_view path, std::string_view text) {
-  if (path.starts_with('.')) path.remove_prefix(1);
+  field_path::take_dot(&path);
   bool bracket = path.starts_with('[');
-  size_t end = std::min(bracket ? path.find(']') : path.find_first_of(".["), path.size());
-  std::string_view step = bracket ? path.substr(1, end - 1) : path.substr(0, end),
-                   rest = path.substr(std::min(bracket ? end + 1 : end, path.size()));
+  std::string_view rest = path;
+  // The last bracket of a condition's path may be left open.
+  std::string_view step = bracket ? take_until(&rest, ']').substr(1) : field_path::take_name(&rest);
   if (const json::array* list = v.if_array()) {
     for (size_t i = 0; i < list->size(); ++i) {
       if (bracket && !selects(step, (*list)[i], i)) continue;
