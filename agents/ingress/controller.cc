@@ -5,6 +5,7 @@
 
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/networking/v1/networking_generated.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::string_view kGroup = "networking.k8s.io";
 constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(200);
-constexpr int kMaxDoublings = 7;
+constexpr bus::Duration kMaxRetry = 128 * kFirstRetry;
 constexpr bus::Duration kCheckPortsAgain = std::chrono::seconds(30);
 // A manifest may create an Ingress before its Service: that isn't worth an Event.
 constexpr bus::Duration kReportAfter = std::chrono::seconds(3);
@@ -200,7 +201,7 @@ void Controller::retry(const Error& error) {
   trouble_ = error.message;
   known_ = false;
   timer_.reset();
-  arm(kFirstRetry * (1 << std::min(failures_in_a_row_++, kMaxDoublings)));
+  arm(backoff_delay(kFirstRetry, kMaxRetry, failures_in_a_row_++));
   report_failures(failures_in_a_row_);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/backoff.h"
 
 namespace kubus::proxy {
 namespace {
@@ -60,8 +61,7 @@ void RuleWriter::on_applied(const Status& status, bool whole) {
   if (!status) {
     ++stats_.failures;
     ports_.log.error(status.error().message);
-    bus::Duration delay = kFirstRetry * (1 << std::min(failures_ - 1, 10));
-    return arm(std::min(delay, kMaxRetry));
+    return arm(backoff_delay(kFirstRetry, kMaxRetry, failures_ - 1));
   }
   if (options_.written) options_.written(whole);
   if (std::exchange(again_, false)) arm();

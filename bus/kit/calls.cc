@@ -7,6 +7,7 @@
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/admission_causes.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/error_codes.h"
 
 namespace kubus::kit {
@@ -17,7 +18,7 @@ using std::chrono::seconds;
 
 constexpr bus::Duration kRepeatAfter = seconds(2);
 constexpr bus::Duration kMaxExtension = seconds(50);  // of a deadline, while webhooks are called
-constexpr bus::Duration kFirstBackoff = milliseconds(50);
+constexpr bus::Duration kFirstBackoff = milliseconds(50), kMaxCallBackoff = milliseconds(3200);
 constexpr bus::Duration kSpreadAfterReconnect = milliseconds(100);
 
 Error error_of(const wire::Failure& failure) {
@@ -221,8 +222,8 @@ void Calls::on_reply(const wire::Reply& reply, const Payload& payload) {
     at->second.unavailable = why.message;
     if (!why.causes.empty() && why.causes[0].reason == wire::kAdmissionPending)
       extend_deadline(at->second);
-    int doubled = std::min(at->second.attempts, 6);
-    schedule(at->first, at->second, in_about(kFirstBackoff * (1 << doubled)));
+    bus::Duration delay = backoff_delay(kFirstBackoff, kMaxCallBackoff, at->second.attempts);
+    schedule(at->first, at->second, in_about(delay));
     return;
   }
   if (reply.time_ms() != 0 && correct_deadline(at->second, reply.time_ms()))

@@ -7,6 +7,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
@@ -17,8 +18,7 @@ using std::chrono::seconds;
 
 constexpr size_t kMaxWaiting = 1024;
 constexpr size_t kMaxWaitingBytes = 4 << 20;
-constexpr bus::Duration kFirstFeedBackoff = milliseconds(100);
-constexpr int kBackoffDoublings = 6;
+constexpr bus::Duration kFirstFeedBackoff = milliseconds(100), kMaxFeedBackoff = milliseconds(6400);
 constexpr bus::Duration kHeadTimeout = seconds(30);  // plus up to the same time again, at random
 
 bool rides_on(const wire::Event& e, const bus::LaneId& lane) {
@@ -182,7 +182,7 @@ struct Feed::Impl {
     // A request that timed out has waited long enough, and only a pending one is repeated as soon
     // as the store is reachable again.
     if (error.code == Code::kTimeout) attempts = 0;
-    bus::Duration delay = kFirstFeedBackoff * (1 << std::min(attempts++, kBackoffDoublings));
+    bus::Duration delay = backoff_delay(kFirstFeedBackoff, kMaxFeedBackoff, attempts++);
     if (error.retry_after_seconds) {
       delay = std::max<bus::Duration>(delay, seconds(*error.retry_after_seconds));
     }

@@ -7,6 +7,7 @@
 #include "bus/metrics/metrics.h"
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/selectors/selectors.h"
 
 namespace kubus::kit {
@@ -289,8 +290,7 @@ struct Informer::Impl {
   }
 
   bus::Duration backoff() {
-    bus::Duration delay =
-        std::min(kMaxListBackoff, kFirstListBackoff * (1 << std::min(failures++, 8)));
+    bus::Duration delay = backoff_delay(kFirstListBackoff, kMaxListBackoff, failures++);
     return delay + bus::Duration(ports.random.below(static_cast<uint64_t>(delay.count())));
   }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/backoff.h"
+
 namespace kubus::kit {
 
 WorkQueue::WorkQueue(bus::Clock& clock, std::function<void()> on_ready)
@@ -82,9 +84,7 @@ void WorkQueue::arm() {
 }
 
 bus::Duration backoff(bus::Random& random, bus::Duration first, bus::Duration most, int failures) {
-  bus::Duration delay = first;
-  for (int i = 1; i < failures && delay < most; ++i) delay *= 2;
-  delay = std::min(delay, most);
+  bus::Duration delay = backoff_delay(first, most, failures - 1);
   auto half = static_cast<uint64_t>(delay.count() / 2);
   return delay * 3 / 4 + bus::Duration(half ? random.below(half) : 0);
 }

@@ -6,6 +6,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/cloudevents/cloudevents.h"
 
@@ -16,7 +17,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr bus::Duration kFirstRetry = milliseconds(200);
-constexpr int kMostDoublings = 16;
 constexpr bus::Duration kMostPatience = std::chrono::minutes(5);
 constexpr bus::Duration kAskAgain = seconds(1);
 constexpr bus::Duration kKeepIdle = seconds(5);
@@ -269,8 +269,7 @@ void Route::fail(const Delivery& delivery) {
                     "; trying again, nothing is lost");
   trouble_ = why;
   if (delivery.taken > 0) attempts_ = 0;
-  bus::Duration delay =
-      std::min(kFirstRetry * (1 << std::min(attempts_++, kMostDoublings)), options_.slowest_retry);
+  bus::Duration delay = backoff_delay(kFirstRetry, options_.slowest_retry, attempts_++);
   delay += bus::Duration(ports_.random.below(static_cast<uint64_t>(delay.count() / 4 + 1)));
   if (delivery.not_before) delay = std::max(delay, std::min(*delivery.not_before, kMostPatience));
   pump_after(delay);

@@ -2,13 +2,15 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/backoff.h"
+
 namespace kubus::controllers {
 namespace {
 
 constexpr int64_t kMaxDelay = 300;
 
 int64_t delay_after(int failures) {
-  return failures <= 1 ? 0 : std::min(kMaxDelay, int64_t{1} << std::min(failures - 2, 30));
+  return failures <= 1 ? 0 : backoff_delay<int64_t>(1, kMaxDelay, failures - 2);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/csi/requests.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/phrases.h"
 
 namespace kubus::kubelet {
@@ -17,9 +18,7 @@ constexpr std::chrono::seconds kQuietWait{5};
 constexpr std::chrono::seconds kRepublishEvery{60};
 
 bus::Duration delay_after(int failures) {
-  constexpr std::chrono::milliseconds kFirst{500};
-  constexpr int kMaxDoublings = 7;
-  return kFirst * (1 << std::min(failures, kMaxDoublings));
+  return backoff_delay(std::chrono::milliseconds(500), std::chrono::seconds(64), failures);
 }
 
 std::string message_of(const Status& status) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "agents/kubelet/volumes/host_path.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/validation/validation.h"
 
 namespace kubus::kubelet {
@@ -107,7 +108,7 @@ Status CsiDrivers::check(const CsiNodeInfo& info) const {
 }
 
 void CsiDrivers::finish(const std::string& path, Socket& socket, const Result<CsiDriver>& driver) {
-  constexpr int kMaxDoublings = 6;
+  constexpr std::chrono::seconds kMaxPause{64};
   socket.busy = false;
   std::string before = std::exchange(socket.refusal, driver ? "" : driver.error().message);
   if (driver) {
@@ -115,7 +116,7 @@ void CsiDrivers::finish(const std::string& path, Socket& socket, const Result<Cs
     ports_.log.info(fmt::format("registered the CSI driver {}", socket.name));
   } else {
     socket.retry_at =
-        ports_.clock.now() + kScanRegistryEvery * (1 << std::min(socket.failures++, kMaxDoublings));
+        ports_.clock.now() + backoff_delay(kScanRegistryEvery, kMaxPause, socket.failures++);
     if (before != socket.refusal)
       ports_.log.warn(fmt::format("can't register the plugin at {}: {}", path, socket.refusal));
   }

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "agents/kubelet/units.h"
+#include "schemas/lib/base/backoff.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -56,7 +57,7 @@ bool work_is_over(const DesiredPod& pod, const ObservedPod& observed, IsOver is_
 }  // namespace
 
 int64_t retry_after(int failures) {
-  return std::min(kFirstRetry << std::clamp(failures - 1, 0, 10), kMaxRetry);
+  return backoff_delay(kFirstRetry, kMaxRetry, failures - 1);
 }
 
 const ContainerStatus* ObservedPod::latest(std::string_view name) const {
@@ -168,7 +169,7 @@ int streak_after(const ContainerStatus& last) {
 int64_t restart_due(const ContainerStatus& last) {
   int streak = streak_after(last);
   if (streak <= 1) return last.finished_at;
-  return last.finished_at + std::min(kFirstDelay << std::min(streak - 2, 10), kMaxDelay);
+  return last.finished_at + backoff_delay(kFirstDelay, kMaxDelay, streak - 2);
 }
 
 bool image_changed(const DesiredContainer& container, const ContainerStatus& run) {

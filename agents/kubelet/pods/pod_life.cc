@@ -5,6 +5,7 @@
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/backoff.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -193,8 +194,7 @@ void PodWorkers::finish_cleanup(const std::string& uid, const Action& action, co
   if (status || backoff->id != action.id) *backoff = {};
   if (status) return;
   backoff->id = action.id;
-  int64_t delay =
-      std::min(kFirstCleanupRetry << std::min(backoff->failures++, 10), kMaxCleanupRetry);
+  int64_t delay = backoff_delay(kFirstCleanupRetry, kMaxCleanupRetry, backoff->failures++);
   backoff->retry_at = ports_.clock.wall_ns() + delay;
   ports_.log.warn("pod " + uid + ": " + status.error().message);
   if (backoff->failures == 1)

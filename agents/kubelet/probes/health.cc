@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agents/kubelet/units.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/phrases.h"
 
 namespace kubus::kubelet {
@@ -72,7 +73,7 @@ void Health::begin(ProbeKind kind, int64_t now) {
   t.early = hurries(kind) && now < t.regular;
   if (!t.early) t.regular = now + t.probe->period * kSecond;
   t.due = t.regular;
-  if (hurries(kind)) t.due = std::min(t.due, now + (kFirstHurry << std::min(t.hurried++, 20)));
+  if (hurries(kind)) t.due = now + backoff_delay(kFirstHurry, t.regular - now, t.hurried++);
 }
 
 bool Health::answer(ProbeKind kind, bool good) {

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "bus/subscription_subjects.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -310,8 +311,7 @@ class ChatTarget final : public HttpTarget {
     post(items, messages, [this, backlog, done = std::move(done)](Delivery delivery) {
       seconds pause = kChatPause;
       if (delivery.problem && !backlog)
-        pause =
-            std::min(kChatPause * (1 << std::clamp(++in_a_row_ - kChatBurst, 0, 8)), kMaxChatPause);
+        pause = backoff_delay(kChatPause, kMaxChatPause, ++in_a_row_ - kChatBurst);
       delivery.not_before = std::max<bus::Duration>(delivery.not_before.value_or(pause), pause);
       quiet_from_ = context().ports.clock.now() + pause + kChatPause;
       done(std::move(delivery));

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::cloud {
@@ -11,9 +12,7 @@ namespace kubus::cloud {
 // Returns the delay that the error names, else one that grows with `failures`, which it counts.
 inline bus::Duration retry_delay(const Error& error, int* failures) {
   constexpr bus::Duration kFirst = std::chrono::seconds(5), kLast = std::chrono::minutes(5);
-  constexpr int kMaxDoublings = 6;
-  if (!error.retry_after_seconds)
-    return std::min(kFirst * (1 << std::min((*failures)++, kMaxDoublings)), kLast);
+  if (!error.retry_after_seconds) return backoff_delay(kFirst, kLast, (*failures)++);
   *failures = 0;
   return std::chrono::seconds(*error.retry_after_seconds);
 }

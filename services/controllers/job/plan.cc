@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 
+#include "schemas/lib/base/backoff.h"
 #include "services/controllers/job/job_pods.h"
 #include "services/controllers/job/status.h"
 #include "services/controllers/job/tally.h"
@@ -21,9 +22,7 @@ constexpr int64_t kMaxCreations = 1000;               // in one pass
 constexpr size_t kMaxReleases = 128;                  // in one transaction
 
 int64_t delay_after(int64_t failures) {
-  int64_t delay = failures > 0 ? kFirstDelay : 0;
-  for (int64_t i = 1; i < failures && delay < kMaxDelay; ++i) delay *= 2;
-  return std::min(delay, kMaxDelay);
+  return failures > 0 ? backoff_delay(kFirstDelay, kMaxDelay, failures - 1) : 0;
 }
 
 // An end far in the future is from a clock that was ahead, and counts as long ago.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/meta/v1/meta_generated.h"
 
@@ -33,9 +34,7 @@ std::string without_numbers(std::string_view text) {
 }  // namespace
 
 bus::Duration backoff_after(int attempts) {
-  bus::Duration delay = kFirstBackoff;
-  for (int i = 1; i < attempts && delay < kMaxBackoff; ++i) delay *= 2;
-  return std::min(delay, kMaxBackoff);
+  return backoff_delay(kFirstBackoff, kMaxBackoff, attempts - 1);
 }
 
 void Queue::put(const std::string& key, const Object& pod, DemandPtr demand, Revision cause,
