@@ -3,6 +3,7 @@
 #include <array>
 
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::bus {
 namespace {
@@ -14,13 +15,6 @@ bool forbidden_in_token(unsigned char c) {
 bool plain_in_actor(unsigned char c) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
          c == ':' || c == '@';
-}
-
-std::string_view next_token(std::string_view* rest) {
-  size_t dot = rest->find('.');
-  std::string_view token = rest->substr(0, dot);
-  *rest = dot == std::string_view::npos ? std::string_view() : rest->substr(dot + 1);
-  return token;
 }
 
 std::string join(std::initializer_list<std::string_view> tokens) {
@@ -99,10 +93,10 @@ std::string escape_actor(std::string_view actor) {
 bool Pattern::matches(std::string_view subject) const {
   std::string_view pattern = s_;
   while (!pattern.empty()) {
-    std::string_view p = next_token(&pattern);
+    std::string_view p = take_until(&pattern, '.');
     if (subject.empty()) return false;
     if (p == ">") return true;
-    std::string_view s = next_token(&subject);
+    std::string_view s = take_until(&subject, '.');
     if (p != "*" && p != s) return false;
   }
   return subject.empty();
@@ -212,7 +206,7 @@ std::optional<ApiSubject> Subjects::parse_api(std::string_view subject) const {
   subject.remove_prefix(base.size());
   std::array<std::string, 4> parts;
   for (std::string& part : parts) {
-    auto text = unescape_token(next_token(&subject));
+    auto text = unescape_token(take_until(&subject, '.'));
     if (!text) return std::nullopt;
     part = *std::move(text);
   }

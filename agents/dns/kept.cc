@@ -3,20 +3,13 @@
 #include <algorithm>
 #include <charconv>
 
+#include "schemas/lib/base/strings.h"
+
 namespace kubus::dns {
 namespace {
 
-// Lines: "ADDRESS", then for each Service its name and, behind a tab, "TYPE PORT NAME VALUE" of
-// each record.
-std::string_view take(std::string_view* text, char end) {
-  size_t at = std::min(text->find(end), text->size());
-  std::string_view out = text->substr(0, at);
-  text->remove_prefix(std::min(at + 1, text->size()));
-  return out;
-}
-
 bool take_number(std::string_view* text, uint16_t* to) {
-  std::string_view word = take(text, ' ');
+  std::string_view word = take_until(text, ' ');
   auto [end, code] = std::from_chars(word.data(), word.data() + word.size(), *to);
   return code == std::errc() && end == word.data() + word.size();
 }
@@ -25,7 +18,7 @@ bool read_record(std::string_view line, Record* to) {
   uint16_t type = 0;
   if (!take_number(&line, &type) || !take_number(&line, &to->port)) return false;
   to->type = static_cast<RecordType>(type);
-  to->name = take(&line, ' ');
+  to->name = take_until(&line, ' ');
   to->value = line;
   return !to->name.empty();
 }
@@ -46,13 +39,13 @@ std::string to_text(const Kept& kept) {
 
 std::optional<Kept> from_text(std::string_view text) {
   Kept out;
-  out.address = take(&text, '\n');
+  out.address = take_until(&text, '\n');
   while (!text.empty()) {
-    std::string service(take(&text, '\n'));
+    std::string service(take_until(&text, '\n'));
     if (service.empty()) return std::nullopt;
     std::vector<Record> records;
     while (text.starts_with('\t')) {
-      std::string_view line = take(&text, '\n').substr(1);
+      std::string_view line = take_until(&text, '\n').substr(1);
       if (!read_record(line, &records.emplace_back())) return std::nullopt;
     }
     if (!std::is_sorted(records.begin(), records.end())) return std::nullopt;

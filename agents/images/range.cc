@@ -1,27 +1,20 @@
 #include "agents/images/range.h"
 
-#include <charconv>
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::images {
 namespace {
 
 constexpr std::string_view kUnit = "bytes=";
 
-std::optional<uint64_t> number_in(std::string_view text) {
-  uint64_t out = 0;
-  const char* end = text.data() + text.size();
-  auto [at, error] = std::from_chars(text.data(), end, out);
-  return error == std::errc() && at == end ? std::optional(out) : std::nullopt;
-}
-
 }  // namespace
 
 Range read_range(std::string_view header) {
   size_t dash = header.find('-');
   if (!header.starts_with(kUnit) || dash == header.npos) return {};
-  auto first = number_in(header.substr(kUnit.size(), dash - kUnit.size()));
+  auto first = parse_integer<uint64_t>(header.substr(kUnit.size(), dash - kUnit.size()));
   std::string_view end = header.substr(dash + 1);
-  auto last = number_in(end);
+  auto last = parse_integer<uint64_t>(end);
   if (!first || (!end.empty() && (!last || *last < *first))) return {};
   return {*first, last};
 }

@@ -2,21 +2,15 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/strings.h"
+
 namespace kubus::proxy {
-namespace {
-
-std::string_view without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return text.substr(0, text.find_last_not_of(' ') + 1);
-}
-
-}  // namespace
 
 std::vector<std::string> disjoint_ranges(const std::vector<std::string>& ranges,
                                          ip::Family family) {
   std::vector<ip::Range> parsed;
   for (const std::string& text : ranges) {
-    auto range = ip::parse_range(without_spaces(text));
+    auto range = ip::parse_range(trimmed(text, " "));
     if (range && range->family() == family) parsed.push_back(*range);
   }
   if (parsed.empty()) return {family == ip::Family::kV6 ? "::/128" : "0.0.0.0/32"};

@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 
@@ -13,14 +14,6 @@ namespace kubus::cli::compose {
 namespace {
 
 namespace json = boost::json;
-
-template <class T>
-std::optional<T> number_in(std::string_view text) {
-  T out{};
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (code != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return out;
-}
 
 std::optional<int64_t> factor_of(std::string_view unit) {
   if (unit.empty() || unit == "b") return 1;
@@ -58,7 +51,7 @@ std::optional<json::array> split_words(const Node& node, Report* report) {
       report->note(node, std::string("as in Docker, the command ends before \"") + c +
                              "\": no shell runs it; use sh -c");
       // The 2 of "2>&1".
-      if (c == '>' && number_in<int>(word)) in_word = false;
+      if (c == '>' && parse_integer<int>(word)) in_word = false;
       break;
     } else {
       word += c;
@@ -79,12 +72,10 @@ std::optional<std::string> number_text(std::string text) {
   for (const auto& [prefix, base] :
        {std::pair<std::string_view, int>("0x", 16), {"0o", 8}, {"0b", 2}, {"0", 8}, {"", 10}}) {
     if (!text.starts_with(prefix)) continue;
-    uint64_t whole = 0;
-    const char* last = text.data() + text.size();
-    auto [end, code] = std::from_chars(text.data() + prefix.size(), last, whole, base);
-    if (code == std::errc() && end == last) return (whole == 0 ? "" : sign) + std::to_string(whole);
+    if (auto whole = parse_integer<uint64_t>(text.substr(prefix.size()), base))
+      return (*whole == 0 ? "" : sign) + std::to_string(*whole);
   }
-  auto real = text.find_first_of("0123456789.") == 0 ? number_in<double>(text) : std::nullopt;
+  auto real = text.find_first_of("0123456789.") == 0 ? parse_real(text) : std::nullopt;
   if (!real) return std::nullopt;
   constexpr double kFirstFixed = 1e-4, kFirstScientific = 1e6;
   bool fixed = *real == 0 || (*real >= kFirstFixed && *real < kFirstScientific);
@@ -114,7 +105,7 @@ bool is_true(const Node* node) {
 }
 
 std::optional<int64_t> integer_of(const Node& node, Report* report) {
-  auto number = number_in<int32_t>(node.text);
+  auto number = parse_integer<int32_t>(node.text);
   if (number && *number >= 0) return *number;
   report->error(node, "expected a whole number from 0 to 2147483647, not \"" + node.text + "\"");
   return std::nullopt;
@@ -140,7 +131,7 @@ std::string variable_text(const Node& node, Report* report) {
 }
 
 std::optional<std::chrono::nanoseconds> duration_of(const Node& node, Report* report) {
-  bool bare = number_in<int64_t>(node.text).has_value();
+  bool bare = parse_integer<int64_t>(node.text).has_value();
   auto duration = parse_duration(bare ? node.text + "s" : node.text);
   if (duration && duration->count() >= 0) return duration;
   report->error(node, "expected a duration such as 1m30s, not \"" + node.text + "\"");
@@ -151,7 +142,7 @@ std::optional<std::string> bytes_of(const Node& node, Report* report) {
   std::string text = to_lower(node.text);
   std::erase(text, ' ');
   size_t unit = text.find_first_not_of("0123456789.");
-  auto number = number_in<double>(std::string_view(text).substr(0, unit));
+  auto number = parse_real(std::string_view(text).substr(0, unit));
   auto factor = factor_of(unit == std::string::npos ? "" : std::string_view(text).substr(unit));
   constexpr double kMaxBytes = 1e18;
   if (!number || !factor || *number * static_cast<double>(*factor) > kMaxBytes) {
@@ -165,7 +156,7 @@ std::optional<std::string> bytes_of(const Node& node, Report* report) {
 }
 
 std::optional<std::string> processors_of(const Node& node, Report* report) {
-  auto number = number_in<double>(node.text);
+  auto number = parse_real(node.text);
   constexpr double kMaxProcessors = 1e6;
   if (!number || !(*number >= 0 && *number <= kMaxProcessors)) {
     report->error(node, "expected a number of processors such as 0.5, not \"" + node.text + "\"");

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <map>
 
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/text_file.h"
 
@@ -107,12 +108,6 @@ class Interpolation {
   std::set<std::string>* unset_;
 };
 
-std::string_view trimmed(std::string_view text) {
-  size_t from = text.find_first_not_of(kBlanks);
-  if (from == std::string_view::npos) return {};
-  return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
-}
-
 // Returns the ASCII character of an escape such as \0101, given the text after "\0".
 std::optional<char> octal_escape(std::string_view text) {
   std::string_view digits = text.substr(0, 3);
@@ -200,14 +195,15 @@ class EnvReader {
   }
 
   Status read_variable() {
-    std::string_view name = trimmed(take(rest_.find_first_of("=:\n")));
-    if (name.starts_with("export ") || name.starts_with("export\t")) name = trimmed(name.substr(7));
+    std::string_view name = trimmed(take(rest_.find_first_of("=:\n")), kBlanks);
+    if (name.starts_with("export ") || name.starts_with("export\t"))
+      name = trimmed(name.substr(7), kBlanks);
     if (!is_variable_name(name)) return Error(Code::kBadRequest, "expected NAME=value");
     if (rest_.empty() || rest_[0] == '\n') return add(name, lookup_(name));
     take(rest_.find_first_not_of(kBlanks, 1));
     if (!rest_.starts_with('"') && !rest_.starts_with('\'')) {
       std::string_view value = take(rest_.find('\n'));
-      return add_interpolated(name, trimmed(value.substr(0, value.find(" #"))));
+      return add_interpolated(name, trimmed(value.substr(0, value.find(" #")), kBlanks));
     }
     // A quoted value may span lines.
     char quote = take(1)[0];

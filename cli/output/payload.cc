@@ -152,16 +152,6 @@ std::optional<json::object> as_text_payload(ByteView payload) {
   return json::object{{"text", kubus::as_text(payload)}};
 }
 
-std::vector<std::string_view> tokens_of(std::string_view subject) {
-  std::vector<std::string_view> out;
-  for (;;) {
-    size_t dot = subject.find('.');
-    out.push_back(subject.substr(0, dot));
-    if (dot == std::string_view::npos) return out;
-    subject.remove_prefix(dot + 1);
-  }
-}
-
 }  // namespace
 
 Result<Form> parse_form(std::string_view word) {
@@ -175,7 +165,7 @@ Result<Form> parse_form(std::string_view word) {
 }
 
 std::optional<Form> form_of(std::string_view subject) {
-  std::vector<std::string_view> tokens = tokens_of(subject);
+  std::vector<std::string_view> tokens = split_text(subject, '.');
   // The cluster name of a replay has two tokens.
   size_t at = tokens.size() > 1 && tokens[1] == "replay" ? 3 : 2;
   if (tokens.size() <= at) return std::nullopt;

@@ -4,19 +4,12 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::cli {
 namespace {
-
-std::optional<uint16_t> port_number(std::string_view text) {
-  uint16_t out = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (code != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return out;
-}
 
 const boost::json::value* tcp_port_in(const boost::json::array& ports,
                                       const boost::json::value& wanted) {
@@ -48,14 +41,14 @@ Result<PortArgument> parse_port_argument(const std::string& text) {
   Error invalid(Code::kBadRequest, fmt::format("\"{}\" must be LOCAL:REMOTE or a port", text));
   PortArgument out;
   if (colon != std::string::npos) {
-    out.local = colon == 0 ? uint16_t{0} : port_number(text.substr(0, colon));
+    out.local = colon == 0 ? uint16_t{0} : parse_integer<uint16_t>(text.substr(0, colon));
     if (!out.local) return invalid;
   }
   if (std::ranges::any_of(remote, [](unsigned char c) { return std::isalpha(c) != 0; })) {
     out.remote = remote;
     return out;
   }
-  int64_t number = port_number(remote).value_or(0);
+  int64_t number = parse_integer<uint16_t>(remote).value_or(0);
   if (number == 0) return invalid;
   out.remote = number;
   return out;

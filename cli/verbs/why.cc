@@ -1,11 +1,11 @@
 #include <boost/json.hpp>
-#include <charconv>
 #include <cstdio>
 
 #include "cli/doctor/webhooks.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/causes.h"
 
@@ -127,10 +127,7 @@ Status answer_one(Session& session, const Invocation& call, const ObjectKey& key
 
 // Returns 0 unless the only argument is a number.
 uint64_t revision_in(const std::vector<std::string>& words) {
-  uint64_t out = 0;
-  if (words.size() != 1) return 0;
-  const char* end = words[0].data() + words[0].size();
-  return std::from_chars(words[0].data(), end, out).ptr == end ? out : 0;
+  return words.size() == 1 ? parse_integer<uint64_t>(words[0]).value_or(0) : 0;
 }
 
 Status run(const Invocation& call) {

@@ -1,9 +1,9 @@
 #include "services/controllers/pods.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/kinds/pods/pods.h"
 
 namespace kubus::controllers {
@@ -74,11 +74,7 @@ bool waits_to_start(const Object& pod) {
 }
 
 int32_t deletion_cost(const Object& pod) {
-  std::string_view text = pod.annotation(kCost).value_or("");
-  int32_t cost = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cost);
-  bool whole = error == std::errc() && end == text.data() + text.size();
-  return whole ? cost : 0;
+  return parse_integer<int32_t>(pod.annotation(kCost).value_or("")).value_or(0);
 }
 
 }  // namespace kubus::controllers

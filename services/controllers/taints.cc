@@ -1,21 +1,15 @@
 #include "services/controllers/taints.h"
 
-#include <charconv>
 #include <optional>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::controllers {
 namespace {
 
-std::optional<int64_t> integer_of(std::string_view s) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(s.data(), s.data() + s.size(), n);
-  return error == std::errc() && end == s.data() + s.size() ? std::optional(n) : std::nullopt;
-}
-
 bool compare(std::string_view op, std::string_view taint, std::string_view toleration) {
-  auto a = integer_of(taint), b = integer_of(toleration);
+  auto a = parse_integer<int64_t>(taint), b = parse_integer<int64_t>(toleration);
   if (!a || !b) return false;
   return op == "Gt" ? *a > *b : *a < *b;
 }

@@ -1,7 +1,6 @@
 #include "services/controllers/values.h"
 
-#include <charconv>
-
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::controllers {
@@ -21,8 +20,7 @@ int64_t share_in(const json::object& o, std::string_view key, int64_t total, boo
   if (auto n = int_in(o, key)) return *n;
   std::string_view text = text_in(o, key);
   if (text.empty()) text = otherwise;
-  int64_t n = 0;
-  std::from_chars(text.data(), text.data() + text.size(), n);
+  auto n = leading_integer<int64_t>(text);
   return text.ends_with('%') ? (n * total + (up ? 99 : 0)) / 100 : n;
 }
 

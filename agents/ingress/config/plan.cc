@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <set>
+
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::ingress {
 namespace {
@@ -57,25 +59,14 @@ std::vector<std::string> commands_for(const Slots& before, const Slots& after) {
   return out;
 }
 
-std::string_view take(std::string_view* text, char end) {
-  size_t at = std::min(text->find(end), text->size());
-  std::string_view out = text->substr(0, at);
-  text->remove_prefix(std::min(at + 1, text->size()));
-  return out;
-}
-
 // The columns of "show servers state", version 1.
 constexpr size_t kBackend = 1, kServer = 3, kAddress = 4, kState = 5, kPort = 18;
 
 void add_server(std::string_view line, Slots* to) {
   std::vector<std::string_view> columns;
-  while (!line.empty()) columns.push_back(take(&line, ' '));
+  while (!line.empty()) columns.push_back(take_until(&line, ' '));
   if (columns.size() <= kPort) return;
-  auto number = [&](size_t column) {
-    uint16_t out = 0;
-    std::from_chars(columns[column].data(), columns[column].data() + columns[column].size(), out);
-    return out;
-  };
+  auto number = [&](size_t column) { return leading_integer<uint16_t>(columns[column]); };
   size_t server = number(kServer);
   if (server == 0) return;
   std::vector<Endpoint>& servers = (*to)[std::string(columns[kBackend])];
@@ -103,7 +94,7 @@ Running parse_running(std::string_view answers) {
   constexpr std::string_view kDescription = "description: ";
   Running out;
   while (!answers.empty()) {
-    std::string_view line = take(&answers, '\n');
+    std::string_view line = take_until(&answers, '\n');
     if (line.starts_with(kDescription)) {
       out.id = line.substr(kDescription.size());
     } else if (!line.starts_with('#')) {

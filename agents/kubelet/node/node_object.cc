@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
-#include <charconv>
 
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -92,11 +92,8 @@ json::array images_of(std::vector<Image> images) {
 }
 
 int port_of(const std::string& endpoint) {
-  int port = 0;
   size_t colon = endpoint.rfind(':');
-  if (colon != std::string::npos)
-    std::from_chars(endpoint.data() + colon + 1, endpoint.data() + endpoint.size(), port);
-  return port;
+  return colon == std::string::npos ? 0 : leading_integer<int>(endpoint.substr(colon + 1));
 }
 
 json::object annotations_of(const NodeReport& r) {

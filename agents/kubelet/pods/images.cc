@@ -20,18 +20,6 @@ namespace json = boost::json;
 
 constexpr const char* kDockerHub = "docker.io";
 
-std::vector<std::string> split(const std::string& text, char by) {
-  std::vector<std::string> out{""};
-  for (char c : text) {
-    if (c == by) {
-      out.emplace_back();
-    } else {
-      out.back() += c;
-    }
-  }
-  return out;
-}
-
 // "https://host:port/path/v1/" → host:port/path
 std::string plain_key(std::string_view key) {
   for (std::string_view scheme : {"https://", "http://"}) {
@@ -45,12 +33,12 @@ std::string plain_key(std::string_view key) {
 }
 
 bool host_matches(const std::string& pattern, const std::string& host) {
-  auto a = split(pattern, ':'), b = split(host, ':');
+  auto a = split_text(pattern, ':'), b = split_text(host, ':');
   if (a.size() != b.size() || (a.size() > 1 && a[1] != b[1])) return false;
-  auto x = split(a[0], '.'), y = split(b[0], '.');
+  auto x = split_text(a[0], '.'), y = split_text(b[0], '.');
   if (x.size() != y.size()) return false;
   for (size_t i = 0; i < x.size(); ++i) {
-    if (::fnmatch(x[i].c_str(), y[i].c_str(), 0) != 0) return false;
+    if (::fnmatch(std::string(x[i]).c_str(), std::string(y[i]).c_str(), 0) != 0) return false;
   }
   return true;
 }

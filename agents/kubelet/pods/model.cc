@@ -1,11 +1,11 @@
 #include "agents/kubelet/pods/model.h"
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 
 #include "agents/kubelet/units.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -26,10 +26,7 @@ const RestartRule* rule_for(const DesiredContainer& container, const ContainerSt
 }
 
 int noted_number(const ContainerStatus& c, const char* annotation) {
-  std::string text = noted(c, annotation);
-  int number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return leading_integer<int>(noted(c, annotation));
 }
 
 int streak_before(const ContainerStatus& c) {

@@ -1,7 +1,6 @@
 #include "agents/kubelet/pods/pod_workers.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 
@@ -10,6 +9,7 @@
 #include "agents/kubelet/pods/pod_cgroup.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/utf8.h"
 
 namespace kubus::kubelet {
@@ -30,12 +30,8 @@ std::string read_termination_message(const std::string& path) {
 
 int64_t grace_in(const Labels& annotations) {
   auto found = annotations.find(kGrace);
-  int64_t grace = kOrphanGrace;
-  if (found != annotations.end()) {
-    const std::string& text = found->second;
-    std::from_chars(text.data(), text.data() + text.size(), grace);
-  }
-  return std::max<int64_t>(grace, 0);
+  if (found == annotations.end()) return kOrphanGrace;
+  return std::max<int64_t>(leading_integer<int64_t>(found->second, kOrphanGrace), 0);
 }
 
 // Clears the errors of containers that run.

@@ -1,10 +1,10 @@
 #include "agents/kubelet/reclaim/thresholds.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/quantity.h"
 
 namespace kubus::kubelet {
@@ -40,10 +40,8 @@ std::string known_signals() {
 
 std::optional<double> percentage(std::string_view text) {
   if (text.empty() || text.back() != '%') return std::nullopt;
-  double out = 0;
-  const char* end = text.data() + text.size() - 1;
-  auto [at, error] = std::from_chars(text.data(), end, out);
-  if (error != std::errc() || at != end || out < 0 || out > 100) return std::nullopt;
+  auto out = parse_real(text.substr(0, text.size() - 1));
+  if (!out || *out < 0 || *out > 100) return std::nullopt;
   return out;
 }
 

@@ -4,17 +4,12 @@
 #include <chrono>
 #include <vector>
 
+#include "schemas/lib/base/strings.h"
+
 namespace kubus::kubelet {
 namespace {
 
 constexpr int64_t kNsPerSecond = 1'000'000'000;
-
-std::string_view take_word(std::string_view* in) {
-  size_t space = in->find(' ');
-  std::string_view word = in->substr(0, space);
-  in->remove_prefix(space == std::string_view::npos ? in->size() : space + 1);
-  return word;
-}
 
 bool take_digits(std::string_view* in, size_t n, int* out) {
   if (in->size() < n) return false;
@@ -59,8 +54,8 @@ std::optional<int64_t> take_zone(std::string_view in) {
 
 std::optional<LogEntry> parse_log_entry(std::string_view line) {
   LogEntry out;
-  out.time = take_word(&line);
-  std::string_view stream = take_word(&line), tags = take_word(&line);
+  out.time = take_until(&line, ' ');
+  std::string_view stream = take_until(&line, ' '), tags = take_until(&line, ' ');
   if (out.time.empty() || (stream != "stdout" && stream != "stderr") || tags.empty())
     return std::nullopt;
   out.partial = tags[0] == 'P';

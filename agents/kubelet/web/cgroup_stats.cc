@@ -1,12 +1,12 @@
 #include "agents/kubelet/web/cgroup_stats.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 
 #include "agents/kubelet/reclaim/gauges.h"
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -15,9 +15,7 @@ constexpr uint64_t kNsPerUs = 1000, kNsPerTick = 10'000'000;
 
 // 0 for "max" and -1, which mean no limit.
 uint64_t count_of(std::string_view text) {
-  uint64_t out = 0;
-  std::from_chars(text.data(), text.data() + text.size(), out);
-  return out;
+  return leading_integer<uint64_t>(text);
 }
 
 uint64_t read_count(const std::string& file) {

@@ -1,13 +1,13 @@
 // The rows of the table of settings, and the checks of their values.
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <filesystem>
 
 #include <fmt/format.h>
 
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
@@ -104,9 +104,7 @@ bool is_host_and_port(std::string_view text) {
   size_t colon = std::min(text.find(':'), text.size());
   if (!validation::check_dns1123_subdomain(text.substr(0, colon)).empty()) return false;
   if (colon == text.size()) return true;
-  uint16_t port = 0;
-  auto [end, code] = std::from_chars(text.data() + colon + 1, text.data() + text.size(), port);
-  return code == std::errc() && end == text.data() + text.size() && port != 0;
+  return parse_integer<uint16_t>(text.substr(colon + 1)).value_or(0) != 0;
 }
 
 bool is_mirror_url(std::string_view url) {

@@ -3,7 +3,8 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::ip {
 
@@ -41,11 +42,8 @@ std::optional<Range> parse_range(std::string_view cidr) {
   size_t slash = cidr.find('/');
   auto address = parse_address(cidr.substr(0, slash));
   if (!address || slash == std::string_view::npos) return std::nullopt;
-  int bits = -1;
-  const char* end = cidr.data() + cidr.size();
-  auto [at, error] = std::from_chars(cidr.data() + slash + 1, end, bits);
-  if (error != std::errc() || at != end || bits < 0 || bits > bits_of(address->family))
-    return std::nullopt;
+  int bits = parse_integer<int>(cidr.substr(slash + 1)).value_or(-1);
+  if (bits < 0 || bits > bits_of(address->family)) return std::nullopt;
   return network_of(*address, bits);
 }
 

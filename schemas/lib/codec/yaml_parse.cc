@@ -10,6 +10,7 @@
 #include <istream>
 #include <map>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/json_stream.h"
 #include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/text_file.h"
@@ -65,10 +66,9 @@ std::optional<json::value> real(const std::string& text) {
       text.find_first_not_of("+-0123456789.eE") != std::string::npos) {
     return std::nullopt;
   }
-  double d = 0;
-  auto [end, code] = std::from_chars(text.data() + (text[0] == '+'), text.data() + text.size(), d);
-  if (code != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return json::value(d);
+  auto d = parse_real(std::string_view(text).substr(text[0] == '+'));
+  if (!d) return std::nullopt;
+  return json::value(*d);
 }
 
 // A plain (unquoted) scalar. Booleans as YAML 1.1 has them, for that is how manifests have always

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <compare>
 #include <variant>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/jsonpath/jsonpath.h"
 #include "schemas/lib/jsonpath/syntax.h"
 
@@ -50,10 +50,8 @@ Values children_of(const json::value& v) {
 const json::value* child_of(const json::value* v, const std::string& key) {
   if (v == nullptr || !v->is_structured()) return nullptr;
   if (v->is_object()) return v->get_object().if_contains(key);
-  size_t index = 0;
-  auto [end, code] = std::from_chars(key.data(), key.data() + key.size(), index);
-  bool is_index = code == std::errc() && end == key.data() + key.size();
-  return is_index ? v->get_array().if_contains(index) : nullptr;
+  auto index = parse_integer<size_t>(key);
+  return index ? v->get_array().if_contains(*index) : nullptr;
 }
 
 // Writes JSON as kubectl does: keys are sorted, and HTML's special characters are escaped.

@@ -5,12 +5,12 @@
 #include <boost/program_options/option.hpp>
 #include <boost/program_options/options_description.hpp>
 #include <boost/program_options/parsers.hpp>
-#include <charconv>
 #include <sstream>
 #include <utility>
 
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/nearest.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus {
@@ -19,13 +19,6 @@ namespace {
 namespace po = boost::program_options;
 
 constexpr size_t kHelpColumn = 30, kHelpWidth = 80;
-
-std::optional<int64_t> integer(const std::string& text) {
-  int64_t out = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out);
-  bool whole = code == std::errc() && end == text.data() + text.size();
-  return whole ? std::optional(out) : std::nullopt;
-}
 
 std::optional<bool> truth(const std::string& text) {
   std::string value = to_lower(text);
@@ -62,7 +55,7 @@ Status check(const Option& o, const std::string& value) {
   if (o.type == Option::Type::kSwitch && !truth(value))
     return Error(Code::kBadRequest, shown + " takes true or false, not \"" + value + "\"");
   if (o.type != Option::Type::kNumber) return {};
-  auto n = integer(value);
+  auto n = parse_integer<int64_t>(value);
   if (n && *n >= o.min && *n <= o.max) return {};
   std::string range;
   if (o.min != INT64_MIN && o.max != INT64_MAX)
@@ -186,7 +179,7 @@ const std::string& OptionValues::text(std::string_view name) const {
 }
 
 int64_t OptionValues::number(std::string_view name) const {
-  return integer(text(name)).value_or(0);
+  return parse_integer<int64_t>(text(name)).value_or(0);
 }
 
 const std::vector<std::string>& OptionValues::list(std::string_view name) const {

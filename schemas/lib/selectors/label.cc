@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
-#include <charconv>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/lib/validation/validation.h"
 
@@ -12,13 +12,6 @@ namespace {
 
 using Op = LabelSelector::Op;
 using Requirement = LabelSelector::Requirement;
-
-std::optional<int64_t> integer(std::string_view s) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(s.data(), s.data() + s.size(), n);
-  if (error != std::errc() || end != s.data() + s.size()) return std::nullopt;
-  return n;
-}
 
 // Sorted, each once.
 void in_order(std::vector<std::string>* values) {
@@ -124,7 +117,8 @@ class Parser {
     if (listed) return values(r);
     if (Status s = value(r); !s) return s;
     bool orders = r->op == Op::kGreater || r->op == Op::kLess;
-    if (orders && !integer(r->values.front())) return wrong("an integer is expected before this");
+    if (orders && !parse_integer<int64_t>(r->values.front()))
+      return wrong("an integer is expected before this");
     return {};
   }
 
@@ -174,8 +168,8 @@ bool satisfied(const Requirement& r, const std::optional<std::string_view>& v) {
       return !v.has_value();
     case Op::kGreater:
     case Op::kLess: {
-      std::optional<int64_t> have = v ? integer(*v) : std::nullopt;
-      std::optional<int64_t> bound = integer(r.values.front());
+      std::optional<int64_t> have = v ? parse_integer<int64_t>(*v) : std::nullopt;
+      std::optional<int64_t> bound = parse_integer<int64_t>(r.values.front());
       if (!have || !bound) return false;
       return r.op == Op::kGreater ? *have > *bound : *have < *bound;
     }

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string>
 #include <utility>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/validation/validation.h"
 
 namespace kubus::validation {
@@ -125,13 +125,10 @@ std::string check_ip(std::string_view s) {
 
 std::string check_cidr(std::string_view s) {
   size_t slash = s.find('/');
-  int bits = -1;
   if (slash != std::string_view::npos) {
-    const char* end = s.data() + s.size();
-    auto [at, error] = std::from_chars(s.data() + slash + 1, end, bits);
+    int bits = parse_integer<int>(s.substr(slash + 1)).value_or(-1);
     std::string_view address = s.substr(0, slash);
-    bool whole = error == std::errc() && at == end && bits >= 0;
-    if (whole && ((ipv4(address) && bits <= 32) || (ipv6(address) && bits <= 128))) return "";
+    if (bits >= 0 && ((ipv4(address) && bits <= 32) || (ipv6(address) && bits <= 128))) return "";
   }
   return "must be a network such as 10.9.0.0/24";
 }

@@ -6,10 +6,10 @@
 
 #include <boost/json.hpp>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <utility>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
@@ -42,10 +42,7 @@ Revision sequence_of(const std::string& line) {
   boost::json::value v = boost::json::parse(line, bad);
   const auto* s = !bad && v.is_object() ? v.as_object().if_contains("sequence") : nullptr;
   if (!s || !s->is_string()) return {};
-  uint64_t out = 0;
-  const auto& digits = s->as_string();
-  std::from_chars(digits.data(), digits.data() + digits.size(), out);
-  return Revision(out);
+  return Revision(leading_integer<uint64_t>(s->as_string()));
 }
 
 // The revision of the last whole line of a file of `size` whole lines.

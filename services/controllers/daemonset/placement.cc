@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <charconv>
 #include <optional>
 
 #include "schemas/apps/v1/daemonset_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/controllers/bound_pods.h"
@@ -41,13 +41,6 @@ constexpr ToleratedTaint kTolerated[] = {
 
 // ---- node affinity ----
 
-std::optional<int64_t> parse_integer(std::string_view text) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return n;
-}
-
 bool meets(const NodeSelectorRequirement& r, std::optional<std::string_view> value) {
   std::string_view op = text_of(r.operator_());
   const auto* values = r.values();
@@ -59,7 +52,8 @@ bool meets(const NodeSelectorRequirement& r, std::optional<std::string_view> val
   if (op == "Exists") return value.has_value();
   if (op == "DoesNotExist") return !value;
   if (!value || !values || values->size() != 1) return false;
-  auto number = parse_integer(*value), bound = parse_integer(text_of(values->Get(0)));
+  auto number = parse_integer<int64_t>(*value),
+       bound = parse_integer<int64_t>(text_of(values->Get(0)));
   return number && bound && (op == "Gt" ? *number > *bound : op == "Lt" && *number < *bound);
 }
 

@@ -1,10 +1,10 @@
 #include "services/controllers/deployment/plan.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <tuple>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -19,12 +19,6 @@ namespace kubus::controllers::deployment {
 namespace {
 
 namespace json = boost::json;
-
-int64_t number(std::string_view text) {
-  int64_t n = 0;
-  std::from_chars(text.data(), text.data() + text.size(), n);
-  return n;
-}
 
 std::string event_of(const Set& set, int64_t to) {
   return std::string(to > set.spec ? "Scaled up" : "Scaled down") + " replica set " +
@@ -102,7 +96,7 @@ class Planner {
   bool scaled() const {
     auto differs = [&](const Set& s) {
       auto desired = s.object.annotation(kDesired);
-      return s.spec > 0 && desired && number(*desired) != limits_.wanted;
+      return s.spec > 0 && desired && leading_integer<int64_t>(*desired) != limits_.wanted;
     };
     return (fresh_ && differs(*fresh_)) || std::any_of(old_.begin(), old_.end(), differs);
   }
@@ -296,7 +290,7 @@ Set set_of(const Object& object) {
   out.ready = int_in(status, "readyReplicas").value_or(0);
   out.available = int_in(status, "availableReplicas").value_or(0);
   out.terminating = int_in(status, "terminatingReplicas").value_or(0);
-  out.revision = number(object.annotation(kRevision).value_or(""));
+  out.revision = leading_integer<int64_t>(object.annotation(kRevision).value_or(""));
   out.created = object.meta().creation_timestamp().value_or(0);
   return out;
 }

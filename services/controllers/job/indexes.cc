@@ -1,17 +1,17 @@
 #include "services/controllers/job/indexes.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::controllers::job {
 namespace {
 
 std::optional<int64_t> parse_index(std::string_view text) {
-  int64_t value = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  bool whole = error == std::errc() && end == text.data() + text.size();
-  return whole && value >= 0 ? std::optional(value) : std::nullopt;
+  auto value = parse_integer<int64_t>(text);
+  return value && *value >= 0 ? value : std::nullopt;
 }
 
 }  // namespace
@@ -19,8 +19,7 @@ std::optional<int64_t> parse_index(std::string_view text) {
 Indexes Indexes::parse(std::string_view text, int64_t limit) {
   Indexes out;
   while (!text.empty()) {
-    std::string_view part = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
+    std::string_view part = take_until(&text, ',');
     size_t dash = part.find('-');
     auto first = parse_index(part.substr(0, dash));
     auto last = dash == std::string_view::npos ? first : parse_index(part.substr(dash + 1));

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <charconv>
 #include <string>
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/bound_pods.h"
@@ -27,10 +27,8 @@ constexpr size_t kMaxHostname = 63;
 
 std::optional<int64_t> number_in(const Object& pod, std::string_view annotation) {
   std::string_view text = pod.annotation(annotation).value_or("");
-  int64_t value = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  bool whole = error == std::errc() && end == text.data() + text.size() && !text.empty();
-  return whole && value >= 0 ? std::optional(value) : std::nullopt;
+  auto value = parse_integer<int64_t>(text);
+  return value && *value >= 0 ? value : std::nullopt;
 }
 
 const core::v1::PodStatus* status_in(const Object& pod) {

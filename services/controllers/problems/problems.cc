@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
@@ -32,8 +32,7 @@ std::string queue_key(const ObjectKey& key) {
 
 ObjectKey from_queue_key(const std::string& key, const schema::Registry& kinds) {
   size_t first = key.find('/'), second = key.find('/', first + 1);
-  uint16_t number = 0;
-  std::from_chars(key.data(), key.data() + first, number);
+  auto number = leading_integer<uint16_t>(key);
   return {kinds.by_number(number), key.substr(first + 1, second - first - 1),
           key.substr(second + 1)};
 }

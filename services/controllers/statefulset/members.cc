@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <charconv>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/values.h"
 
@@ -50,8 +50,7 @@ std::optional<int64_t> ordinal_of(const Object& set, std::string_view name) {
   size_t dash = name.rfind('-');
   if (dash == std::string_view::npos || name.substr(0, dash) != set.name()) return std::nullopt;
   std::string_view digits = name.substr(dash + 1);
-  int64_t ordinal = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), ordinal);
+  auto ordinal = leading_integer<int64_t>(digits);
   return std::to_string(ordinal) == digits ? std::optional(ordinal) : std::nullopt;
 }
 

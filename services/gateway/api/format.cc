@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include <string_view>
 
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/writer/object_writer.h"
 
@@ -15,11 +16,8 @@ namespace json = boost::json;
 std::vector<std::string_view> split_views(std::string_view text, char by) {
   std::vector<std::string_view> out;
   while (!text.empty()) {
-    std::string_view part = text.substr(0, text.find(by));
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-    size_t begin = part.find_first_not_of(' ');
-    if (begin != std::string_view::npos)
-      out.push_back(part.substr(begin, part.find_last_not_of(' ') + 1 - begin));
+    std::string_view part = trimmed(take_until(&text, by), " ");
+    if (!part.empty()) out.push_back(part);
   }
   return out;
 }

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "services/gateway/history/questions.h"
 #include "services/gateway/history/search.h"
@@ -28,11 +28,9 @@ constexpr uint64_t kMinWindow = 256;
 constexpr size_t kMaxWindowPages = 8, kMaxBackwardPages = 64, kMaxSearchedEvents = 2000;
 
 std::optional<Revision> revision_in(std::string_view text) {
-  uint64_t n = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (code != std::errc() || end != text.data() + text.size() || n >= kNoRevision)
-    return std::nullopt;
-  return Revision(n);
+  auto n = parse_integer<uint64_t>(text);
+  if (!n || *n >= kNoRevision) return std::nullopt;
+  return Revision(*n);
 }
 
 }  // namespace

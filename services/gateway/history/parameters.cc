@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
@@ -19,9 +19,7 @@ constexpr size_t kMaxValueBytes = 4096, kMaxListValues = 64, kMaxNamespaceBytes 
 
 // Returns 0 unless the entire text is a number.
 uint64_t whole_number(std::string_view text) {
-  uint64_t out = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return code == std::errc() && end == text.data() + text.size() ? out : 0;
+  return parse_integer<uint64_t>(text).value_or(0);
 }
 
 // "All" is Kubernetes' value of dryRun.

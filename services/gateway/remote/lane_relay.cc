@@ -1,10 +1,9 @@
 #include "services/gateway/remote/lane_relay.h"
 
-#include <charconv>
-
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
 #include "bus/kit/temporary.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::gateway {
@@ -71,8 +70,7 @@ void LaneRelay::on_answer(const Result<kit::Answer>& answer) {
   }
   // A filtered lane advances over events that the user may not watch.
   std::string_view token = text_of(outcome.continue_token());
-  uint64_t complete = 0;
-  std::from_chars(token.data(), token.data() + token.size(), complete);
+  auto complete = leading_integer<uint64_t>(token);
   position_ = std::max(position_, Revision(complete));
   if (position_ < Revision(outcome.head())) {
     changed_ = true;

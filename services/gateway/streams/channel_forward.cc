@@ -1,6 +1,7 @@
 #include "services/gateway/streams/channel_forward.h"
 
-#include <charconv>
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::gateway {
 namespace {
@@ -123,11 +124,9 @@ Result<std::vector<int>> forwarded_ports(const HttpRequest& request) {
   auto [begin, end] = request.query.equal_range("ports");
   for (auto at = begin; at != end; ++at) {
     for (std::string_view rest = at->second; !rest.empty();) {
-      std::string_view one = rest.substr(0, rest.find(','));
-      rest.remove_prefix(std::min(one.size() + 1, rest.size()));
-      int port = 0;
-      auto [stop, code] = std::from_chars(one.data(), one.data() + one.size(), port);
-      if (code != std::errc() || stop != one.data() + one.size() || port < 1 || port > kMaxPort)
+      std::string_view one = take_until(&rest, ',');
+      int port = parse_integer<int>(one).value_or(0);
+      if (port < 1 || port > kMaxPort)
         return Error(Code::kBadRequest, "ports: \"" + std::string(one) + "\" is not a port");
       out.push_back(port);
     }

@@ -1,7 +1,6 @@
 #include "services/gateway/streams/connect.h"
 
-#include <charconv>
-
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/gateway/api/requests.h"
 
@@ -13,11 +12,8 @@ constexpr int64_t kNsPerSecond = 1'000'000'000, kNsPerMicrosecond = 1000;
 Result<std::optional<int64_t>> number(const HttpRequest& r, std::string_view name) {
   std::string text = r.query_value(name);
   if (text.empty()) return std::optional<int64_t>();
-  int64_t value = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (code != std::errc() || end != text.data() + text.size())
-    return Error(Code::kBadRequest, std::string(name) + " must be a number, not \"" + text + "\"");
-  return std::optional<int64_t>(value);
+  if (auto value = parse_integer<int64_t>(text)) return value;
+  return Error(Code::kBadRequest, std::string(name) + " must be a number, not \"" + text + "\"");
 }
 
 Status set_since(const HttpRequest& r, int64_t now_ns, wire::ConnectT* out) {

@@ -1,8 +1,8 @@
 #include "services/gateway/streams/forward.h"
 
-#include <charconv>
 #include <map>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/image/containerd_errors.h"
 #include "services/common/net/bytestream/spdy.h"
 #include "services/gateway/streams/channel_forward.h"
@@ -74,8 +74,7 @@ class Forward : public std::enable_shared_from_this<Forward> {
       return at == headers.end() ? std::string() : at->second;
     };
     std::string request = text("requestid"), type = text("streamtype"), port_text = text("port");
-    int port = 0;
-    std::from_chars(port_text.data(), port_text.data() + port_text.size(), port);
+    auto port = leading_integer<int>(port_text);
     bool known = connections_.count(request) != 0;
     if ((type != "error" && type != "data") || (!known && connections_.size() >= kMaxConnections))
       return session_->reset(id);

@@ -10,11 +10,6 @@ namespace {
 
 constexpr std::string_view kBearerPrefix = "base64url.bearer.authorization.k8s.io.";
 
-std::string trimmed(std::string_view text) {
-  size_t begin = text.find_first_not_of(" \t"), end = text.find_last_not_of(" \t");
-  return begin == std::string_view::npos ? "" : std::string(text.substr(begin, end - begin + 1));
-}
-
 std::vector<std::string> all_protocols(const HttpRequest& request) {
   return header_items(request, "sec-websocket-protocol");
 }
@@ -34,11 +29,7 @@ std::vector<std::string> header_items(const HttpRequest& request, std::string_vi
   auto [begin, end] = request.headers.equal_range(name);
   for (auto at = begin; at != end; ++at) {
     std::string_view rest = at->second;
-    while (!rest.empty()) {
-      size_t comma = std::min(rest.find(','), rest.size());
-      out.push_back(trimmed(rest.substr(0, comma)));
-      rest.remove_prefix(std::min(comma + 1, rest.size()));
-    }
+    while (!rest.empty()) out.emplace_back(trimmed(take_until(&rest, ','), " \t"));
   }
   return out;
 }

@@ -1,11 +1,11 @@
 #include "services/gateway/watch/watcher.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 
 #include "bus/kit/past_clock.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
 #include "services/gateway/watch/custom_events.h"
@@ -306,9 +306,7 @@ class Watcher final : public Watch,
   }
 
   void arm_timers() {
-    int seconds = 0;
-    std::string text = exchange_->request().query_value("timeoutSeconds");
-    std::from_chars(text.data(), text.data() + text.size(), seconds);
+    auto seconds = leading_integer<int>(exchange_->request().query_value("timeoutSeconds"));
     if (seconds <= 0 || seconds > kMaxSeconds) seconds = kMaxSeconds;
     end_timer_ = ports_.clock.after(std::chrono::seconds(seconds), [this] { time_out(); });
     if (bookmarks_) arm_bookmark();

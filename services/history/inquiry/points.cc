@@ -1,12 +1,12 @@
 #include "services/history/inquiry/points.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ctime>
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/replay/lane_source.h"
@@ -68,9 +68,8 @@ std::optional<int64_t> parse_local_time(const std::string& text, int64_t now_ns)
 Result<Point> parse_point(const std::string& option, const std::string& text, int64_t now_ns) {
   Point out;
   if (text.empty()) return out;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out.revision);
-  if (code == std::errc() && end == text.data() + text.size() && out.revision != 0) return out;
-  out.revision = 0;
+  out.revision = parse_integer<uint64_t>(text).value_or(0);
+  if (out.revision != 0) return out;
   std::string_view age = text;
   if (age.starts_with('-')) age.remove_prefix(1);
   if (auto length = parse_duration(age)) {

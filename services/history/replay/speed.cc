@@ -1,8 +1,9 @@
 #include "services/history/replay/speed.h"
 
-#include <charconv>
 #include <cmath>
 #include <cstdio>
+
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::replay {
 
@@ -11,9 +12,8 @@ Result<Speed> Speed::parse(std::string_view text) {
   if (text == "max") return Speed{Mode::kMax, 1};
   if (text == "step") return Speed{Mode::kStep, 1};
   Speed out;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out.times);
-  bool number = code == std::errc() && end == text.data() + text.size();
-  if (number && std::isfinite(out.times) && out.times >= kMin && out.times <= kMax) return out;
+  out.times = parse_real(text).value_or(0);
+  if (std::isfinite(out.times) && out.times >= kMin && out.times <= kMax) return out;
   return Error(
       Code::kBadRequest,
       "a speed is a number from 0.001 to 1000000 (1: the original speed), max or step, not \"" +

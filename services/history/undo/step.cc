@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <set>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -259,10 +259,7 @@ UndoStep lost_step(ObjectKey key, std::string why) {
 }
 
 Revision revision_in(const json::value& object) {
-  std::string text = metadata_text(object, "resourceVersion");
-  uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return Revision(number);
+  return Revision(leading_integer<uint64_t>(metadata_text(object, "resourceVersion")));
 }
 
 json::value recreated(const json::value& before, const schema::KindInfo& kind) {

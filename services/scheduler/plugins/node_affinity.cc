@@ -1,7 +1,7 @@
 // spec.nodeSelector, and the required and preferred terms of spec.affinity.nodeAffinity.
 #include <algorithm>
-#include <charconv>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/phrases.h"
 #include "services/scheduler/plugins/plugin.h"
 
@@ -9,10 +9,8 @@ namespace kubus::scheduler {
 namespace {
 
 bool compare(const std::string& text, const Requirement& r) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (error != std::errc() || end != text.data() + text.size()) return false;
-  return r.op == Requirement::Op::kGreater ? n > r.number : n < r.number;
+  auto n = parse_integer<int64_t>(text);
+  return n && (r.op == Requirement::Op::kGreater ? *n > r.number : *n < r.number);
 }
 
 bool meets(NodeRef node, const Requirement& r) {

@@ -1,22 +1,15 @@
 // Taints exclude Pods that don't tolerate them; with the effect PreferNoSchedule they cost points.
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/scheduler/plugins/plugin.h"
 
 namespace kubus::scheduler {
 namespace {
 
-std::optional<int64_t> integer_in(const std::string& text) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return n;
-}
-
 bool exceeds(const std::string& a, const std::string& b) {
-  auto x = integer_in(a), y = integer_in(b);
+  auto x = parse_integer<int64_t>(a), y = parse_integer<int64_t>(b);
   return x && y && *x > *y;
 }
 

@@ -2,9 +2,9 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
-#include <charconv>
 #include <optional>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/store/kinds/values.h"
@@ -16,13 +16,6 @@ namespace json = boost::json;
 namespace {
 
 constexpr uint64_t kReservedAddresses = 16, kMaxReserved = 256;
-
-std::optional<uint32_t> parse_number(std::string_view text, uint32_t most) {
-  uint32_t n = 0;
-  auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), n);
-  bool good = code == std::errc() && end == text.data() + text.size() && n <= most;
-  return good ? std::optional(n) : std::nullopt;
-}
 
 // nullopt also if the address isn't the first of the range.
 std::optional<ip::Range> parse_range(std::string_view text) {
@@ -50,9 +43,9 @@ Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& r
     return Error(Code::kBadRequest, "the ranges of pods and services must have the same families");
   std::string_view ports = ranges.node_ports;
   size_t dash = ports.find('-');
-  uint32_t low = parse_number(ports.substr(0, dash), 65535).value_or(0), high = 0;
+  uint32_t low = parse_integer<uint16_t>(ports.substr(0, dash)).value_or(0), high = 0;
   if (dash != std::string_view::npos)
-    high = parse_number(ports.substr(dash + 1), 65535).value_or(0);
+    high = parse_integer<uint16_t>(ports.substr(dash + 1)).value_or(0);
   if (low == 0 || low > high)
     return Error(Code::kBadRequest, "the range of node ports must be FIRST-LAST");
   std::unique_ptr<ClusterAllocator> out(new ClusterAllocator(ranges));

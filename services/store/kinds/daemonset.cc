@@ -1,6 +1,6 @@
 // DaemonSet: template, selector and update strategy.
-#include <charconv>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_count.h"
 #include "services/store/kinds/pod_template.h"
@@ -16,9 +16,7 @@ constexpr std::string_view kTemplateGeneration = "deprecated.daemonset.template.
 int64_t template_generation(const json::object& object) {
   std::string_view text =
       text_in(object_in(object_in(object, "metadata"), "annotations"), kTemplateGeneration);
-  int64_t n = 0;
-  std::from_chars(text.data(), text.data() + text.size(), n);
-  return std::max<int64_t>(n, 1);
+  return std::max<int64_t>(leading_integer<int64_t>(text), 1);
 }
 
 void set_template_generation(json::object& object, int64_t n) {

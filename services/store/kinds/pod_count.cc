@@ -1,15 +1,13 @@
 #include "services/store/kinds/pod_count.h"
 
-#include <charconv>
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::store::kinds {
 namespace {
 
 // Returns 0 if the text is no number.
 int64_t number_of(std::string_view text) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
-  return error == std::errc() && end == text.data() + text.size() ? n : 0;
+  return parse_integer<int64_t>(text).value_or(0);
 }
 
 bool all_digits(std::string_view text) {

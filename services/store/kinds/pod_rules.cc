@@ -2,7 +2,8 @@
 #include "services/store/kinds/pod_rules.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "schemas/lib/base/numbers.h"
 
 namespace kubus::store::kinds {
 namespace {
@@ -99,12 +100,8 @@ bool has_container(const Checked& spec, std::string_view name) {
 }
 
 std::string wrong_annotation(const Checked& spec, std::string_view key, std::string_view value) {
-  if (key == "controller.kubernetes.io/pod-deletion-cost") {
-    int32_t cost = 0;
-    auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), cost);
-    bool good = error == std::errc() && end == value.data() + value.size();
-    return good ? "" : "must be a 32-bit integer";
-  }
+  if (key == "controller.kubernetes.io/pod-deletion-cost")
+    return parse_integer<int32_t>(value) ? "" : "must be a 32-bit integer";
   if (key == "kubernetes.io/config.mirror" && spec.text("nodeName").empty())
     return "needs spec.nodeName";
   if (!key.starts_with(kAppArmorPrefix)) return "";

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/store/kinds/values.h"
 
@@ -26,11 +26,9 @@ std::optional<SecurityPolicy::Level> level_of(std::string_view text) {
 std::optional<int> version_of(std::string_view text) {
   if (text == "latest") return SecurityPolicy::kLatest;
   if (!text.starts_with("v1.")) return std::nullopt;
-  int minor = 0;
   std::string_view digits = text.substr(3);
-  auto [end, wrong] = std::from_chars(digits.data(), digits.data() + digits.size(), minor);
-  bool whole = wrong == std::errc() && end == digits.data() + digits.size() && minor >= 0;
-  return whole && std::to_string(minor) == digits ? std::optional(minor) : std::nullopt;
+  int minor = parse_integer<int>(digits).value_or(-1);
+  return minor >= 0 && std::to_string(minor) == digits ? std::optional(minor) : std::nullopt;
 }
 
 bool has_security_labels(const Object& ns) {

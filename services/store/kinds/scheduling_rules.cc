@@ -1,8 +1,8 @@
 // Where a Pod may run: affinity, tolerations, spreading, gates.
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/value_set.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_rules.h"
@@ -103,12 +103,6 @@ void check_pod_affinity(const Checked& affinity) {
   });
 }
 
-bool integer(std::string_view s) {
-  int64_t n = 0;
-  auto [end, error] = std::from_chars(s.data(), s.data() + s.size(), n);
-  return error == std::errc() && end == s.data() + s.size();
-}
-
 void check_toleration(const Checked& t) {
   std::string_view op = t.text("operator"), value = t.text("value");
   if (!t.text("key").empty()) {
@@ -119,7 +113,8 @@ void check_toleration(const Checked& t) {
   if (t.has("tolerationSeconds") && t.text("effect") != "NoExecute")
     t.invalid("effect", "must be NoExecute when tolerationSeconds is set");
   if (op == "Exists" && !value.empty()) t.invalid("operator", "Exists takes no value");
-  if ((op == "Gt" || op == "Lt") && !integer(value)) t.invalid("value", "must be an integer");
+  if ((op == "Gt" || op == "Lt") && !parse_integer<int64_t>(value))
+    t.invalid("value", "must be an integer");
   std::string wrong = op.empty() || op == "Equal" ? validation::check_label_value(value) : "";
   // Clients expect the path of the operator.
   if (!wrong.empty()) t.errors()->invalid(t.path("operator"), json::value(value), wrong);

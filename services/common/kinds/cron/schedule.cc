@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <string>
 #include <vector>
 
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::cron {
@@ -53,10 +53,7 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
 }
 
 std::optional<int> number(std::string_view text) {
-  int value = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  bool all = error == std::errc() && end == text.data() + text.size() && !text.empty();
-  return all && value >= 0 && text.front() != '-' ? std::optional(value) : std::nullopt;
+  return text.starts_with('-') ? std::nullopt : parse_integer<int>(text);
 }
 
 std::optional<int> value_of(const Field& field, std::string_view text) {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 
@@ -40,18 +40,14 @@ constexpr std::string_view kHarmless[] = {
 std::vector<std::string_view> items_of(std::string_view text) {
   std::vector<std::string_view> out;
   while (!text.empty()) {
-    size_t end = std::min(text.find(','), text.size());
-    if (auto item = trimmed(text.substr(0, end)); !item.empty()) out.push_back(item);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    if (auto item = trimmed(take_until(&text, ',')); !item.empty()) out.push_back(item);
   }
   return out;
 }
 
 std::optional<uint64_t> number_up_to(std::string_view text, uint64_t max) {
-  uint64_t out = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (error != std::errc() || end != text.data() + text.size() || out > max) return std::nullopt;
-  return out;
+  auto out = parse_integer<uint64_t>(text);
+  return out && *out <= max ? out : std::nullopt;
 }
 
 // Returns the position of the semicolon that ends the first directive, or the size of the text.
@@ -76,9 +72,7 @@ size_t end_of_directive(std::string_view text) {
 }  // namespace
 
 std::string_view trimmed(std::string_view text) {
-  size_t first = text.find_first_not_of(kSpace);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) + 1 - first);
+  return kubus::trimmed(text, kSpace);
 }
 
 bool consists_of(std::string_view text, std::string_view others) {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <charconv>
 
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -49,13 +49,6 @@ bool has_all(const std::vector<std::string>& wanted, const std::vector<std::stri
   });
 }
 
-std::optional<int64_t> number(std::string_view text) {
-  int64_t out = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return out;
-}
-
 bool meets(const core::v1::NodeSelectorRequirement& r, std::optional<std::string_view> value) {
   std::string_view op = text_of(r.operator_());
   std::vector<std::string> values = strings_of(r.values());
@@ -64,8 +57,8 @@ bool meets(const core::v1::NodeSelectorRequirement& r, std::optional<std::string
   if (op == "NotIn") return !in;
   if (op == "Exists") return value.has_value();
   if (op == "DoesNotExist") return !value;
-  auto has = value ? number(*value) : std::nullopt;
-  auto limit = values.size() == 1 ? number(values.front()) : std::nullopt;
+  auto has = value ? parse_integer<int64_t>(*value) : std::nullopt;
+  auto limit = values.size() == 1 ? parse_integer<int64_t>(values.front()) : std::nullopt;
   if (!has || !limit) return false;
   return op == "Gt" ? *has > *limit : op == "Lt" && *has < *limit;
 }
