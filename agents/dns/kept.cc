@@ -14,6 +14,8 @@ bool take_number(std::string_view* text, uint16_t* to) {
   return code == std::errc() && end == word.data() + word.size();
 }
 
+// Lines: "ADDRESS", then for each Service its name and, behind a tab, "TYPE PORT NAME VALUE" of
+// each record.
 bool read_record(std::string_view line, Record* to) {
   uint16_t type = 0;
   if (!take_number(&line, &type) || !take_number(&line, &to->port)) return false;

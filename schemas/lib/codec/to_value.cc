@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
@@ -198,14 +199,12 @@ json::value part_to_value(const schema::KindInfo& kind, ByteView bytes, std::str
   }
   bool always = false;
   while (!field.empty()) {
-    size_t end = std::min(field.find('.'), field.size());
-    const FieldInfo* f = type->find(field.substr(0, end));
+    const FieldInfo* f = type->find(take_until(&field, '.'));
     if (f == nullptr && kind.custom) return json::value(std::move(sp));
     KUBUS_CHECK(f != nullptr && f->kind == ValueKind::kTable && !f->is_list);
     part = part != nullptr ? read_pointer<Table>(*part, *f) : nullptr;
     type = f->type;
     always = f->always;
-    field.remove_prefix(std::min(end + 1, field.size()));
   }
   if (part == nullptr && !always) return json::value(std::move(sp));
   return Decoder(std::move(sp)).table(*type, part);
