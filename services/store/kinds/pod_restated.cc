@@ -49,8 +49,11 @@ void restate_pod_cause(Cause* cause) {
   }
   if (fields.ends_with(".schedulingGates.name")) move_up(cause, '.');
   if (fields.ends_with(".httpHeaders.name")) move_up(cause, '[');
-  if (fields.ends_with(".projected.sources.serviceAccountToken.path")) {
-    cause->field.resize(cause->field.rfind(".sources["));
+  // The key of a map can imitate these fields, so ".sources[" may be missing.
+  size_t sources = cause->field.rfind(".sources[");
+  if (sources != std::string::npos &&
+      fields.ends_with(".projected.sources.serviceAccountToken.path")) {
+    cause->field.resize(sources);
     cause->field += ".path";
   }
 }
