@@ -12,13 +12,6 @@ constexpr size_t kMaxManifest = 4 << 20;
 // Without a byte in between, so often for each server.
 constexpr size_t kTries = 2;
 
-std::string header_in(const http::Headers& headers, std::string_view name) {
-  for (const auto& [key, value] : headers) {
-    if (key == name) return value;
-  }
-  return "";
-}
-
 class Relay : public std::enable_shared_from_this<Relay> {
  public:
   Relay(http::Downloader& downloader, bus::Log& log, std::shared_ptr<http::Exchange> exchange,
@@ -77,7 +70,8 @@ void Relay::on_begin(int status, const http::Headers& headers) {
   if (status != (partial ? 206 : 200)) return fail("status " + std::to_string(status));
   if (started_ || job_.manifest) return;
   started_ = true;
-  if (partial) job_.headers.emplace_back("Content-Range", header_in(headers, "content-range"));
+  if (partial)
+    job_.headers.emplace_back("Content-Range", http::first_header(headers, "content-range"));
   exchange_->limit_pauses();
   exchange_->start_stream(status, "application/octet-stream", job_.headers);
 }

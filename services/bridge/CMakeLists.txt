@@ -1,12 +1,12 @@
 optimize_less()
 component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc sinks/file.cc sinks/nats_subjects.cc sinks/webhook.cc
   TESTS bridge_test.cc config_test.cc sinks/file_test.cc
-  DEPS kubus_os kubus_bus kubus_bus_kit kubus_cloudevents kubus_codec kubus_quantity kubus_targets Boost::json
+  DEPS kubus_os kubus_bus kubus_bus_kit kubus_cloudevents kubus_codec kubus_http_messages kubus_quantity kubus_targets Boost::json
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge_targets
   SRCS http/beast_client.cc http/guarded_client.cc http/network.cc http/proxies.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
   TESTS sinks/targets_test.cc
-  DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
+  DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_node kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge MAIN main.cc
   TESTS http/beast_client_test.cc http/proxies_test.cc

@@ -246,7 +246,7 @@ TEST_F(BridgeTest, ARefusedEventIsTriedForEverUnlessTheRouteSaysOtherwise) {
 }
 
 TEST_F(BridgeTest, RetryAfterIsHonoured) {
-  target.answer = HttpAnswer{429, 60, "slowly"};
+  target.answer = ClientAnswer{429, {{"retry-after", "60"}}, "slowly"};
   start();
   put(1);
   c.world.run_for(seconds(59));

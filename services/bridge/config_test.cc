@@ -104,16 +104,5 @@ TEST(BridgeConfig, ErrorsNameTheField) {
     EXPECT_THAT(problem(text), ::testing::HasSubstr(why)) << text;
 }
 
-TEST(BridgeConfig, Urls) {
-  EXPECT_EQ(parse_url("http://h")->target, "/");
-  EXPECT_EQ(parse_url("http://h")->port, "80");
-  EXPECT_EQ(parse_url("https://h?a=b")->target, "/?a=b");
-  EXPECT_EQ(parse_url("http://[::1]:81/x")->host, "::1");
-  EXPECT_EQ(parse_url("http://[::1]:81/x")->port, "81");
-  for (const char* bad : {"ftp://h", "http://", "http://h:x/", "http://h:/", "http://h/ a",
-                          "http://h/#f", "http://:80/", "http://[::1", "http://h:123456/"})
-    EXPECT_FALSE(parse_url(bad).ok()) << bad;
-}
-
 }  // namespace
 }  // namespace kubus::bridge

@@ -2,7 +2,7 @@
 // well-formed. The body of a proxied request also serves as a page whose links are rewritten.
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/common/net/reach/answer_parser.h"
+#include "services/common/net/messages/answer_parser.h"
 #include "services/gateway/aggregation/forwarding.h"
 #include "services/gateway/api/body.h"
 #include "services/gateway/api/format.h"
@@ -45,7 +45,7 @@ void check_proxy(const gateway::HttpRequest& r) {
 // The body also serves as an aggregated server's answer.
 void check_aggregation(const gateway::HttpRequest& r) {
   (void)gateway::discovered_resources(r.body, "g", "v");
-  if (reach::AnswerParser parser(false); parser.feed(r.body)) (void)parser.finish();
+  if (http::AnswerParser parser(false); parser.feed(r.body)) (void)parser.finish();
   auto access = gateway::access_of(r);
   if (!access) return;
   gateway::HttpRequest forwarded;

@@ -14,6 +14,8 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/net/bytestream/spdy.h"
+#include "services/common/net/messages/messages.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -29,28 +31,14 @@ using stream::Stream;
 constexpr size_t kMaxHeadBytes = 16 << 10, kMaxStatusBytes = 64 << 10, kReadBytes = 32 << 10;
 constexpr std::chrono::seconds kOpening{15};
 
-struct Place {
-  std::string host, port, path;
-};
-
-// Accepts only a numeric address: the runtime's own, on loopback.
-std::optional<Place> parse_url(const std::string& url) {
-  constexpr std::string_view kScheme = "http://";
-  if (!url.starts_with(kScheme)) return std::nullopt;
-  size_t slash = url.find('/', kScheme.size());
-  if (slash == std::string::npos) return std::nullopt;
-  std::string authority = url.substr(kScheme.size(), slash - kScheme.size());
-  size_t colon = authority.rfind(':');
-  if (colon == std::string::npos) return std::nullopt;
-  std::string host = authority.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  return Place{host, authority.substr(colon + 1), url.substr(slash)};
-}
-
-std::string upgrade_text(const Place& place, bool forward) {
-  return "POST " + place.path + " HTTP/1.1\r\nHost: " + place.host + ":" + place.port +
-         "\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: " +
-         (forward ? "portforward.k8s.io" : "v4.channel.k8s.io") + "\r\nContent-Length: 0\r\n\r\n";
+std::string upgrade_text(const targets::Url& url, bool forward) {
+  return http::request_head(
+      "POST", url.target,
+      {{"Host", targets::authority_of(url)},
+       {"Connection", "Upgrade"},
+       {"Upgrade", "SPDY/3.1"},
+       {"X-Stream-Protocol-Version", forward ? "portforward.k8s.io" : "v4.channel.k8s.io"}},
+      0);
 }
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -70,12 +58,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
       auto self = weak.lock();
       if (!code && self) self->fail(Error(Code::kTimeout, "the runtime didn't open the stream"));
     });
-    auto place = parse_url(target_.url);
+    // Accepts only a numeric address with a port: the runtime's own, on loopback.
+    auto place = targets::parse_url(target_.url);
     error_code code;
     auto address = asio::ip::make_address(place ? place->host : "", code);
-    int port = 0;
-    if (place) std::from_chars(place->port.data(), place->port.data() + place->port.size(), port);
-    if (code || port <= 0 || port > UINT16_MAX) {
+    int port = place ? std::stoi(place->port) : 0;
+    if (code || port == 0 || place->tls ||
+        !target_.url.ends_with(":" + place->port + place->target)) {
       asio::post(loop_, [self = shared_from_this()] {
         self->fail(
             Error(Code::kInternal, "the runtime returned a malformed URL: " + self->target_.url));
@@ -128,7 +117,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // ---- opening ----
 
-  void on_connected(error_code code, const Place& place) {
+  void on_connected(error_code code, const targets::Url& place) {
     if (over_) return;
     if (code)
       return fail(Error(Code::kUnavailable,

@@ -2,12 +2,12 @@
 
 namespace kubus::kubelet {
 
-void FakeNetwork::later(const std::string& to, std::function<void(Result<HttpAnswer>)> done) {
+void FakeNetwork::later(const std::string& to, std::function<void(Result<ClientAnswer>)> done) {
   auto found = answers_.find(to);
   if (found != answers_.end() && found->second.status == kHangs) return;
-  Result<HttpAnswer> answer = Error(Code::kUnavailable, "connect: Connection refused");
+  Result<ClientAnswer> answer = Error(Code::kUnavailable, "connect: Connection refused");
   if (accepts_all_) {
-    answer = HttpAnswer{200, ""};
+    answer = ClientAnswer{200, {}, ""};
     seen_.clear();
   }
   if (found != answers_.end()) answer = found->second;
@@ -19,7 +19,7 @@ void FakeNetwork::later(const std::string& to, std::function<void(Result<HttpAns
 }
 
 void FakeNetwork::get(const HttpGet& r, bus::Duration,
-                      std::function<void(Result<HttpAnswer>)> done) {
+                      std::function<void(Result<ClientAnswer>)> done) {
   seen_.push_back(std::string("GET http") + (r.tls ? "s" : "") + "://" + r.host + ":" +
                   std::to_string(r.port) + r.path);
   later(r.path, std::move(done));
@@ -28,7 +28,7 @@ void FakeNetwork::get(const HttpGet& r, bus::Duration,
 void FakeNetwork::connect(const std::string& host, int port, bus::Duration,
                           std::function<void(Status)> done) {
   seen_.push_back("connect " + host + ":" + std::to_string(port));
-  later(std::to_string(port), [done = std::move(done)](const Result<HttpAnswer>& r) {
+  later(std::to_string(port), [done = std::move(done)](const Result<ClientAnswer>& r) {
     done(r ? Status() : Status(r.error()));
   });
 }
@@ -36,7 +36,7 @@ void FakeNetwork::connect(const std::string& host, int port, bus::Duration,
 void FakeNetwork::health(const std::string& host, int port, const std::string&, bus::Duration,
                          std::function<void(Status)> done) {
   seen_.push_back("health " + host + ":" + std::to_string(port));
-  later(std::to_string(port), [done = std::move(done)](const Result<HttpAnswer>& r) {
+  later(std::to_string(port), [done = std::move(done)](const Result<ClientAnswer>& r) {
     done(r ? Status() : Status(r.error()));
   });
 }

@@ -1,8 +1,7 @@
 #include "agents/kubelet/probes/checker.h"
 
-#include <charconv>
-
 #include "schemas/lib/base/utf8.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -20,28 +19,12 @@ bool is_redirect(int status) {
   return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
 }
 
-// "host", "host:1", "[::1]:1"
-bool split_authority(std::string_view text, HttpGet* out) {
-  size_t colon = text.rfind(':'), bracket = text.rfind(']');
-  bool has_port =
-      colon != std::string_view::npos && (bracket == std::string_view::npos || colon > bracket);
-  std::string_view host = has_port ? text.substr(0, colon) : text;
-  if (host.size() > 1 && host.front() == '[') host = host.substr(1, host.size() - 2);
-  out->host = std::string(host);
-  out->port = out->tls ? 443 : 80;
-  if (!has_port) return !host.empty();
-  std::string_view port = text.substr(colon + 1);
-  auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), out->port);
-  return !host.empty() && error == std::errc() && end == port.data() + port.size();
-}
-
 // Resolves a redirect's location; false: it isn't an HTTP URL.
 bool follow(std::string_view location, HttpGet* next) {
   size_t fragment = location.find('#');
   location = location.substr(0, fragment);
   if (location.empty()) return false;
-  size_t scheme = location.find("://");
-  if (scheme == std::string_view::npos) {
+  if (location.find("://") == std::string_view::npos) {
     if (location[0] == '/') {
       next->path = std::string(location);
     } else {
@@ -50,13 +33,9 @@ bool follow(std::string_view location, HttpGet* next) {
     }
     return true;
   }
-  if (location.substr(0, scheme) != "http" && location.substr(0, scheme) != "https") return false;
-  next->tls = location.substr(0, scheme) == "https";
-  location.remove_prefix(scheme + 3);
-  size_t slash = location.find_first_of("/?");
-  next->path = slash == std::string_view::npos ? "/" : std::string(location.substr(slash));
-  if (next->path[0] != '/') next->path.insert(0, "/");
-  return split_authority(location.substr(0, slash), next);
+  auto url = targets::parse_url(location, targets::UrlBytes::kAny);
+  if (url) *next = {url->tls, url->host, std::stoi(url->port), url->target, next->headers};
+  return url.ok();
 }
 
 std::string shortened(const std::string& text) {
@@ -130,19 +109,19 @@ void Checker::exec(uint64_t number, const Check& check, const std::string& conta
 
 void Checker::get(uint64_t number, const HttpGet& request) {
   bus::Duration left = runs_.at(number).until - ports_.clock.now();
-  network_.get(request, left, held([this, number, request](Result<HttpAnswer> answer) {
+  network_.get(request, left, held([this, number, request](Result<ClientAnswer> answer) {
                  on_answer(number, request, answer);
                }));
 }
 
 // Redirects to the same host are followed; one to another host counts as a success.
-void Checker::on_answer(uint64_t number, const HttpGet& asked, const Result<HttpAnswer>& answer) {
+void Checker::on_answer(uint64_t number, const HttpGet& asked, const Result<ClientAnswer>& answer) {
   auto run = runs_.find(number);
   if (run == runs_.end()) return;
   if (!answer)
     return finish(number, {false, "GET " + url_of(asked) + ": " + answer.error().message});
   HttpGet next = asked;
-  bool followed = is_redirect(answer->status) && follow(answer->location, &next);
+  bool followed = is_redirect(answer->status) && follow(answer->header("location"), &next);
   if (followed && next.host == asked.host) {
     if (++run->second.redirects <= kMaxRedirects) return get(number, next);
     return finish(number, {false, "GET " + url_of(asked) + ": more than 10 redirects"});

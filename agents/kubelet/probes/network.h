@@ -5,11 +5,10 @@
 
 #include <functional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/net/messages/messages.h"
 
 namespace kubus::kubelet {
 
@@ -18,20 +17,17 @@ struct HttpGet {
   std::string host;  // an address or a name
   int port = 0;
   std::string path;
-  std::vector<std::pair<std::string, std::string>> headers;
+  http::Headers headers;
 };
 
-struct HttpAnswer {
-  int status = 0;
-  std::string location;  // of a redirect
-};
+using http::ClientAnswer;
 
 class Network {
  public:
   virtual ~Network() = default;
   // Sends one request; doesn't follow redirects.
   virtual void get(const HttpGet& request, bus::Duration timeout,
-                   std::function<void(Result<HttpAnswer>)> done) = 0;
+                   std::function<void(Result<ClientAnswer>)> done) = 0;
   virtual void connect(const std::string& host, int port, bus::Duration timeout,
                        std::function<void(Status)> done) = 0;
   // Calls gRPC's health service; succeeds if it returns SERVING.

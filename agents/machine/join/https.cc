@@ -4,13 +4,13 @@
 
 namespace kubus::machine {
 
-Result<HttpsAnswer> request_https(const http::DownloadOptions& options, const std::string& server,
-                                  const std::string& target, const http::Headers& headers,
-                                  const std::string& body) {
+Result<http::ClientAnswer> request_https(const http::DownloadOptions& options,
+                                         const std::string& server, const std::string& target,
+                                         const http::Headers& headers, const std::string& body) {
   boost::asio::io_context loop;
   auto client = http::Downloader::create(loop, options);
   if (!client) return client.error();
-  HttpsAnswer out;
+  http::ClientAnswer out;
   Status ended;
   http::Downloader::Handlers handlers{
       .begin = [&](int status, const http::Headers&) { out.status = status; },

@@ -7,13 +7,10 @@
 
 namespace kubus::machine {
 
-struct HttpsAnswer {
-  int status = 0;
-  std::string body;
-};
 // Sends a GET request, or POST if there is a `body`. Blocks until the answer is complete.
-Result<HttpsAnswer> request_https(const http::DownloadOptions& options, const std::string& server,
-                                  const std::string& target, const http::Headers& headers = {},
-                                  const std::string& body = "");
+Result<http::ClientAnswer> request_https(const http::DownloadOptions& options,
+                                         const std::string& server, const std::string& target,
+                                         const http::Headers& headers = {},
+                                         const std::string& body = "");
 
 }  // namespace kubus::machine

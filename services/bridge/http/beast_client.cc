@@ -1,7 +1,5 @@
 #include "services/bridge/http/beast_client.h"
 
-#include <charconv>
-
 #include "schemas/lib/base/utf8.h"
 #include "services/common/host/os/files.h"
 
@@ -37,18 +35,13 @@ Result<http::ClientRequest> request_of(HttpPost post) {
       post.url.target, std::move(headers), std::move(post.body), post.timeout};
 }
 
-Result<HttpAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duration timeout) {
+Result<ClientAnswer> answer_of(const Result<ClientAnswer>& got, bus::Duration timeout) {
   if (!got && got.error().code == Code::kTimeout)
     return Error(
         Code::kTimeout,
         "no answer within " + std::to_string(timeout / std::chrono::milliseconds(1)) + " ms");
   if (!got) return got.error();
-  HttpAnswer answer{got->status, std::nullopt, std::string(utf8_prefix(got->body, kShownBytes))};
-  std::string after = got->header("retry-after");
-  int seconds = 0;
-  auto parsed = std::from_chars(after.data(), after.data() + after.size(), seconds);
-  if (parsed.ec == std::errc() && seconds >= 0) answer.retry_after_seconds = seconds;
-  return answer;
+  return ClientAnswer{got->status, got->headers, std::string(utf8_prefix(got->body, kShownBytes))};
 }
 
 namespace {
@@ -58,7 +51,7 @@ class WebhookClient final : public HttpClient {
   explicit WebhookClient(std::unique_ptr<http::Downloader> client) : client_(std::move(client)) {}
   void post(HttpPost request, Done done) override {
     auto then = [done = std::move(done), timeout = request.timeout](
-                    const Result<http::ClientAnswer>& got) { done(answer_of(got, timeout)); };
+                    const Result<ClientAnswer>& got) { done(answer_of(got, timeout)); };
     client_->fetch(request_of(std::move(request)), kMostAnswerBytes, std::move(then));
   }
 

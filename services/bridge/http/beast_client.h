@@ -20,9 +20,9 @@ struct TlsOptions {
 Result<std::unique_ptr<HttpClient>> make_http_client(boost::asio::io_context& loop,
                                                      const TlsOptions& options);
 
-// Convert to and from the types of the common client.
 inline constexpr size_t kMostAnswerBytes = 64 << 10;
 Result<http::ClientRequest> request_of(HttpPost post);
-Result<HttpAnswer> answer_of(const Result<http::ClientAnswer>& got, bus::Duration timeout);
+// Shortens the body to what messages show, and names the timeout in its error.
+Result<ClientAnswer> answer_of(const Result<ClientAnswer>& got, bus::Duration timeout);
 
 }  // namespace kubus::bridge

@@ -15,6 +15,7 @@
 
 #include "schemas/lib/base/range_list.h"
 #include "services/bridge/http/guarded_client.h"
+#include "services/bridge/testing/network.h"
 #include "services/common/net/http/name_lookup.h"
 
 namespace kubus::bridge {
@@ -84,9 +85,9 @@ struct BeastClientTest : ::testing::Test {
     client = std::move(make_http_client(loop, {}).value());
     server.answer = [](const auto&) { return "HTTP/1.1 204 No Content\r\n\r\n"; };
   }
-  Result<HttpAnswer> post(HttpPost request) {
-    std::optional<Result<HttpAnswer>> out;
-    client->post(std::move(request), [&](Result<HttpAnswer> r) { out = std::move(r); });
+  Result<ClientAnswer> post(HttpPost request) {
+    std::optional<Result<ClientAnswer>> out;
+    client->post(std::move(request), [&](Result<ClientAnswer> r) { out = std::move(r); });
     EXPECT_FALSE(out);
     loop.restart();
     while (!out && loop.run_one() > 0) {
@@ -114,8 +115,8 @@ TEST_F(BeastClientTest, SendsWhatItIsTold) {
   auto answer = post(request);
   ASSERT_TRUE(answer.ok()) << answer.error().message;
   EXPECT_EQ(answer->status, 429);
-  EXPECT_EQ(answer->retry_after_seconds, 7);
-  EXPECT_EQ(answer->text, "slow");
+  EXPECT_EQ(retry_after(*answer), std::chrono::seconds(7));
+  EXPECT_EQ(answer->body, "slow");
   EXPECT_EQ(seen.target(), "/in?x=1");
   EXPECT_EQ(seen["X-Team"], "a");
   EXPECT_EQ(seen.body(), "hello");
@@ -199,11 +200,11 @@ TEST_F(BeastClientTest, ASubscriptionGetsNoTextFromInsideTheCluster) {
   client = std::move(make_guarded_client(loop, network, "").value());
   HttpPost request = to("/");
   request.url.host = "localhost";
-  EXPECT_EQ(post(request).value().text, "rows");
+  EXPECT_EQ(post(request).value().body, "rows");
   machines.push_back(*ip::parse_address("127.0.0.1"));
-  HttpAnswer answer = post(request).value();
+  ClientAnswer answer = post(request).value();
   EXPECT_EQ(answer.status, 400);
-  EXPECT_EQ(answer.text, "");
+  EXPECT_EQ(answer.body, "");
   client.reset();
 }
 
@@ -211,15 +212,14 @@ TEST_F(BeastClientTest, AlertsReachEachReplicaOfAService) {
   Server second(loop);
   second.answer = [](const auto&) { return ""; };
   Network network(*ip::parse_range_list("127.0.0.1/32"));
-  network.set("services", "m", "alerts",
-              boost::json::parse(R"({"spec":{"ports":[{"name":"p","port":80}]}})"));
+  put_into(network, "services", "m", "alerts",
+           boost::json::parse(R"({"spec":{"ports":[{"name":"p","port":80}]}})"));
   for (const Server* replica : {&server, &second}) {
     std::string port = parse_url(replica->url("/"))->port;
-    network.set(
-        "endpointslices", "m", port,
-        boost::json::parse(R"({"metadata":{"labels":{"kubernetes.io/service-name":"alerts"}},
+    put_into(network, "endpointslices", "m", port,
+             boost::json::parse(R"({"metadata":{"labels":{"kubernetes.io/service-name":"alerts"}},
                     "endpoints":[{"addresses":["127.0.0.1"]}],"ports":[{"name":"p","port":)" +
-                           port + "}]}"));
+                                port + "}]}"));
   }
   network.set_complete();
   client = std::move(make_guarded_client(loop, network, "").value());

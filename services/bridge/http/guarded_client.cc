@@ -74,11 +74,11 @@ class GuardedClient final : public HttpClient {
     // Waits for all answers, or the next request could overtake this one.
     struct Answers {
       size_t pending;
-      std::optional<Result<HttpAnswer>> best;
+      std::optional<Result<ClientAnswer>> best;
     };
     auto all = std::make_shared<Answers>(Answers{count, {}});
     for (size_t i = 0; i < count; ++i) {
-      send(request, i, 0, [all, done](Result<HttpAnswer> answer) {
+      send(request, i, 0, [all, done](Result<ClientAnswer> answer) {
         if (!all->best || !*all->best || (answer && answer->status / 100 == 2))
           all->best = std::move(answer);
         if (--all->pending == 0) done(*std::move(all->best));
@@ -111,7 +111,7 @@ class GuardedClient final : public HttpClient {
   void send(HttpPost post, size_t turn, int redirects, Done done) {
     auto request = request_for(post, turn);
     auto then = [this, post = std::move(post), turn, redirects,
-                 done = std::move(done)](Result<http::ClientAnswer> got) mutable {
+                 done = std::move(done)](Result<ClientAnswer> got) mutable {
       if (got && was_inside_) got->body.clear();
       if (!got || got->status / 100 == 5) ++turn_;
       if (!got && redirects > 0)

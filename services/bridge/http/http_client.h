@@ -1,25 +1,26 @@
 // The bridge's way to webhooks, as its deterministic part sees it.
 #pragma once
 
+#include <charconv>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/net/messages/messages.h"
 #include "services/common/net/url/url.h"
 
 namespace kubus::bridge {
 
+using http::ClientAnswer;
 using targets::parse_url;
 using targets::Url;
 
 struct HttpPost {
   Url url;
-  std::vector<std::pair<std::string, std::string>> headers;
+  http::Headers headers;
   std::string token_file;  // "" : none; read for each request: `Authorization: Bearer …`
   std::string body;
   bus::Duration timeout = std::chrono::seconds(10);
@@ -27,18 +28,20 @@ struct HttpPost {
   bool to_all_endpoints = false;
 };
 
-struct HttpAnswer {
-  int status = 0;
-  std::optional<int> retry_after_seconds;
-  std::string text;  // the beginning of the body
-};
+// Returns nullopt unless the header Retry-After starts with a number of seconds.
+inline std::optional<std::chrono::seconds> retry_after(const ClientAnswer& answer) {
+  std::string text = answer.header("retry-after");
+  int count = -1;
+  std::from_chars(text.data(), text.data() + text.size(), count);
+  return count < 0 ? std::nullopt : std::optional(std::chrono::seconds(count));
+}
 
 class HttpClient {
  public:
-  using Done = std::function<void(Result<HttpAnswer>)>;
+  using Done = std::function<void(Result<ClientAnswer>)>;
   virtual ~HttpClient() = default;  // what is under way ends without its callback
   // `done` is called once, never before this has returned. An error: there was no whole answer;
-  // whether the target took the body is not known.
+  // whether the target took the body is not known. An answer has only the beginning of its body.
   virtual void post(HttpPost request, Done done) = 0;
 };
 

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/interface/interfaces.h"
+#include "services/common/host/node/endpoints.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
@@ -138,32 +140,30 @@ Network::Service Network::service_of(const json::value& object) {
   return out;
 }
 
-Network::Slice Network::slice_of(const json::value& object) {
-  const json::object& labels = object_in(object_in(object, "metadata"), "labels");
-  Slice out{string_in(labels, "kubernetes.io/service-name"), ports_of(object), {}};
-  for (const json::value& endpoint : array_in(object, "endpoints")) {
-    std::vector<ip::Address> addresses;
-    for (const json::value& text : array_in(endpoint, "addresses")) add_address(text, &addresses);
-    for (const ip::Address& address : addresses) {
-      out.backends.push_back({address, string_in(endpoint, "hostname"),
-                              flag_in(object_in(endpoint, "conditions"), "ready", true)});
-    }
+Network::Slice Network::slice_of(const json::value& value, const Object& object) {
+  const json::object& labels = object_in(object_in(value, "metadata"), "labels");
+  Slice out{string_in(labels, "kubernetes.io/service-name"), {}, object};
+  for (const json::value& endpoint : array_in(value, "endpoints")) {
+    for (const json::value& text : array_in(endpoint, "addresses"))
+      add_address(text, &out.backends);
   }
   return out;
 }
 
 void Network::set(std::string_view resource, const std::string& ns, const std::string& name,
-                  const json::value& object) {
+                  const Object& object) {
+  json::value value = object ? codec::to_value(object.kind(), object.bytes()) : json::value();
   auto update = [&](auto& map, const auto& key, auto parse) {
-    if (object.is_null())
+    if (!object)
       map.erase(key);
     else
-      map[key] = parse(object);
+      map[key] = parse(value);
   };
   if (resource == "nodes") update(nodes_, name, node_addresses);
   if (resource == "nodes") update(pod_ranges_, name, pod_ranges_of);
   if (resource == "services") update(services_, Key(ns, name), service_of);
-  if (resource == "endpointslices") update(slices_, Key(ns, name), slice_of);
+  if (resource == "endpointslices")
+    update(slices_, Key(ns, name), [&](const json::value& v) { return slice_of(v, object); });
 }
 
 std::vector<const Network::Slice*> Network::slices_of(const Key& service) const {
@@ -182,7 +182,7 @@ bool Network::is_machine(const ip::Address& address) const {
   if (std::ranges::any_of(nodes_, has, &decltype(nodes_)::value_type::second)) return true;
   // The API's endpoint can be an address that the machines of the control plane share.
   for (const Slice* slice : slices_of({"default", "kubernetes"})) {
-    if (std::ranges::count(slice->backends, address, &Backend::address) > 0) return true;
+    if (std::ranges::count(slice->backends, address) > 0) return true;
   }
   return local_ && has(local_());
 }
@@ -205,8 +205,8 @@ Status Network::permits(const std::string& address) const {
   for (const auto& [key, service] : services_) {
     if (std::ranges::count(service.addresses, dialled) == 0) continue;
     for (const Slice* slice : slices_of(key)) {
-      for (const Backend& backend : slice->backends) {
-        if (std::string_view why = objection(backend.address); !why.empty())
+      for (const ip::Address& backend : slice->backends) {
+        if (std::string_view why = objection(backend); !why.empty())
           return refused_address(fmt::format("{} is a Service that leads to {}", address, why),
                                  dialled);
       }
@@ -224,7 +224,7 @@ bool Network::is_inside(const std::string& address) const {
     return std::ranges::count(service.second.addresses, dialled) > 0;
   };
   auto in_slice = [&](const auto& slice) {
-    return std::ranges::count(slice.second.backends, dialled, &Backend::address) > 0;
+    return std::ranges::count(slice.second.backends, dialled) > 0;
   };
   return is_machine(dialled) || std::ranges::any_of(pod_ranges_, in_range) ||
          std::ranges::any_of(services_, in_service) || std::ranges::any_of(slices_, in_slice);
@@ -256,18 +256,18 @@ Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& n
       service.ports, [&](const Port& p) { return std::to_string(p.number) == named.port; });
   if (port == service.ports.end() && !service.headless)
     return missing(fmt::format("has no port {}", named.port));
+  std::vector<Object> slices;
+  for (const Slice* slice : slices_of(key)) slices.push_back(slice->object);
+  // The name of a headless Service stands for its Pods, with any port.
+  auto fixed_port = static_cast<uint16_t>(service.headless ? std::stoi(named.port) : 0);
+  if (service.headless && fixed_port == 0) return missing("has no port 0");
+  auto all = agents::endpoints_of_port(slices, service.headless ? "" : port->name, "TCP",
+                                       std::nullopt, fixed_port);
   std::vector<Endpoint> ready;
-  for (const Slice* slice : slices_of(key)) {
-    std::string number = named.port;  // the name of a headless Service stands for its Pods
-    if (!service.headless) {
-      auto target = std::ranges::find(slice->ports, port->name, &Port::name);
-      if (target == slice->ports.end()) continue;
-      number = std::to_string(target->number);
-    }
-    for (const Backend& backend : slice->backends) {
-      if (backend.ready && (labels.size() == 3 || backend.hostname == labels[0]))
-        ready.push_back({ip::text_of(backend.address), number});
-    }
+  for (const agents::PortEndpoint& e : all.ready) {
+    auto address = ip::parse_address(e.address);
+    if (address && (labels.size() == 3 || text_of(e.endpoint->hostname()) == labels[0]))
+      ready.push_back({ip::text_of(unmapped(*address)), std::to_string(e.port)});
   }
   if (ready.empty()) return missing("has no ready endpoint");
   return Found(ready[turn % ready.size()]);
@@ -284,7 +284,7 @@ ClusterNetwork::ClusterNetwork(bus::Ports ports, kit::Client& client,
     informer.on_change([this, kind](const kit::Informer::Change& change) {
       const Object& object = change.now ? change.now : change.before;
       network_.set(kind->resource, std::string(object.ns()), std::string(object.name()),
-                   change.now ? codec::to_value(*kind, object.bytes()) : json::value());
+                   change.now);
     });
     informer.on_synced([this] {
       if (std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))

@@ -26,9 +26,9 @@ class Network {
   explicit Network(std::vector<ip::Range> allowed,
                    std::function<std::vector<ip::Address>()> local = {});
 
-  // Records a Node, Service or EndpointSlice, by its resource. A null `object` removes it.
+  // Records a Node, Service or EndpointSlice, by its resource. An empty `object` removes it.
   void set(std::string_view resource, const std::string& ns, const std::string& name,
-           const boost::json::value& object);
+           const Object& object);
   // Until then, everything is refused with kUnavailable.
   void set_complete() { complete_ = true; }
 
@@ -56,20 +56,15 @@ class Network {
     std::string external_name;
     bool headless = false;
   };
-  struct Backend {
-    ip::Address address;
-    std::string hostname;
-    bool ready = false;
-  };
   struct Slice {
     std::string service;
-    std::vector<Port> ports;
-    std::vector<Backend> backends;
+    std::vector<ip::Address> backends;  // ready or not
+    Object object;
   };
 
   static std::vector<Port> ports_of(const boost::json::value& owner);
   static Service service_of(const boost::json::value& object);
-  static Slice slice_of(const boost::json::value& object);
+  static Slice slice_of(const boost::json::value& value, const Object& object);
   std::vector<const Slice*> slices_of(const Key& service) const;
   // Returns why the address itself is refused; "" if it isn't.
   std::string_view objection(const ip::Address& address) const;

@@ -41,7 +41,7 @@ struct Endpoint {
 };
 
 // Whether the target objects to the content, so that the same request would fail again.
-bool is_refusal(const Result<HttpAnswer>& answer) {
+bool is_refusal(const Result<ClientAnswer>& answer) {
   return answer && (answer->status == kBadMessage || answer->status == kPayloadTooLarge ||
                     answer->status == kUnprocessable);
 }
@@ -184,7 +184,7 @@ class HttpTarget : public MessageSink {
     Messages first_half = messages.first((messages.size() + 1) / 2);
     auto then = [this, items, half = std::vector(first_half.begin(), first_half.end()),
                  count = messages.size(),
-                 done = std::move(done)](const Result<HttpAnswer>& answer) {
+                 done = std::move(done)](const Result<ClientAnswer>& answer) {
       if (!is_refusal(answer)) return done(judge(count, answer));
       if (count == 1) return post_shortened(items, half.front(), answer, done);
       if (answer->status == kPayloadTooLarge) return done(judge(count, answer));
@@ -197,21 +197,21 @@ class HttpTarget : public MessageSink {
 
  private:
   // Leaves out the object and the values.
-  void post_shortened(const Items& items, Message message, const Result<HttpAnswer>& refusal,
+  void post_shortened(const Items& items, Message message, const Result<ClientAnswer>& refusal,
                       Done done) {
     bool has_object = message.event && (target_.type == Type::kWebhook || target_.body);
     if (message.changes.empty() && !has_object) return post_gap(message, refusal, std::move(done));
     message.changes.clear();
     if (target_.body) message.event.reset();
     client_->post(request_for(items, {&message, 1}, 0),
-                  [this, message, done = std::move(done)](const Result<HttpAnswer>& answer) {
+                  [this, message, done = std::move(done)](const Result<ClientAnswer>& answer) {
                     is_refusal(answer) ? post_gap(message, answer, done) : done(judge(1, answer));
                   });
   }
 
   // Skips the message only if the target accepts the report of the gap. So a target that refuses
   // everything, for example for a wrong signature, loses nothing.
-  void post_gap(const Message& refused, const Result<HttpAnswer>& refusal, Done done) {
+  void post_gap(const Message& refused, const Result<ClientAnswer>& refusal, Done done) {
     Delivery failed = judge(1, refusal);
     if (refused.type == Message::Type::kTest || refused.type == Message::Type::kLost)
       return done(std::move(failed));
@@ -223,7 +223,7 @@ class HttpTarget : public MessageSink {
     std::string skipped = fmt::format("the change of revision {} was skipped: {}",
                                       loss.until.value(), failed.problem.error().message);
     client_->post(request_for({std::make_shared<const Item>(std::move(item))}, {&gap, 1}, 0),
-                  [this, skipped, done = std::move(done)](const Result<HttpAnswer>& answer) {
+                  [this, skipped, done = std::move(done)](const Result<ClientAnswer>& answer) {
                     Delivery delivery = judge(1, answer);
                     if (delivery.problem) delivery.skipped = skipped;
                     done(std::move(delivery));
@@ -276,18 +276,18 @@ class HttpTarget : public MessageSink {
                                   webhook_signature(endpoint_.signing_key, id, now, request->body));
   }
 
-  Delivery judge(size_t count, const Result<HttpAnswer>& answer) {
+  Delivery judge(size_t count, const Result<ClientAnswer>& answer) {
     if (!answer) return {.taken = 0, .problem = answer.error()};
     if (answer->status / 100 == 2) return {.taken = count};
     if (answer->status == kPayloadTooLarge && count > 1) accepted_items_ = count / 2;
-    std::string line = printable(answer->text.substr(0, answer->text.find_first_of("\r\n")));
+    std::string line = printable(answer->body.substr(0, answer->body.find_first_of("\r\n")));
     // Servers quote credentials in errors, in any encoding.
     bool hidden = line.empty() || endpoint_.confidential;
     Delivery out;
     out.problem =
         Error(Code::kUnavailable, fmt::format("{}{}{}{}", phrase::kTargetAnswers, answer->status,
                                               hidden ? "" : ": ", hidden ? "" : line));
-    if (answer->retry_after_seconds) out.not_before = seconds(*answer->retry_after_seconds);
+    if (auto delay = retry_after(*answer)) out.not_before = *delay;
     return out;
   }
 

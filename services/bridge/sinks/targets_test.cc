@@ -16,6 +16,7 @@
 #include "services/bridge/http/network.h"
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/formats.h"
+#include "services/bridge/testing/network.h"
 #include "services/bridge/testing/target.h"
 #include "services/common/kinds/targets/spec.h"
 
@@ -32,7 +33,7 @@ using ::testing::StartsWith;
 struct Receiver {
   std::vector<HttpPost> posts;      // those that it accepted
   std::vector<bus::Instant> times;  // of all requests
-  HttpAnswer answer{200, {}, ""};
+  ClientAnswer answer{200, {}, ""};
   size_t max_bytes = SIZE_MAX;
   std::string refused_word;  // a request that contains it gets 400
   std::string all() const {
@@ -48,7 +49,7 @@ class ReceiverClient : public HttpClient {
   ReceiverClient(bus::Clock& clock, Receiver& receiver) : clock_(clock), receiver_(receiver) {}
   void post(HttpPost request, Done done) override {
     receiver_.times.push_back(clock_.now());
-    HttpAnswer answer = receiver_.answer;
+    ClientAnswer answer = receiver_.answer;
     if (request.body.size() > receiver_.max_bytes) answer = {413, {}, ""};
     if (!receiver_.refused_word.empty() &&
         request.body.find(receiver_.refused_word) != std::string::npos)
@@ -210,7 +211,7 @@ TEST_F(TargetsTest, AStormIsCountedInFewChatMessages) {
 
 TEST_F(TargetsTest, RetryAfterIsRespected) {
   start(kSlack);
-  receiver.answer = {429, 20, "rate limited"};
+  receiver.answer = {429, {{"retry-after", "20"}}, "rate limited"};
   put_problem("Crashing");
   EXPECT_EQ(route->trouble(), "the target answers 429: rate limited");
   receiver.answer = {200, {}, ""};
@@ -510,19 +511,19 @@ TEST(TargetSpec, FaultsNameTheirField) {
 Network network_with(const char* allowed) {
   Network network(*ip::parse_range_list(allowed),
                   [] { return std::vector{*ip::parse_address("192.0.2.1")}; });
-  network.set("nodes", "", "n", json::parse(R"({"spec":{"podCIDRs":["10.244.1.0/24"]},
+  put_into(network, "nodes", "", "n", json::parse(R"({"spec":{"podCIDRs":["10.244.1.0/24"]},
       "status":{"addresses":[{"address":"n"},{"address":"192.0.2.2"},{"address":"2001:db8::2"}]}})"));
   auto service = [&](const char* ns, const char* name, const char* address, const char* backend) {
-    network.set(
-        "services", ns, name,
+    put_into(
+        network, "services", ns, name,
         json::parse(fmt::format(
             R"({{"spec":{{"clusterIPs":["{}"],"ports":[{{"name":"p","port":80}}]}}}})", address)));
-    network.set("endpointslices", ns, name,
-                json::parse(fmt::format(
-                    R"({{"metadata":{{"labels":{{"kubernetes.io/service-name":"{0}"}}}},
+    put_into(network, "endpointslices", ns, name,
+             json::parse(fmt::format(
+                 R"({{"metadata":{{"labels":{{"kubernetes.io/service-name":"{0}"}}}},
                     "ports":[{{"name":"p","port":8080}}],"endpoints":[{{"addresses":["{1}"]}},
                     {{"addresses":["{1}0"],"conditions":{{"ready":false}}}}]}})",
-                    name, backend)));
+                 name, backend)));
   };
   service("default", "kubernetes", "10.96.0.1", "192.0.2.3");
   service("shop", "web", "10.96.0.2", "10.244.1.5");
@@ -561,7 +562,7 @@ TEST(Network, RefusesTheMachinesInEveryForm) {
   for (const char* address :
        {"192.0.2.4", "2001:db8::3", "10.244.1.5", "10.96.0.2", "::ffff:192.0.2.4"})
     EXPECT_TRUE(network.permits(address).ok()) << address;
-  network.set("nodes", "", "n", nullptr);
+  network.set("nodes", "", "n", {});
   EXPECT_TRUE(network.permits("192.0.2.2").ok());
 }
 

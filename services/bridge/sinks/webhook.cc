@@ -47,12 +47,12 @@ void Webhook::deliver(Items items, Done done) {
   }
   std::weak_ptr<bool> alive = alive_;
   client_.post(std::move(post), [this, alive, items = std::move(items),
-                                 done = std::move(done)](const Result<HttpAnswer>& answer) {
+                                 done = std::move(done)](const Result<ClientAnswer>& answer) {
     if (!alive.expired()) done(judge(items, answer));
   });
 }
 
-Delivery Webhook::judge(const Items& items, const Result<HttpAnswer>& answer) {
+Delivery Webhook::judge(const Items& items, const Result<ClientAnswer>& answer) {
   Delivery out;
   if (!answer) {
     out.problem = answer.error();
@@ -63,9 +63,8 @@ Delivery Webhook::judge(const Items& items, const Result<HttpAnswer>& answer) {
     if (one_by_one_ > 0) --one_by_one_;
     return out;
   }
-  std::string why = "answers " + std::to_string(answer->status) + first_line(answer->text);
-  if (answer->retry_after_seconds)
-    out.not_before = std::chrono::seconds(*answer->retry_after_seconds);
+  std::string why = "answers " + std::to_string(answer->status) + first_line(answer->body);
+  if (auto delay = retry_after(*answer)) out.not_before = *delay;
   if (!refuses(answer->status)) {
     out.problem = Error(Code::kUnavailable, why);
   } else if (items.size() > 1) {

@@ -35,7 +35,7 @@ class Webhook : public Sink {
   std::string target() const override { return options_.shown; }
 
  private:
-  Delivery judge(const Items& items, const Result<HttpAnswer>& answer);
+  Delivery judge(const Items& items, const Result<ClientAnswer>& answer);
   bus::Log& log_;
   HttpClient& client_;
   WebhookOptions options_;

@@ -23,7 +23,7 @@ struct Target {
   unsigned lose = 0;  // in 1/1000: takes it, and the answer is lost
   bool hang = false;  // takes the connection, and neither answers nor hangs up
   bus::Duration latency = std::chrono::milliseconds(5);
-  std::optional<HttpAnswer> answer;       // to everything, without taking it
+  std::optional<ClientAnswer> answer;     // to everything, without taking it
   size_t refuse_batches_over = SIZE_MAX;  // 413
   std::string refuse_name;                // 400 to whatever holds the object of that name
 
@@ -57,7 +57,7 @@ class FakeClient : public HttpClient {
     if (target_.hang) return run_out(std::move(done));
     if (target_.down) return done(Error(Code::kUnavailable, "connecting: Connection refused"));
     if (target_.answer) return done(*target_.answer);
-    if (strikes(target_.fail)) return done(HttpAnswer{503, {}, "busy"});
+    if (strikes(target_.fail)) return done(ClientAnswer{503, {}, "busy"});
     auto body = boost::json::parse(request_.body);
     boost::json::array events;
     if (body.is_array()) {
@@ -65,16 +65,16 @@ class FakeClient : public HttpClient {
     } else {
       events.push_back(body);
     }
-    if (events.size() > target_.refuse_batches_over) return done(HttpAnswer{413, {}, "too many"});
+    if (events.size() > target_.refuse_batches_over) return done(ClientAnswer{413, {}, "too many"});
     for (const auto& e : events) {
       const auto* name = e.at("data").as_object().if_contains("name");
       if (name && !target_.refuse_name.empty() && name->as_string() == target_.refuse_name)
-        return done(HttpAnswer{400, {}, "no such thing"});
+        return done(ClientAnswer{400, {}, "no such thing"});
     }
     target_.posts.push_back(request_);
     for (auto& e : events) target_.events.push_back(e.as_object());
     if (strikes(target_.lose)) return done(Error(Code::kTimeout, "no answer"));
-    done(HttpAnswer{204, {}, ""});
+    done(ClientAnswer{204, {}, ""});
   }
 
   void run_out(Done done) {

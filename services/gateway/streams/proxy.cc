@@ -4,7 +4,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/common/net/bytestream/tls.h"
-#include "services/common/net/reach/answer_parser.h"
+#include "services/common/net/messages/answer_parser.h"
 #include "services/dashboard/serve/sites.h"
 #include "services/gateway/api/answers.h"
 
@@ -83,15 +83,16 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
 
   bool rewrites() {
     return !server_.url.prefix.empty() &&
-           to_lower(parser_.header("content-type")).starts_with("text/html") &&
-           parser_.header("content-encoding").empty() && parser_.header("content-range").empty() &&
+           to_lower(parser_.answer().header("content-type")).starts_with("text/html") &&
+           parser_.answer().header("content-encoding").empty() &&
+           parser_.answer().header("content-range").empty() &&
            parser_.answer().body.size() <= kMaxRewrittenBytes;
   }
 
   // Pages and short bodies are collected; everything else is streamed.
   void pass_on() {
     if (!parser_.has_head()) return;
-    if (parser_.answer().status == reach::kSwitchingProtocols) return join();
+    if (parser_.answer().status == http::kSwitchingProtocols) return join();
     if (!streaming_) {
       if (parser_.is_done()) return respond();
       auto length = parser_.length();
@@ -125,7 +126,8 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
 
   void respond() {
     Headers headers = answer_headers();
-    if (std::string length = parser_.header("content-length"); only_head_ && !length.empty())
+    if (std::string length = parser_.answer().header("content-length");
+        only_head_ && !length.empty())
       headers.emplace_back("content-length", length);
     std::string body = rewrites() ? rewrite_links(parser_.answer().body, server_.url)
                                   : std::move(parser_.answer().body);
@@ -139,7 +141,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     timer_.reset();
     Headers headers = proxied_headers(parser_.answer().headers, server_.url);
     headers.emplace_back("connection", "Upgrade");
-    headers.emplace_back("upgrade", parser_.header("upgrade"));
+    headers.emplace_back("upgrade", parser_.answer().header("upgrade"));
     socket_ = exchange_->switch_protocols(std::move(headers));
     WebSocket::Handlers h;
     h.message = [this](std::string_view bytes, bool) {
@@ -199,7 +201,7 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
   std::shared_ptr<Exchange> exchange_;
   ResourcePath path_;
   bool only_head_;
-  reach::AnswerParser parser_;
+  http::AnswerParser parser_;
   std::unique_ptr<Stream> stream_;
   std::shared_ptr<WebSocket> socket_;  // after an upgrade
   std::unique_ptr<bus::Timer> timer_;  // until the answer begins

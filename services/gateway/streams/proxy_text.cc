@@ -119,10 +119,8 @@ class LinkRewriter {
 std::string head_for_server(const HttpRequest& request, const ProxyUrl& url, std::string_view host,
                             const Headers* identity) {
   std::string path = url.path.empty() ? "/" : url.path;
-  std::string out = request.method + " " + path + url.query + " HTTP/1.1\r\n";
-  auto add = [&](std::string_view name, std::string_view value) {
-    out.append(name).append(": ").append(value).append("\r\n");
-  };
+  Headers out;
+  auto add = [&](std::string_view name, std::string_view value) { out.emplace_back(name, value); };
   add("Host", host);
   std::set<std::string> of_connection;
   for (const std::string& name : header_items(request, "connection"))
@@ -147,9 +145,7 @@ std::string head_for_server(const HttpRequest& request, const ProxyUrl& url, std
   bool upgrade = wants_upgrade(request);
   if (upgrade) add("Upgrade", request.header("upgrade"));
   if (upgrade || identity == nullptr) add("Connection", upgrade ? "Upgrade" : "close");
-  if (!request.body.empty() || request.method.starts_with('P'))  // POST, PUT, PATCH
-    add("Content-Length", std::to_string(request.body.size()));
-  return out + "\r\n";
+  return http::request_head(request.method, path + url.query, out, request.body.size());
 }
 
 }  // namespace

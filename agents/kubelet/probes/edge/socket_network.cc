@@ -22,7 +22,7 @@ class SocketNetwork final : public Network {
       : post_(std::move(post)), client_(*http::Downloader::create(loop, probe_options())) {}
 
   void get(const HttpGet& request, bus::Duration timeout,
-           std::function<void(Result<HttpAnswer>)> done) override {
+           std::function<void(Result<ClientAnswer>)> done) override {
     std::string port = std::to_string(request.port);
     bool v6 = request.host.find(':') != std::string::npos;
     http::Headers headers{
@@ -31,18 +31,15 @@ class SocketNetwork final : public Network {
         {"Accept", "*/*"},
         {"Connection", "close"}};
     headers.insert(headers.end(), request.headers.begin(), request.headers.end());
-    client_->fetch(
-        http::ClientRequest{request.tls, request.host, port, "GET", request.path,
-                            std::move(headers), "", timeout},
-        0, [done = std::move(done)](const Result<http::ClientAnswer>& got) {
-          got ? done(HttpAnswer{got->status, got->header("location")}) : done(got.error());
-        });
+    client_->fetch(http::ClientRequest{request.tls, request.host, port, "GET", request.path,
+                                       std::move(headers), "", timeout},
+                   0, std::move(done));
   }
 
   void connect(const std::string& host, int port, bus::Duration timeout,
                std::function<void(Status)> done) override {
     client_->fetch(http::ClientRequest{false, host, std::to_string(port), "", "", {}, "", timeout},
-                   0, [done = std::move(done)](const Result<http::ClientAnswer>& got) {
+                   0, [done = std::move(done)](const Result<ClientAnswer>& got) {
                      done(got ? Status() : Status(got.error()));
                    });
   }

@@ -63,11 +63,11 @@ class SocketNetworkTest : public testing::Test {
     while (!out) loop_.run_one();
     return *out;
   }
-  Result<HttpAnswer> get(HttpGet request, milliseconds timeout = seconds(30)) {
-    std::optional<Result<HttpAnswer>> out;
+  Result<ClientAnswer> get(HttpGet request, milliseconds timeout = seconds(30)) {
+    std::optional<Result<ClientAnswer>> out;
     if (request.host.empty()) request.host = "127.0.0.1";
     if (request.port == 0) request.port = server_.port();
-    network_->get(request, timeout, [&](Result<HttpAnswer> r) {
+    network_->get(request, timeout, [&](Result<ClientAnswer> r) {
       EXPECT_FALSE(out);
       out = std::move(r);
     });
@@ -107,7 +107,7 @@ TEST_F(SocketNetworkTest, ReturnsTheLocationOfARedirect) {
   auto answer = get({.path = "/"});
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->status, 302);
-  EXPECT_EQ(answer->location, "/there");
+  EXPECT_EQ(answer->header("location"), "/there");
 }
 
 TEST_F(SocketNetworkTest, TheBodyIsNotRead) {
@@ -143,7 +143,7 @@ TEST_F(SocketNetworkTest, ConnectsOrReturnsTheReason) {
 TEST_F(SocketNetworkTest, NothingIsCalledAfterDestruction) {
   bool told = false;
   network_->get({.host = "127.0.0.1", .port = server_.port(), .path = "/"}, milliseconds(20),
-                [&](const Result<HttpAnswer>&) { told = true; });
+                [&](const Result<ClientAnswer>&) { told = true; });
   network_.reset();
   work_.reset();
   loop_.run_for(milliseconds(200));

@@ -20,9 +20,11 @@ uint16_t number_in(const discovery::v1::EndpointSlice& slice, std::string_view n
   return 0;
 }
 
-void add(const discovery::v1::Endpoint& e, uint16_t port, ip::Family family, PortEndpoints* to) {
+void add(const discovery::v1::Endpoint& e, uint16_t port, std::optional<ip::Family> family,
+         PortEndpoints* to) {
   if (!e.addresses() || e.addresses()->size() == 0) return;
-  PortEndpoint found{ip::canonical(text_of(e.addresses()->Get(0)), family), port, &e};
+  std::string_view address = text_of(e.addresses()->Get(0));
+  PortEndpoint found{family ? ip::canonical(address, *family) : std::string(address), port, &e};
   if (found.address.empty()) return;
   const auto* c = e.conditions();
   if (!c || c->ready().value_or(true)) {
@@ -35,11 +37,12 @@ void add(const discovery::v1::Endpoint& e, uint16_t port, ip::Family family, Por
 }  // namespace
 
 PortEndpoints endpoints_of_port(const std::vector<Object>& slices, std::string_view port,
-                                std::string_view protocol, ip::Family family) {
+                                std::string_view protocol, std::optional<ip::Family> family,
+                                uint16_t fixed_port) {
   PortEndpoints out;
   for (const Object& object : slices) {
     const auto* slice = object.as<discovery::v1::EndpointSlice>();
-    uint16_t number = number_in(*slice, port, protocol);
+    uint16_t number = fixed_port != 0 ? fixed_port : number_in(*slice, port, protocol);
     if (number == 0 || !slice->endpoints()) continue;
     for (const auto* e : *slice->endpoints()) add(*e, number, family, &out);
   }

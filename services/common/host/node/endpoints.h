@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,8 +33,11 @@ struct PortEndpoints {
 };
 
 // `slices`: those of the Service; they must outlive the result. `port`: the name of the Service's
-// port. `protocol`: TCP, UDP or SCTP.
+// port. `protocol`: TCP, UDP or SCTP. Without a `family`, all addresses and names count. A
+// `fixed_port` other than 0 replaces the slices' ports.
 PortEndpoints endpoints_of_port(const std::vector<Object>& slices, std::string_view port,
-                                std::string_view protocol, ip::Family family = ip::Family::kV4);
+                                std::string_view protocol,
+                                std::optional<ip::Family> family = ip::Family::kV4,
+                                uint16_t fixed_port = 0);
 
 }  // namespace kubus::agents

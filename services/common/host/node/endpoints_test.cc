@@ -43,5 +43,11 @@ TEST(PortEndpoints, OthersPortsProtocolsAndFamiliesAreIgnored) {
   EXPECT_EQ(usable({ready}, "other"), "");
 }
 
+TEST(EndpointsOfPort, AnyFamilyAndAFixedPort) {
+  std::vector slices{slice(R"({"addresses":["fd00::1"]},{"addresses":["db.example"]})")};
+  EXPECT_EQ(endpoints_of_port(slices, "http", "TCP", std::nullopt).ready.size(), 2U);
+  EXPECT_EQ(endpoints_of_port(slices, "", "TCP", std::nullopt, 7).ready.at(0).port, 7);
+}
+
 }  // namespace
 }  // namespace kubus::agents

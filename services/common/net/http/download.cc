@@ -8,17 +8,17 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/ssl.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core.hpp>
-#include <boost/beast/http.hpp>
+#include <boost/beast/http/error.hpp>
 #include <boost/beast/ssl.hpp>
 #include <charconv>
-#include <limits>
 #include <optional>
 
 #include "schemas/lib/base/ip.h"
-#include "schemas/lib/base/strings.h"
 #include "services/common/host/pki/chains.h"
 #include "services/common/net/http/name_lookup.h"
+#include "services/common/net/messages/answer_parser.h"
 
 namespace kubus::http {
 
@@ -30,9 +30,8 @@ using tcp = asio::ip::tcp;
 using boost::system::error_code;
 using Authority = DownloadOptions::Authority;
 
-constexpr size_t kPieceBytes = 256 << 10;
+constexpr size_t kPieceBytes = 64 << 10;
 constexpr size_t kMaxIdleConnections = 8;
-constexpr unsigned kHttp11 = 11;
 
 Result<ClientRequest> request_to(const std::string& server, const char* method,
                                  const std::string& target, const Headers& headers,
@@ -80,17 +79,14 @@ struct ClientConnection {
       : server(std::move(to)), stream(loop, tls) {}
   std::string server;
   beast::ssl_stream<beast::tcp_stream> stream;  // plain HTTP uses its lower layer
-  beast::flat_buffer buffer;
   std::optional<tcp::endpoint> behind_proxy;  // the server's address, if the socket's is a proxy's
 };
 
-// The request for a connection through a proxy, and its answer.
+// The request for a connection through a proxy.
 struct ProxyCall {
   Proxy proxy;
   std::vector<tcp::endpoint> servers;  // the first is being tried
-  beast::http::request<beast::http::string_body> request;
-  std::optional<beast::http::response_parser<beast::http::buffer_body>> answer;
-  beast::flat_buffer buffer;
+  std::string target, request;
 };
 
 class Transfer;
@@ -193,8 +189,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
   // Starts an operation on the stream that carries HTTP.
   void with_stream(auto operation) {
-    limit_silence();
-    request_.tls ? operation(connection_->stream) : operation(socket());
+    request_.tls && !proxy_call_ ? operation(connection_->stream) : operation(socket());
   }
   beast::tcp_stream& socket() { return connection_->stream.next_layer(); }
   const std::string& dialled_host() const {
@@ -219,14 +214,13 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   void find_proxy();
   void connect_to_proxy(Endpoints endpoints);
   void ask_proxy();
-  void read_proxy();
   void on_proxy_answer();
   void shake_hands();
   void send();
   void read_header();
-  void on_header();
+  void receive();
   void read();
-  void on_read(error_code code);
+  void on_read(error_code code, size_t bytes);
   void fail(const std::string& step, const error_code& code);
   void finish(Status status);
 
@@ -238,11 +232,12 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   asio::steady_timer deadline_;
   ClientRequest request_;
   std::shared_ptr<ClientConnection> connection_;
-  std::unique_ptr<ProxyCall> proxy_call_;
-  beast::http::request<beast::http::string_body> message_;
-  std::optional<beast::http::response_parser<beast::http::buffer_body>> parser_;
+  std::unique_ptr<ProxyCall> proxy_call_;  // until the proxy has connected
+  std::string message_;
+  std::optional<AnswerParser> parser_;
   std::unique_ptr<char[]> piece_;
-  bool reused_ = false, paused_ = false, waiting_ = false;
+  bool reused_ = false;  // the connection was kept, and no byte of this answer has arrived
+  bool paused_ = false, waiting_ = false;
 };
 
 // Ends with the error, from the loop.
@@ -255,13 +250,14 @@ void Transfer::refuse(const Error& error) {
 void Transfer::start(Result<ClientRequest> request) {
   if (!request) return refuse(request.error());
   request_ = *std::move(request);
-  message_ = {beast::http::verb::get, request_.target, kHttp11, std::move(request_.body)};
-  for (const auto& [name, value] : request_.headers)
-    request_.repeats_headers ? message_.insert(name, value) : message_.set(name, value);
-  if (!request_.method.empty() && request_.method != "GET") {
-    message_.method_string(request_.method);
-    message_.prepare_payload();
+  Headers headers;
+  for (const auto& header : request_.headers) {
+    if (!request_.repeats_headers)
+      std::erase_if(headers, [&](const auto& h) { return beast::iequals(h.first, header.first); });
+    headers.push_back(header);
   }
+  message_ = request_head(request_.method, request_.target, headers, request_.body.size());
+  message_ += std::exchange(request_.body, {});
   if (request_.timeout) {
     deadline_.expires_after(*request_.timeout);
     deadline_.async_wait([self = shared_from_this()](error_code code) {
@@ -352,36 +348,28 @@ void Transfer::connect_to_proxy(Endpoints endpoints) {
 void Transfer::ask_proxy() {
   ProxyCall& call = *proxy_call_;
   const tcp::endpoint& first = call.servers.front();
-  std::string server = ip::with_port(first.address().to_string(), first.port());
-  call.request = {beast::http::verb::connect, server, kHttp11};
-  call.request.set("Host", server);
+  call.target = ip::with_port(first.address().to_string(), first.port());
+  Headers headers{{"Host", call.target}};
   if (!call.proxy.authorization.empty())
-    call.request.set("Proxy-Authorization", call.proxy.authorization);
+    headers.emplace_back("Proxy-Authorization", call.proxy.authorization);
+  call.request = request_head("CONNECT", call.target, headers, 0);
   limit_silence();
-  beast::http::async_write(socket(), call.request,
-                           then("sending to the proxy", &Transfer::read_proxy));
-}
-
-void Transfer::read_proxy() {
-  ProxyCall& call = *proxy_call_;
-  call.buffer.clear();
-  call.answer.emplace().skip(true);
-  limit_silence();
-  beast::http::async_read_header(socket(), call.buffer, *call.answer,
-                                 then("waiting for the proxy", &Transfer::on_proxy_answer));
+  asio::async_write(socket(), asio::buffer(call.request),
+                    then("sending to the proxy", &Transfer::read_header));
 }
 
 void Transfer::on_proxy_answer() {
   ProxyCall& call = *proxy_call_;
-  unsigned status = call.answer->get().result_int();
+  int status = parser_->answer().status;
   if (status / 100 == 2) {
     connection_->behind_proxy = call.servers.front();
+    proxy_call_.reset();
     return shake_hands();
   }
   call.servers.erase(call.servers.begin());
   if (!call.servers.empty()) return find_proxy();
-  finish(Error(Code::kUnavailable, "the proxy answers " + std::to_string(status) + " to CONNECT " +
-                                       std::string(call.request.target())));
+  finish(Error(Code::kUnavailable,
+               "the proxy answers " + std::to_string(status) + " to CONNECT " + call.target));
 }
 
 void Transfer::shake_hands() {
@@ -401,68 +389,66 @@ void Transfer::shake_hands() {
 }
 
 void Transfer::send() {
-  parser_.emplace();
-  parser_->header_limit(options_.max_header_bytes);
-  parser_->body_limit(std::numeric_limits<uint64_t>::max());
+  limit_silence();
   with_stream([this](auto& stream) {
-    beast::http::async_write(stream, message_, then(options_.steps.send, &Transfer::read_header));
+    asio::async_write(stream, asio::buffer(message_),
+                      then(options_.steps.send, &Transfer::read_header));
   });
 }
 
 void Transfer::read_header() {
-  with_stream([this](auto& stream) {
-    beast::http::async_read_header(stream, connection_->buffer, *parser_,
-                                   then(options_.steps.wait, &Transfer::on_header));
-  });
-}
-
-void Transfer::on_header() {
-  Headers headers;
-  for (const auto& field : parser_->get())
-    headers.emplace_back(
-        to_lower(std::string_view(field.name_string().data(), field.name_string().size())),
-        std::string(field.value()));
-  auto begin = std::move(handlers_.begin);
-  begin(static_cast<int>(parser_->get().result_int()), headers);
-  if (handlers_.end) read();
+  parser_.emplace(proxy_call_ || request_.method == "HEAD", options_.max_header_bytes);
+  limit_silence();
+  receive();
 }
 
 void Transfer::read() {
   waiting_ = paused_;
   if (paused_) return;
-  if (options_.keeps_connection && parser_->is_done() && parser_->get().keep_alive() &&
+  if (options_.keeps_connection && parser_->is_reusable() &&
       owner_->idle.size() < kMaxIdleConnections)
     owner_->idle.push_back(std::exchange(connection_, nullptr));
   if (parser_->is_done() || wanted_ == 0) return finish({});
-  if (!piece_) piece_ = std::make_unique_for_overwrite<char[]>(std::min(wanted_, kPieceBytes));
-  parser_->get().body().data = piece_.get();
-  parser_->get().body().size = std::min(wanted_, kPieceBytes);
+  limit_silence();
+  receive();
+}
+
+void Transfer::receive() {
+  if (!piece_) piece_ = std::make_unique_for_overwrite<char[]>(kPieceBytes);
   with_stream([this](auto& stream) {
-    beast::http::async_read_some(
-        stream, connection_->buffer, *parser_,
-        [self = shared_from_this()](error_code code, size_t) { self->on_read(code); });
+    stream.async_read_some(asio::buffer(piece_.get(), kPieceBytes),
+                           [self = shared_from_this(), in_use = connection_](
+                               error_code code, size_t bytes) { self->on_read(code, bytes); });
   });
 }
 
-void Transfer::on_read(error_code code) {
+void Transfer::on_read(error_code code, size_t bytes) {
   if (!handlers_.end) return;
-  if (code == beast::http::error::need_buffer) code = {};
-  size_t n = std::min(wanted_, kPieceBytes) - parser_->get().body().size;
-  wanted_ -= n;
-  // A copy, because the function may end this.
-  if (n > 0) {
-    auto data = handlers_.data;
-    data({piece_.get(), n});
+  if (bytes > 0) reused_ = false;
+  if (!code || code == asio::error::eof) {
+    (void)(code ? parser_->finish() : parser_->feed({piece_.get(), bytes}));
+    code = parser_->fault();
   }
+  if (!parser_->has_head())
+    return code ? fail(proxy_call_ ? "waiting for the proxy" : options_.steps.wait, code)
+                : receive();
+  if (proxy_call_) return on_proxy_answer();
+  // Each handler may end this transfer, which clears `handlers_`.
+  ClientAnswer& answer = parser_->answer();
+  if (auto begin = std::exchange(handlers_.begin, nullptr)) begin(answer.status, answer.headers);
+  size_t n = std::min(wanted_, answer.body.size());
+  wanted_ -= n;
+  if (auto data = handlers_.data; data && n > 0) data({answer.body.data(), n});
+  answer.body.clear();
   if (!handlers_.end) return;
-  if (code) return finish(Error(Code::kUnavailable, "reading: " + code.message()));
+  if (code && wanted_ > 0) return finish(Error(Code::kUnavailable, "reading: " + code.message()));
   socket().expires_never();
   read();
 }
 
 void Transfer::fail(const std::string& step, const error_code& code) {
   // A connection that was kept may have been closed meanwhile: that says nothing about the server.
-  if (reused_ && !parser_->got_some()) return connect();
+  if (reused_) return connect();
   std::string why = step + ": " + code.message();
   using beast::http::error;
   if (code == error::bad_line_ending || code == error::bad_version || code == error::bad_status ||
@@ -498,13 +484,6 @@ class DownloadHandle final : public Download {
 };
 
 }  // namespace
-
-std::string ClientAnswer::header(std::string_view name) const {
-  for (const auto& [each, value] : headers) {
-    if (each == name) return value;
-  }
-  return "";
-}
 
 Downloader::Downloader(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 

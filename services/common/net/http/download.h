@@ -65,14 +65,6 @@ struct ClientRequest {
   bool repeats_headers = false;  // otherwise the last header of a name replaces the others
 };
 
-struct ClientAnswer {
-  int status = 0;
-  Headers headers;  // names in lower case
-  std::string body;
-  // The first value; "" if there is none.
-  std::string header(std::string_view name) const;
-};
-
 // An answer on its way. Destroying it ends the connection, without a callback.
 class Download {
  public:

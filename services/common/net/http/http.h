@@ -18,6 +18,7 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/net/messages/messages.h"
 
 namespace boost::asio {
 class io_context;
@@ -52,8 +53,6 @@ struct HttpRequest {
   // Kubernetes' rule: absent, "0" and "false" (in any case) are false, other values are true.
   bool query_flag(std::string_view name) const;
 };
-
-using Headers = std::vector<std::pair<std::string, std::string>>;
 
 // Exchanges and WebSockets report room once fewer bytes are queued.
 constexpr size_t kRoomBytes = 64 << 10;

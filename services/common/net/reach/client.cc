@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "schemas/lib/base/strings.h"
-#include "services/common/net/reach/answer_parser.h"
+#include "services/common/net/messages/answer_parser.h"
 #include "services/common/net/reach/connections.h"
 #include "services/common/net/url/url.h"
 
@@ -16,20 +16,15 @@ namespace {
 
 constexpr int kMaxRepeats = 10;
 
-Result<std::string> request_head(const Destination& to, const Request& request) {
-  std::string host = authority_of(to);
-  bool valid = is_header_text(request.target) && is_header_text(host) &&
-               request.target.find_first_of(" \t") == std::string::npos;
-  std::string out =
-      fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.target, host);
-  for (const auto& [name, value] : request.headers) {
+Result<std::string> checked_head(const Destination& to, const Request& request) {
+  Headers headers = request.headers;
+  headers.emplace(headers.begin(), "Host", authority_of(to));
+  bool valid =
+      is_header_text(request.target) && request.target.find_first_of(" \t") == std::string::npos;
+  for (const auto& [name, value] : headers)
     valid = valid && is_header_text(name) && is_header_text(value);
-    out.append(name).append(": ").append(value).append("\r\n");
-  }
   if (!valid) return Error(Code::kBadRequest, "the URL or a header has a control character");
-  if (!request.body.empty() || request.method.starts_with('P'))  // POST, PUT, PATCH
-    out += fmt::format("Content-Length: {}\r\n", request.body.size());
-  return out.append("\r\n");
+  return http::request_head(request.method, request.target, headers, request.body.size());
 }
 
 // Returns the target on the same server to which a Location leads. A request can hold Secrets, so
@@ -71,7 +66,7 @@ class HttpsCall final : public Call {
 
  private:
   void start() {
-    auto head = request_head(server_.to, request_);
+    auto head = checked_head(server_.to, request_);
     if (!head) return fail_soon(head.error());
     parser_.emplace(request_.method == "HEAD");
     received_ = false;
@@ -114,12 +109,12 @@ class HttpsCall final : public Call {
     int status = parser_->answer().status;
     if (request_.repeats && repeats_++ < kMaxRepeats) {
       if (status == 307 || status == 308) {
-        auto target = redirected_target(server_.to, parser_->header("location"));
+        auto target = redirected_target(server_.to, parser_->answer().header("location"));
         if (!target) return finish(target.error());
         request_.target = *std::move(target);
         return repeat_after({});
       }
-      auto delay = retry_delay(status, parser_->header("retry-after"));
+      auto delay = retry_delay(status, parser_->answer().header("retry-after"));
       if (delay && clock_.now() + *delay < deadline_) return repeat_after(*delay);
     }
     finish(std::move(parser_->answer()));
@@ -155,7 +150,7 @@ class HttpsCall final : public Call {
   Request request_;
   bus::Instant deadline_;
   Https::Done done_;
-  std::optional<AnswerParser> parser_;
+  std::optional<http::AnswerParser> parser_;
   Connection connection_;
   std::unique_ptr<bus::Timer> timer_, pause_;
   int repeats_ = 0;

@@ -13,7 +13,6 @@
 #include "services/common/host/pki/pki.h"
 #include "services/common/net/http/download.h"
 #include "services/common/net/http/http.h"
-#include "services/common/net/reach/answer_parser.h"
 
 namespace kubus::reach {
 namespace {
@@ -268,20 +267,6 @@ TEST(ReachLocation, EncodesPathsAndNeedsHttps) {
   EXPECT_EQ(locate_url("https://example.org//a//b/")->target, "/a/b");
   EXPECT_EQ(locate_service("a", "b", 1, "").target, "/");
   EXPECT_FALSE(locate_url("http://example.org"));
-}
-
-TEST(ReachParser, ReadsAnAnswerThatIsSplitAnywhere) {
-  constexpr std::string_view kText =
-      "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
-      "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
-  for (size_t at = 1; at < kText.size(); ++at) {
-    AnswerParser parser(false);
-    ASSERT_TRUE(parser.feed(kText.substr(0, at)));
-    EXPECT_FALSE(parser.is_done());
-    ASSERT_TRUE(parser.feed(kText.substr(at)));
-    EXPECT_TRUE(parser.is_reusable());
-    EXPECT_EQ(parser.answer().body, "abc");
-  }
 }
 
 }  // namespace

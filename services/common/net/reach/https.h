@@ -6,11 +6,10 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "bus/ports/clock.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/net/messages/messages.h"
 
 namespace kubus::reach {
 
@@ -33,7 +32,8 @@ struct Server {
   auto operator<=>(const Server&) const = default;
 };
 
-using Headers = std::vector<std::pair<std::string, std::string>>;
+using http::Headers;
+using Answer = http::ClientAnswer;
 
 struct Request {
   std::string method = "POST";
@@ -45,12 +45,6 @@ struct Request {
   // Repeats the request up to ten times within its timeout: after 307 or 308 to the same server,
   // and after 429 or 5xx with Retry-After in seconds. 307 or 308 to another server is kUnavailable.
   bool repeats = false;
-};
-
-struct Answer {
-  int status = 0;
-  Headers headers;  // names in lower case
-  std::string body;
 };
 
 // A request on its way. Destroying it cancels the request, without a callback.

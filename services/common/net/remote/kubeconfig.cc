@@ -15,6 +15,7 @@
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/net/remote/frames.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::remote {
 namespace {
@@ -87,28 +88,15 @@ std::vector<std::string> other_servers_of(const Context& context) {
 }
 
 Status set_server(const Context& context, http::WebSocketTarget* out) {
-  constexpr std::string_view kScheme = "https://";
-  constexpr size_t kPortDigits = 5;
-  constexpr unsigned long kMaxPort = 65535;
-  std::string_view url = context.server;
-  Error invalid = fault_in(context.cluster.file,
-                           fmt::format("server must be https://HOST[:PORT], not \"{}\"", url));
-  if (!url.starts_with(kScheme) || printable(url) != url || url.find_first_of(" @?#") != url.npos)
-    return invalid;
-  url.remove_prefix(kScheme.size());
-  while (url.ends_with('/')) url.remove_suffix(1);
-  std::string_view host = url.substr(0, url.find('/'));
-  out->path = fmt::format("{}{}", url.substr(host.size()), kPath);
-  out->port = "443";
-  if (size_t colon = host.rfind(':'); colon != host.npos && !host.ends_with(']')) {
-    out->port = host.substr(colon + 1);
-    host = host.substr(0, colon);
-  }
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  out->host = host;
-  bool number = !out->port.empty() && out->port.size() <= kPortDigits &&
-                out->port.find_first_not_of("0123456789") == std::string::npos;
-  if (host.empty() || !number || std::stoul(out->port) > kMaxPort) return invalid;
+  std::string_view text = context.server;
+  auto url = targets::parse_url(text, targets::UrlBytes::kAny);
+  if (!url || !url->tls || printable(text) != text || text.find_first_of(" @?") != text.npos)
+    return fault_in(context.cluster.file,
+                    fmt::format("server must be https://HOST[:PORT], not \"{}\"", text));
+  while (url->target.ends_with('/')) url->target.pop_back();
+  out->host = url->host;
+  out->port = url->port;
+  out->path = fmt::format("{}{}", url->target, kPath);
   return {};
 }
 

@@ -3,64 +3,59 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/url/parse.hpp>
+#include <cctype>
+#include <charconv>
+
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::targets {
 namespace {
 
-bool all_digits(std::string_view s) {
-  return !s.empty() && std::all_of(s.begin(), s.end(), [](char c) { return c >= '0' && c <= '9'; });
-}
-
-// What would end the request line, or a header, early.
-bool printable(std::string_view s) {
-  return std::all_of(s.begin(), s.end(), [](char c) { return c > ' ' && c < 0x7F; });
-}
-
-// "host", "host:port", "[v6]", "[v6]:port".
-bool split_authority(std::string_view authority, Url* url) {
-  size_t end = authority.starts_with('[') ? authority.find(']') : authority.find(':');
-  if (authority.starts_with('[')) {
-    if (end == authority.npos) return false;
-    url->host = authority.substr(1, end - 1);
-    ++end;
-  } else {
-    url->host = authority.substr(0, end);
-    end = std::min(end, authority.size());
+// Boost.URL refuses much that Go accepts: "|" and "{}" in paths, IPv6 zones, "[10.0.0.1]". So it
+// gets the text with only the delimiters unescaped, and its decoded parts are the original bytes.
+std::string escape_all_but_delimiters(std::string_view text) {
+  std::string out;
+  bool in_brackets = false;
+  for (char c : text) {
+    if (c == '[' || c == ']') in_brackets = c == '[';
+    auto byte = static_cast<unsigned char>(c);
+    bool delimiter = c == '/' || c == '?' || c == '@' || (c == ':' && !in_brackets);
+    out += delimiter || std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
   }
-  std::string_view rest = authority.substr(end);
-  if (rest.empty()) return !url->host.empty();
-  if (rest.front() != ':' || !all_digits(rest.substr(1)) || rest.size() > 6) return false;
-  url->port = rest.substr(1);
-  if (std::stoi(url->port) > UINT16_MAX) return false;
-  return !url->host.empty();
+  return out;
 }
 
 }  // namespace
 
-Result<Url> parse_url(const std::string& text) {
-  auto bad = [&](const std::string& why) {
-    return Error(Code::kBadRequest, "\"" + text + "\" " + why);
+Result<Url> parse_url(std::string_view text, UrlBytes allowed) {
+  auto bad = [&](std::string_view why) {
+    return Error(Code::kBadRequest, fmt::format("\"{}\" {}", text, why));
   };
-  Url url;
-  std::string_view rest = text;
-  if (rest.starts_with("https://")) {
-    url.tls = true;
-    rest.remove_prefix(8);
-  } else if (rest.starts_with("http://")) {
-    rest.remove_prefix(7);
-  } else {
-    return bad("begins with neither http:// nor https://");
-  }
-  if (!printable(rest)) return bad("holds what a URL may not");
-  if (rest.find('#') != rest.npos) return bad("has a fragment, which no server would see");
-  size_t slash = rest.find_first_of("/?");
-  std::string_view authority = rest.substr(0, slash);
-  if (authority.find('@') != authority.npos)
+  std::string lower = to_lower(text);
+  bool tls = lower.starts_with("https://");
+  if (!tls && !lower.starts_with("http://")) return bad("begins with neither http:// nor https://");
+  if (allowed == UrlBytes::kVisibleAscii &&
+      !std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
+    return bad("holds what a URL may not");
+  if (text.find('#') != text.npos) return bad("has a fragment, which no server would see");
+  std::string escaped = escape_all_but_delimiters(text);
+  auto parts = boost::urls::parse_uri(escaped);
+  if (!parts) return bad("names no host and port");
+  if (parts->has_userinfo())
     return bad("names a user; put credentials into a header, a tokenFile or a Secret");
-  url.port = url.tls ? "443" : "80";
-  if (!split_authority(authority, &url)) return bad("names no host and port");
-  url.target = slash == rest.npos ? "/" : std::string(rest.substr(slash));
-  if (url.target.front() == '?') url.target.insert(0, "/");
+  Url url{tls, parts->host(), tls ? "443" : "80", parts->path()};
+  if (url.host.starts_with('[') && url.host.ends_with(']'))
+    url.host = url.host.substr(1, url.host.size() - 2);
+  if (parts->has_port()) url.port = std::string(parts->port());
+  uint16_t port = 0;
+  if (url.host.empty() || url.host.find_first_of("[]") != std::string::npos ||
+      std::from_chars(url.port.data(), url.port.data() + url.port.size(), port).ec != std::errc())
+    return bad("names no host and port");
+  if (url.target.empty()) url.target.push_back('/');
+  // Boost 1.81 takes the "x" of "host:80x" for a path.
+  if (!url.target.starts_with('/')) return bad("names no host and port");
+  if (parts->has_query()) url.target.append("?").append(parts->query());
   return url;
 }
 

@@ -1,14 +1,13 @@
-#include "services/common/net/reach/answer_parser.h"
+#include "services/common/net/messages/answer_parser.h"
 
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 
 #include "schemas/lib/base/strings.h"
 
-namespace kubus::reach {
+namespace kubus::http {
 namespace {
 
-constexpr uint32_t kMaxAnswerHeaderBytes = 256 << 10;
 constexpr int kFirstFinalStatus = 200;
 
 }  // namespace
@@ -17,13 +16,13 @@ class AnswerParser::Message final : public boost::beast::http::basic_parser<fals
  public:
   using ErrorCode = boost::beast::error_code;
 
-  explicit Message(bool only_head) {
-    header_limit(kMaxAnswerHeaderBytes);
+  Message(bool only_head, uint32_t max_header_bytes) {
+    header_limit(max_header_bytes);
     body_limit(UINT64_MAX);
     skip(only_head);
   }
 
-  Answer& answer() { return answer_; }
+  ClientAnswer& answer() { return answer_; }
 
  private:
   using Text = boost::beast::string_view;
@@ -46,12 +45,14 @@ class AnswerParser::Message final : public boost::beast::http::basic_parser<fals
   }
   void on_finish_impl(ErrorCode&) override {}
 
-  Answer answer_;
+  ClientAnswer answer_;
   bool in_body_ = false;
 };
 
-AnswerParser::AnswerParser(bool only_head)
-    : only_head_(only_head), message_(std::make_unique<Message>(only_head)) {}
+AnswerParser::AnswerParser(bool only_head, uint32_t max_header_bytes)
+    : only_head_(only_head),
+      max_header_bytes_(max_header_bytes),
+      message_(std::make_unique<Message>(only_head, max_header_bytes)) {}
 
 AnswerParser::~AnswerParser() = default;
 
@@ -62,19 +63,20 @@ Status AnswerParser::feed(std::string_view bytes) {
   while (!rest.empty() && !is_done() && !code) {
     rest.remove_prefix(message_->put(boost::asio::const_buffer(rest.data(), rest.size()), code));
     if (is_done() && answer().status < kFirstFinalStatus && answer().status != kSwitchingProtocols)
-      message_ = std::make_unique<Message>(only_head_);
+      message_ = std::make_unique<Message>(only_head_, max_header_bytes_);
   }
   unparsed_.erase(0, unparsed_.size() - rest.size());
   if (code == boost::beast::http::error::need_more && unparsed_.size() <= kMaxAnswerHeaderBytes)
     return {};
+  fault_ = code;
   if (code) return Error(Code::kUnavailable, "malformed HTTP answer: " + code.message());
   return {};
 }
 
 Status AnswerParser::finish() {
-  Message::ErrorCode incomplete;
-  if (has_head() && !is_done()) message_->put_eof(incomplete);
-  if (!incomplete && is_done()) return {};
+  if (!message_->got_some()) fault_ = boost::beast::http::error::end_of_stream;
+  if (!fault_ && !is_done()) message_->put_eof(fault_);
+  if (!fault_) return {};
   return Error(Code::kUnavailable, "the server closed the connection without a complete answer");
 }
 
@@ -96,15 +98,8 @@ std::optional<uint64_t> AnswerParser::length() const {
   return bytes ? std::optional(*bytes) : std::nullopt;
 }
 
-Answer& AnswerParser::answer() {
+ClientAnswer& AnswerParser::answer() {
   return message_->answer();
 }
 
-std::string AnswerParser::header(std::string_view name) const {
-  for (const auto& [key, value] : message_->answer().headers) {
-    if (key == name) return value;
-  }
-  return "";
-}
-
-}  // namespace kubus::reach
+}  // namespace kubus::http

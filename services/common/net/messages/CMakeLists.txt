@@ -1,0 +1,2 @@
+optimize_less()
+component(http_messages DEPS fmt::fmt kubus_base Boost::boost)
