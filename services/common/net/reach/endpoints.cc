@@ -5,6 +5,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/endpoints.h"
 
@@ -35,7 +36,7 @@ Result<std::vector<Endpoint>> endpoints_of(const Object& service, const std::vec
     }
     if (!out.empty()) return out;
     return Error(Code::kUnavailable,
-                 fmt::format("no endpoints available for service \"{}\"", service.name()));
+                 fmt::format("{} for service \"{}\"", phrase::kNoEndpoints, service.name()));
   }
   return Error(Code::kNotFound,
                fmt::format("service \"{}\" has no TCP port {}", service.name(), port));
