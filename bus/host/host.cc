@@ -131,6 +131,7 @@ struct Host::Impl {
         clock(loop),
         workers(options.workers + 1, [this](auto f) { post(std::move(f)); }),
         bus(options.create_bus ? options.create_bus(loop, clock) : connect(options)) {
+    survive_broken_invariants(true);
     std::signal(SIGPIPE, SIG_IGN);
     wait_for_signal();
     metrics::gauge("process_start_time_seconds", "When the process started, in Unix time.")

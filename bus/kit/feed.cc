@@ -8,6 +8,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
@@ -281,6 +282,9 @@ struct Feed::Impl {
   }
 
   void deliver(const EventView& event) {
+    // Every event once, in order, and without a gap. Otherwise only a new list helps.
+    if (!KUBUS_HOLDS(ports.log, event.previous(lane) <= position && position < event.revision()))
+      return expire();
     position = event.revision();
     ++stats.delivered;
     on_event(event);

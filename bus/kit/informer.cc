@@ -8,6 +8,7 @@
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/selectors/selectors.h"
 
 namespace kubus::kit {
@@ -266,7 +267,11 @@ struct Informer::Impl {
   }
 
   void set(Object now, const EventView* event) {
-    Object before = std::exchange(objects[Key(now.ns(), now.name())], now);
+    Object& cached = objects[Key(now.ns(), now.name())];
+    // Only a list takes an object back to an earlier version, after a restore.
+    if (!KUBUS_HOLDS(ports.log, !cached || cached.revision() <= now.revision()))
+      return list_again();
+    Object before = std::exchange(cached, now);
     tell({std::move(before), std::move(now), event});
   }
 

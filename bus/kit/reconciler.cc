@@ -8,6 +8,7 @@
 #include "bus/kit/work_queue.h"
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/utf8.h"
 
 namespace kubus::kit {
@@ -395,6 +396,11 @@ void Reconciler::Impl::on_ready() {
     auto key = queue.take();
     measured.set_depth(queue.ready());
     if (!key) return;
+    // A key has one pass at a time. The end of that pass releases it.
+    if (!KUBUS_HOLDS(ports.log, !running.contains(*key))) {
+      queue.add(*key);
+      continue;
+    }
     KeyState& state = keys[*key];
     if (must_wait(state)) {
       ++stats.waits_for_own_write;

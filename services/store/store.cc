@@ -10,8 +10,8 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "services/store/custom/keeper.h"
-#include "services/store/executor/audit.h"
 #include "services/store/maintenance/own_requests.h"
+#include "services/store/operation/audit.h"
 
 namespace kubus::store {
 namespace {

@@ -16,6 +16,8 @@ rests() { "$rest" "$bin/kubus"; }
 cleanup() {
   local rc=$?
   if ((rc == 0)) && is_running "$KUBUS_STATE"; then rests || rc=1; fi
+  # Programs survive these, so a test might not notice them.
+  if grep -asF "invariant broken" "$work"/*/logs/*.log; then rc=1; fi
   if ((rc != 0)); then
     for log in "$KUBUS_STATE"/logs/*.log; do
       printf '== %s\n' "$log"

@@ -8,7 +8,7 @@
 #include "schemas/lib/writer/packed_text.h"
 #include "services/gateway/custom/conversions.h"
 #include "services/history/outline/question.h"
-#include "services/store/admission/webhook_answer.h"
+#include "services/store/admission/webhooks/webhook_answer.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -31,11 +31,10 @@ LAYERS = {
 STOREYS = {
     "services/common": ("host", "net", "kinds"),
     "services/history": ("records", "replay", "inquiry", "references", "diagnosis", "outline", "undo", "explanation", "graph"),
+    "services/store": ("kinds", "operation", "custom", "admission", "write", "reads", "verbs", "executor"),
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
 MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
-# Stages of a write that call the executor and are called by it. Together with it they must form no circle with other folders.
-PARTS_OF = dict.fromkeys(("services/store/admission", "services/store/custom", "services/store/policies"), "services/store/executor")
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
@@ -48,7 +47,7 @@ BANS = [
       "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "cli/doctor/answers.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc",
-      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "services/common/net/reach/answer_parser.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
+      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),
@@ -58,6 +57,9 @@ BANS = [
     ("a subject written by hand", r'"kubus\.[^".]*\.(event|node|head|api|reply|admission|stats|heartbeat|store)\b', ["bus/subjects", "tests"]),
     ("a kind's name without its group (see builtin_resource())",
      r'([kK]ind_?|kind\(\))(\.|->)(resource|kind) *[!=]= *"|string(&|_view) \w+ = [\w.>()-]*kind(\(\))?(\.|->)(resource|kind);|text_of\(\w+->resource\(\)\) *[!=]= *"', ["tests", "schemas/lib/schema"]),
+    ("Boost.URL", r"#include <boost/url", ["services/common/net/url/url.cc"]),
+    ("a search for words in a message (see phrases.h)",
+     r'(message|note)(\(\)|"\))?\)?((\.|->)(r?find|starts_with|ends_with|contains)\(| [!=]= )R?"[^"]*[A-Za-z]|\b(has_phrase|mentions)\([^,]*, R?"|\bbetween\([^,]*message, "', []),
     ("an open end without an owner", r"\b(TODO|FIXME|XXX|HACK)\b", ["tests/tidy"]),
 ]
 
@@ -110,9 +112,7 @@ def folder_includes(root):
         if is_test(name) or component_of(name) in MAY_HAVE_CYCLES:
             continue
         folder = name.rpartition("/")[0]
-        folder = PARTS_OF.get(folder, folder)
         for target in re.findall(r'^\s*#include "([a-z]+/[^"]*)/[^"/]*"', path.read_text(errors="replace"), re.MULTILINE):
-            target = PARTS_OF.get(target, target)
             if target != folder and component_of(target + "/x") == component_of(name) and (root / target).is_dir():
                 graph.setdefault(component_of(name), {}).setdefault(folder, set()).add(target)
     return graph
@@ -148,7 +148,7 @@ def check_bans(name, text, findings):
             continue
         if is_test(name) and what in ("randomness", "a subject written by hand", "a clock", "a thread", "a socket"):
             continue
-        if is_test(name) and what.startswith("a kind's name"):
+        if is_test(name) and what.startswith(("a kind's name", "a search")):
             continue
         for number, line in enumerate(text.splitlines(), 1):
             if re.search(pattern, line.split("//")[0] if what != "an open end without an owner" else line):
@@ -268,6 +268,7 @@ def self_test():
         "services/a/open.cc": "// TO" + "DO later\n",
         "services/a/subject.cc": 'auto s = "kubus.default.event";\n',
         "services/a/kind.cc": 'bool node = object.kind().resource == "nodes";\n',
+        "services/a/words.cc": 'bool gone = error.message.ends_with("not found");\n',
         "services/a/long.cc": "// x\n" * (MOST_FILE_LINES + 1),
         "services/a/function.cc": f"void g() {{\n{long_body}}}\n",
         "docs/file.md": "# A\n\n[itself](#a), [nothing](missing.md), `[code](missing.md)`\n",

@@ -31,8 +31,14 @@ namespace json = boost::json;
 struct Problem {
   std::string message;
   std::string hint;
+  std::string field = "";  // the path of an unknown one
   friend bool operator==(const Problem&, const Problem&) = default;
 };
+// Only the message travels on the bus, so its readers look for these words.
+inline constexpr std::string_view kUnknownField = "unknown field \"";
+inline Problem unknown_field(const std::string& path, std::string hint) {
+  return {std::string(kUnknownField) + path + '"', std::move(hint), path};
+}
 
 // Parses one JSON text. kBadRequest names the byte offset. Duplicate keys go to `problems` (the
 // last one wins).

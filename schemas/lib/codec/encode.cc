@@ -476,9 +476,8 @@ class Encoder {
   void unknown(const TypeInfo& type, std::string_view key) {
     if (!problems_ || ++unknown_fields_ > kMaxProblems) return;
     std::string where(start_of(path()));
-    problems_->push_back(
-        {"unknown field \"" + where + (where.empty() ? "" : ".") + std::string(key) + "\"",
-         std::string(type.nearest(key))});
+    problems_->push_back(unknown_field(where + (where.empty() ? "" : ".") + std::string(key),
+                                       std::string(type.nearest(key))));
   }
 
   bool wrong(const json::value& got, const char* expected) {

@@ -50,10 +50,13 @@ TEST(Encode, NamesUnknownFieldsAndTheNearest) {
                                 "qqqqqqqqqqqq":1},"metadata":{"labelz":{}},"zpec":{}})",
                             &problems);
   ASSERT_EQ(problems.size(), 4u);
-  EXPECT_EQ(problems[0], (Problem{R"(unknown field "zpec")", "spec"}));
-  EXPECT_EQ(problems[1], (Problem{R"(unknown field "metadata.labelz")", "labels"}));
-  EXPECT_EQ(problems[2], (Problem{R"(unknown field "spec.qqqqqqqqqqqq")", ""}));
-  EXPECT_EQ(problems[3], (Problem{R"(unknown field "spec.containers[1].imag")", "image"}));
+  EXPECT_EQ(problems[0], (Problem{R"(unknown field "zpec")", "spec", "zpec"}));
+  EXPECT_EQ(problems[1],
+            (Problem{R"(unknown field "metadata.labelz")", "labels", "metadata.labelz"}));
+  EXPECT_EQ(problems[2],
+            (Problem{R"(unknown field "spec.qqqqqqqqqqqq")", "", "spec.qqqqqqqqqqqq"}));
+  EXPECT_EQ(problems[3], (Problem{R"(unknown field "spec.containers[1].imag")", "image",
+                                  "spec.containers[1].imag"}));
   EXPECT_EQ(out.find("imag"), std::string::npos);
 }
 

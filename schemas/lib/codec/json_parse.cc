@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/json_stream.h"
 #include "schemas/lib/codec/limits.h"
@@ -121,7 +122,7 @@ class Handler {
     bool twice = seen(frames_.back(), text(key));
     keys_.push_back(key);
     if (twice && problems_->size() < kMaxProblems)
-      problems_->push_back({"duplicate field \"" + path() + "\"", ""});
+      problems_->push_back({std::string(phrase::kDuplicateField) + path() + "\"", ""});
   }
 
   // Few keys are compared one by one; an object made to be costly meets the set.

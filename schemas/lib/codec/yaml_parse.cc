@@ -11,6 +11,7 @@
 #include <map>
 
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/json_stream.h"
 #include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/text_file.h"
@@ -268,8 +269,9 @@ class DocumentBuilder : public YAML::EventHandler {
     bool twice = !is_merge(key) && open_.back().node.value.get_object().contains(name);
     open_.back().key = std::move(key);
     if (!twice || document_.problems.size() >= kMaxProblems) return;
-    document_.problems.push_back(
-        {"line " + std::to_string(mark.line + 1) + ": duplicate field \"" + path() + "\"", ""});
+    document_.problems.push_back({"line " + std::to_string(mark.line + 1) + ": " +
+                                      std::string(phrase::kDuplicateField) + path() + "\"",
+                                  ""});
   }
 
   std::string path() const {

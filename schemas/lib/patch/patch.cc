@@ -234,7 +234,7 @@ bool known(std::string_view op) {
 
 }  // namespace
 
-Status json_patch(json::value& doc, const json::value& operations) {
+Status json_patch(json::value& doc, const json::value& operations, bool* test_failed) {
   const json::array* list = operations.if_array();
   if (list == nullptr)
     return Error(Code::kBadRequest, "malformed JSON patch: a list of operations is expected");
@@ -250,6 +250,7 @@ Status json_patch(json::value& doc, const json::value& operations) {
     if (!known(o->op))
       return Error(Code::kBadRequest, "malformed JSON patch: " + where + ": unknown op " + o->op);
     if (std::string_view wrong = run(work, *o, &done); !wrong.empty()) {
+      if (test_failed != nullptr) *test_failed = o->op == "test" && read(work, o->path) != nullptr;
       return Error(Code::kInvalid, "JSON patch: " + where + " (" + o->op + " " + o->pointer +
                                        "): " + std::string(wrong));
     }

@@ -12,8 +12,9 @@ namespace json = boost::json;
 
 // RFC 6902, and what Kubernetes' patch library accepts beyond it: `replace` of an absent member,
 // null for absent members in `test`, negative indices. kInvalid if a test fails or a path does not
-// exist, kBadRequest if the patch is malformed; names the operation.
-Status json_patch(json::value& doc, const json::value& operations);
+// exist, kBadRequest if the patch is malformed; names the operation. Sets `test_failed` if a `test`
+// found another value.
+Status json_patch(json::value& doc, const json::value& operations, bool* test_failed = nullptr);
 // RFC 7386.
 void merge_patch(json::value& doc, const json::value& patch);
 // Strategic merge by the schema's keys, with $patch, $setElementOrder/…,

@@ -382,7 +382,7 @@ class DefaultCheck {
       std::vector<codec::Problem> unknown;
       Status coerced = prune_value(node, pruned, path, &unknown);
       auto outside_metadata = [](const codec::Problem& p) {
-        return p.message.find(".metadata.") == p.message.npos;
+        return p.field.find(".metadata.") == std::string::npos;
       };
       if (std::ranges::any_of(unknown, outside_metadata))
         run_.report.invalid(path, given, "must not have unknown fields");

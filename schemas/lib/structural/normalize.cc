@@ -124,7 +124,7 @@ class Normalizer {
       auto keyword = std::ranges::find(known, name, &Keyword::name);
       if (keyword == known.end()) {
         if (problems_ != nullptr && problems_->size() < kMaxUnknownKeywords)
-          problems_->push_back({fmt::format("unknown field \"{}\"", path.child(name).text()), ""});
+          problems_->push_back(codec::unknown_field(path.child(name).text(), ""));
       } else if (!member.value().is_null() &&
                  keep(keyword->holds, member.value(), path.child(name))) {
         kept.emplace_back(&*keyword, &member.value());

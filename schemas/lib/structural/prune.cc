@@ -76,8 +76,7 @@ class Pruning {
         if (property.name.size() <= kMaxHintBytes) known.push_back(property.name);
       }
     }
-    problems_->push_back(
-        {fmt::format("unknown field \"{}\"", path.child(key).text()), nearest_word(key, known)});
+    problems_->push_back(codec::unknown_field(path.child(key).text(), nearest_word(key, known)));
   }
 
   std::vector<codec::Problem>* problems_;
@@ -152,8 +151,7 @@ Status coerce_metadata(json::value& metadata, const Path& path,
   metadata = codec::to_value(type, *bytes, metadata.storage());
   for (codec::Problem& problem : unknown) {
     if (problems == nullptr || problems->size() >= kMaxUnknownFields) break;
-    problem.message.insert(problem.message.find('"') + 1, path.text() + '.');
-    problems->push_back(std::move(problem));
+    problems->push_back(codec::unknown_field(path.text() + '.' + problem.field, problem.hint));
   }
   return {};
 }

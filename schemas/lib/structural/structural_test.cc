@@ -146,10 +146,9 @@ TEST(Prune, RemovesUnknownFieldsAndNullsAndFillsDefaults) {
   EXPECT_FALSE(schema->fill_defaults(object));
   EXPECT_EQ(object, thing(R"({'maybe':null,'nested':{'size':3},'free':{'a':[null,2],'closed':{}},
       'inner':{'kind':'Pod','metadata':{'name':'p'}}})"));
-  EXPECT_THAT(problems,
-              ElementsAre(codec::Problem{"unknown field \"spec.free.closed.b\"", ""},
-                          codec::Problem{"unknown field \"spec.inner.metadata.strange\"", ""},
-                          codec::Problem{"unknown field \"spec.plian\"", "plain"}));
+  EXPECT_THAT(problems, ElementsAre(codec::unknown_field("spec.free.closed.b", ""),
+                                    codec::unknown_field("spec.inner.metadata.strange", ""),
+                                    codec::unknown_field("spec.plian", "plain")));
   object = thing("{'inner':{'metadata':{'labels':1}}}");
   EXPECT_FALSE(schema->prune(object, nullptr));
 }

@@ -3,19 +3,14 @@
 #include <algorithm>
 #include <limits>
 
-#include "services/store/admission/phased_subscriber.h"
-#include "services/store/admission/webhook.h"
-#include "services/store/policies/policies.h"
+#include "services/store/admission/policies/policies.h"
+#include "services/store/admission/subscribers/phased_subscriber.h"
+#include "services/store/admission/webhooks/webhook.h"
 
 namespace kubus::store {
 
-bool AdmissionCatalog::configures(const schema::KindInfo& kind) {
-  return kind == Subscribers::kind() ||
-         (!kind.custom && kind.group == "admissionregistration.k8s.io");
-}
-
 void AdmissionCatalog::refresh(const View& view) {
-  if (std::exchange(known_, true)) return;
+  if (known_) return;
   subscribers_.read(view);
   std::set<WebhookId> webhooks;
   for (Phase phase : {Phase::kMutate, Phase::kValidate}) {
@@ -34,6 +29,7 @@ void AdmissionCatalog::refresh(const View& view) {
     for (auto& entry : all) out.push_back(std::move(entry.second));
   }
   calls_->keep_only(webhooks);
+  known_ = true;  // last: half a catalog must admit nothing
 }
 
 }  // namespace kubus::store

@@ -3,21 +3,17 @@
 
 #include <memory>
 
-#include "services/store/admission/asker.h"
-#include "services/store/admission/reviewer.h"
-#include "services/store/admission/subscribers.h"
-#include "services/store/admission/webhook_calls.h"
+#include "services/store/admission/review/reviewer.h"
+#include "services/store/admission/subscribers/asker.h"
+#include "services/store/admission/subscribers/subscribers.h"
+#include "services/store/admission/webhooks/webhook_calls.h"
 
 namespace kubus::store {
 
 class AdmissionCatalog {
  public:
-  AdmissionCatalog(bus::Ports ports, const bus::Subjects& subjects, Asker& asker)
-      : asker_(asker), calls_(std::make_shared<WebhookCalls>(ports, subjects)) {}
-
-  // Whether objects of the kind configure admission. No phase reviews their writes, so that a
-  // broken reviewer can be removed.
-  static bool configures(const schema::KindInfo& kind);
+  AdmissionCatalog(bus::Ports ports, const bus::Subjects& subjects)
+      : asker_(ports, subjects), calls_(std::make_shared<WebhookCalls>(ports, subjects)) {}
 
   void invalidate() { known_ = false; }
   // Reads the objects again if the catalog was invalidated.
@@ -30,10 +26,12 @@ class AdmissionCatalog {
   const Reviewers& reviewers(Phase phase) const {
     return phase == Phase::kMutate ? mutating_ : validating_;
   }
+  Asker& asker() { return asker_; }
+  const AskerStats& asker_stats() const { return asker_.stats(); }
   WebhookCalls& calls() const { return *calls_; }
 
  private:
-  Asker& asker_;
+  Asker asker_;
   std::shared_ptr<WebhookCalls> calls_;
   Subscribers subscribers_;
   Reviewers mutating_, validating_;

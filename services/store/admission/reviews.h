@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
-#include "services/store/admission/reviewer.h"
+#include "services/store/admission/catalog.h"
 #include "services/store/state/batch.h"
 
 namespace kubus::store {
@@ -45,6 +45,7 @@ struct PhaseProgress {
   boost::json::value first, object, old_object;  // `first`: before the mutations
   std::vector<std::shared_ptr<ReviewStep>> steps;
   std::optional<Error> denial;
+  std::string audit_text;
   std::vector<std::string> warnings;
 
   // Of phase kMutate.
@@ -52,16 +53,25 @@ struct PhaseProgress {
   bool reinvoking = false;
   std::vector<Asked> asked;  // by reviewer
   std::vector<Mutation> mutations;
+
+  // Of phase kNone: by the title of the subscriber, in order of name. A missing one is empty.
+  std::vector<std::pair<std::string, std::shared_ptr<Asker::Answer>>> answers;
 };
 
 // Always held by a shared pointer.
 class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random {
  public:
-  explicit Reviews(bus::Random& random) : random_(random) {}
+  Reviews(AdmissionCatalog& catalog, bus::Random& random) : catalog_(catalog), random_(random) {}
 
+  AdmissionCatalog& catalog() const { return catalog_; }
   // `resume` is called whenever the last missing answer has arrived.
   void on_answers(std::function<void()> resume) { resume_ = std::move(resume); }
 
+  // Call before each run, with the latest revision.
+  void begin_run(Revision start, const Asker::Sender& sender);
+  // Valid during a run. The store makes some changes of a request in its own name.
+  const Asker::Sender& sender() const { return sender_; }
+  Revision start() const { return start_; }
   // Call before each operation of each run.
   void begin_operation(size_t index);
   // Returns the same numbers in each run of an operation, so that the name and uid that phase
@@ -71,15 +81,24 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
   // Returns the progress of an object of the operation; a new one if the object has changed.
   // kConflict: it changed too often.
   Result<PhaseProgress*> progress(Phase phase, std::string name, PhaseProgress::Basis basis);
+  // Returns the same if the phase has begun for this state of the object, or null.
+  const PhaseProgress* begun(Phase phase, std::string name,
+                             const PhaseProgress::Basis& basis) const;
   // Returns the latest revision at which an object of the operation was reviewed; nullopt: never.
   std::optional<Revision> reviewed_revision(const std::string& name) const;
 
   // Marks the step as open. The function that it returns closes it.
   std::function<void()> await(const std::shared_ptr<ReviewStep>& step);
+  // The same for the answer of a subscriber without a phase.
+  std::function<void()> await_without_phase() { return await_name(""); }
   bool has_begun() const { return !entries_.empty(); }
   bool waits() const { return !awaited_.empty(); }
-  // The name of a reviewer whose answer is missing. Precondition: waits().
-  const std::string& awaited() const { return *awaited_.begin(); }
+  bool waits_without_phase() const { return awaited_.contains(""); }
+  // The name of a reviewer of phase kMutate or kValidate whose answer is missing, or "".
+  std::string awaited() const;
+
+  // Counted for phase kNone, which also sees the changes that follow from an operation.
+  size_t changes_of_operation = 0, subscribed_changes_of_run = 0;
 
  private:
   struct Entry {
@@ -87,7 +106,12 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
     int restarts = 0;
   };
 
+  std::function<void()> await_name(std::string name);
+
+  AdmissionCatalog& catalog_;
   bus::Random& random_;
+  Revision start_;
+  Asker::Sender sender_ = {};
   std::function<void()> resume_;
   size_t operation_ = 0, drawn_ = 0;
   std::map<size_t, std::vector<uint64_t>> numbers_;  // by operation

@@ -9,9 +9,9 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/custom/definitions.h"
-#include "services/store/executor/write.h"
 #include "services/store/kinds/values.h"
 
 namespace kubus::store {

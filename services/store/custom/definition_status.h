@@ -4,7 +4,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "services/store/executor/scope.h"
+#include "services/store/operation/scope.h"
 
 namespace kubus::store {
 

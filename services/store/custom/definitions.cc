@@ -8,7 +8,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/structural/structural.h"
-#include "services/store/executor/side_work.h"
+#include "services/store/errors/errors.h"
+#include "services/store/operation/side_work.h"
 
 namespace kubus::store {
 
@@ -40,15 +41,8 @@ const schema::KindInfo& definition_kind() {
   return kind;
 }
 
-Error no_such_resource(std::string_view group, std::string_view resource) {
-  return Error(Code::kNotFound,
-               fmt::format(R"(the server could not find the requested resource: "{}" in API )"
-                           R"(group "{}")",
-                           resource, group));
-}
-
-Result<std::shared_ptr<const structural::Schema>> Definitions::schema_of(
-    const Scope& s, const schema::KindInfo& version) {
+Step Definitions::schema_of(const Scope& s, const schema::KindInfo& version,
+                            std::shared_ptr<const structural::Schema>* schema) {
   Entry& entry = by_number_[version.number];
   bool current = entry.uid == version.custom->definition_uid &&
                  entry.generation == version.custom->definition_generation.get();
@@ -79,7 +73,8 @@ Result<std::shared_ptr<const structural::Schema>> Definitions::schema_of(
     }
   }
   if (!compiled->schema) return no_such_resource(version.api_version(), version.resource);
-  return compiled->schema;
+  *schema = compiled->schema;
+  return {};
 }
 
 }  // namespace kubus::store

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "services/store/executor/scope.h"
+#include "services/store/operation/scope.h"
 
 namespace kubus::structural {
 class Schema;
@@ -16,15 +16,12 @@ namespace kubus::store {
 
 // The kind CustomResourceDefinition.
 const schema::KindInfo& definition_kind();
-// Returns the error for a request whose kind or version isn't served.
-Error no_such_resource(std::string_view group, std::string_view resource);
 
 class Definitions {
  public:
-  // Returns the schema of this version of a kind, or the error of SideWork::defer(). kNotFound: the
-  // definition is gone.
-  Result<std::shared_ptr<const structural::Schema>> schema_of(const Scope& s,
-                                                              const schema::KindInfo& version);
+  // Finds the schema of this version of a kind. kNotFound: the definition is gone.
+  Step schema_of(const Scope& s, const schema::KindInfo& version,
+                 std::shared_ptr<const structural::Schema>* schema);
   // Frees the schemas of a kind.
   void forget(uint16_t number) { by_number_.erase(number); }
 

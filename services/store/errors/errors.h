@@ -14,5 +14,9 @@ std::string in_quotes(std::string_view name);
 Error not_found(const schema::KindInfo& kind, std::string_view name);
 Error already_exists(const schema::KindInfo& kind, std::string_view name);
 Error conflict(const schema::KindInfo& kind, std::string_view name, std::string_view why);
+// Returns the error for a request whose kind or version isn't served.
+Error no_such_resource(std::string_view group, std::string_view resource);
+// kTooManyRequests, to be tried again after a second.
+Error too_busy(std::string message);
 
 }  // namespace kubus::store

@@ -3,8 +3,8 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "services/store/custom/definitions.h"
-#include "services/store/executor/dispatch.h"
 #include "services/store/executor/executor.h"
+#include "services/store/operation/access.h"
 
 namespace kubus::store {
 namespace {
@@ -52,7 +52,7 @@ void Executor::set_lease(bus::Instant until) {
 Following Executor::following() {
   auto change = [this](const schema::KindInfo& kind, Revision revision) {
     env_.roles.on_write(kind, revision);
-    if (AdmissionCatalog::configures(kind)) admission_.invalidate();
+    if (configures_admission(kind)) admission_.invalidate();
     env_.lookups.clear();
   };
   auto note = [this](const Payload& refusals, int64_t time_ns) {

@@ -8,14 +8,19 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/coordination/v1/coordination_generated.h"
+#include "schemas/lib/base/check.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/admission/reviews.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/custom/definitions.h"
-#include "services/store/executor/audit.h"
-#include "services/store/executor/dispatch.h"
-#include "services/store/executor/new_kinds.h"
+#include "services/store/errors/errors.h"
 #include "services/store/executor/publish.h"
-#include "services/store/executor/quota_status.h"
+#include "services/store/operation/access.h"
+#include "services/store/operation/audit.h"
+#include "services/store/verbs/verbs.h"
+#include "services/store/write/new_kinds.h"
+#include "services/store/write/quota_status.h"
 
 namespace kubus::store {
 namespace {
@@ -25,8 +30,6 @@ constexpr size_t kScratchBytes = 256 * 1024;
 
 // Of what may wait for the tables: the last part is for urgent requests.
 constexpr size_t kReservePercent = 125;
-
-constexpr int kMaxRounds = 3;  // attempts at admission while other writers change the objects
 
 // Returns the key under which a request is remembered.
 std::string key_of(const Incoming& in) {
@@ -90,8 +93,14 @@ OutcomeData refused(OutcomeData partial, Error why) {
   out.failure = std::move(why);
   out.continue_token = std::move(partial.continue_token);
   out.warnings = std::move(partial.warnings);
-  if (!partial.convert_to.empty()) out.object = std::move(partial.object);
-  out.convert_to = std::move(partial.convert_to);
+  return out;
+}
+
+// On the bus, Wait::kConversion is a failure with the object and the version that it needs.
+OutcomeData conversion_needed(OutcomeData partial) {
+  OutcomeData out{.object = std::move(partial.object), .convert_to = std::move(partial.convert_to)};
+  out.failure = Error(Code::kBadRequest, "the object must be converted to " + out.convert_to +
+                                             ", which needs the Kubernetes API; use kubectl");
   return out;
 }
 
@@ -138,18 +147,10 @@ Executor::Executor(Environment environment, const bus::Subjects& subjects, FairQ
       bulk_reads_(env_.ports.clock, [this] { wake(); }),
       list_reads_(env_, replier,
                   [this](const Incoming& i) {
-                    if (!refuse_if_late(i)) answer(i.reply_to, run_operations(i));
+                    if (!refuse_if_late(i)) answer(i.reply_to, run_operations(i).value());
                   }),
       outline_(env_.ports, env_.state, options.outline_ahead),
-      asker_(env_.ports, subjects,
-             [this](Incoming incoming) {
-               admitted_.push_back(std::move(incoming));
-               wake();
-             }),
-      side_work_(env_.ports, [this](Incoming incoming) {
-        admitted_.push_back(std::move(incoming));
-        wake();
-      }) {
+      side_work_(env_.ports, [this](const Incoming& incoming) { resume(key_of(incoming)); }) {
   env_.outline = &outline_;
   env_.side = &side_work_;
   env_.definitions = std::make_shared<Definitions>();
@@ -169,7 +170,7 @@ void Executor::turn() {
   ++stats_.turns;
   answer_bytes_ = 0;
   run_parked();
-  run_admitted();
+  run_resumed();
   run_bulk_reads();
   run_waiting(began);
   if (tx_) commit();
@@ -216,9 +217,8 @@ void Executor::run_waiting(bus::Instant began) {
 
 void Executor::park(Incoming incoming, Revision needed) {
   if (parked_.size() >= options_.max_parked) {
-    Error busy(Code::kTooManyRequests, "too many requests are waiting for a revision");
-    busy.retry_after_seconds = 1;
-    return replier_.refuse(incoming.reply_to, incoming.id(), std::move(busy));
+    return replier_.refuse(incoming.reply_to, incoming.id(),
+                           too_busy("too many requests are waiting for a revision"));
   }
   bus::Instant until = env_.ports.clock.now() + options_.revision_wait;
   parked_.push_back({std::move(incoming), needed, until});
@@ -266,7 +266,19 @@ bool Executor::refuse_if_late(const Incoming& incoming) {
   return true;
 }
 
+// A client repeats an unanswered request with each new leader, so one that ended the process would
+// end all members. Only run_operations() changes the batch, and it undoes what fails there.
 bool Executor::run(Incoming incoming) {
+  std::string to = incoming.reply_to, id = incoming.id();
+  bool more = true;
+  Status ran = contain([&] { more = run_request(std::move(incoming)); });
+  if (ran) return more;
+  env_.ports.log.error("request " + id + ": " + ran.error().message);
+  replier_.refuse(to, std::move(id), ran.error());
+  return true;
+}
+
+bool Executor::run_request(Incoming incoming) {
   const wire::Request& request = *incoming.request;
   if (refuse_if_late(incoming) || is_for_another(incoming)) return true;
   Revision needed = needed_revision(request);
@@ -275,23 +287,24 @@ bool Executor::run(Incoming incoming) {
     park(std::move(incoming), needed);
     return true;
   }
-  if (!has_write(request, env_.ports.kinds)) {
-    if (has_connect(request)) {
-      run_connects(std::move(incoming));
-    } else if (bulk_reads_.hold(&incoming, env_.state.committed())) {
-      ++stats_.reads_held;
-    } else if (list_reads_.take(&incoming)) {
-      ++stats_.reads;
-    } else {
-      run_read(incoming);
-    }
-    return true;
+  if (has_write(request, env_.ports.kinds)) return run_write(std::move(incoming));
+  if (has_connect(request)) {
+    run_connects(std::move(incoming));
+  } else if (bulk_reads_.hold(&incoming, env_.state.committed())) {
+    ++stats_.reads_held;
+  } else if (list_reads_.take(&incoming)) {
+    ++stats_.reads;
+  } else {
+    run_read(incoming);
   }
+  return true;
+}
+
+bool Executor::run_write(Incoming incoming) {
+  KUBUS_CHECK(duty_ == Duty::kLead);
+  const wire::Request& request = *incoming.request;
   std::string key = key_of(incoming);
-  if (asking_.count(key) != 0) {
-    on_repetition(incoming, key);
-    return true;
-  }
+  if (repeats_waiting(incoming, key)) return true;
   if (ids_.count(key) != 0) {
     queues_.put_back(std::move(incoming));
     return false;
@@ -309,9 +322,12 @@ bool Executor::run(Incoming incoming) {
     ++stats_.fenced;
     reply = {incoming.id(), s.error(), {}};
   } else {
-    std::optional<ReplyData> done = run_write(&incoming, key);
+    std::optional<ReplyData> done = run_or_wait(&incoming, key);
     if (!done) return true;
     reply = *std::move(done);
+    ids_.insert(key);
+    if (!request.dry_run() && refusals_.note(key, reply, env_.ports.clock.now()))
+      turn_.refused.push_back(key);
   }
   answer_bytes_ += reply.bytes();
   turn_.answers.push_back({std::move(incoming.reply_to), std::move(reply)});
@@ -320,7 +336,7 @@ bool Executor::run(Incoming incoming) {
 
 void Executor::run_read(const Incoming& incoming) {
   ++stats_.reads;
-  ReplyData reply = run_operations(incoming);
+  ReplyData reply = run_operations(incoming).value();
   answer_bytes_ += reply.bytes();
   answer(incoming.reply_to, std::move(reply));
 }
@@ -333,72 +349,13 @@ void Executor::run_bulk_reads() {
   }
 }
 
-// ---- admission ----
-
 void Executor::run_connects(Incoming incoming) {
   std::string key = key_of(incoming);
-  if (asking_.count(key) != 0) return on_repetition(incoming, key);
-  std::optional<AdmissionPass> pass = begin_pass(&incoming, key);
-  if (!pass) return run_read(incoming);
-  ReplyData reply = run_operations(incoming, &*pass);
-  if (side_work_.deferred() != 0) {
-    if (auto busy = start_side_work(&incoming, key)) answer(incoming.reply_to, *std::move(busy));
-    return;
-  }
-  if (pass->waits()) return await_reviews(&incoming, key);
+  if (repeats_waiting(incoming, key)) return;
+  std::optional<ReplyData> reply = run_or_wait(&incoming, key);
+  if (!reply) return;
   ++stats_.reads;
-  answer(incoming.reply_to, std::move(reply));
-}
-
-std::optional<ReplyData> Executor::run_write(Incoming* incoming, const std::string& key) {
-  int rounds = incoming->verdicts ? incoming->verdicts->rounds : 0;
-  std::vector<Candidate> candidates;
-  ReplyData reply;
-  for (bool again = true; again;) {
-    std::optional<AdmissionPass> pass = begin_pass(incoming, key);
-    reply = run_operations(*incoming, pass ? &*pass : nullptr);
-    if (side_work_.deferred() != 0) return start_side_work(incoming, key);
-    if (!pass) break;
-    if (pass->waits()) {
-      await_reviews(incoming, key);
-      return std::nullopt;
-    }
-    candidates = std::move(pass->candidates());
-    again = pass->moved();
-    if (again) incoming->verdicts.reset();
-    if (again && rounds >= kMaxRounds) {
-      Error moved(Code::kConflict, "the objects kept changing during admission");
-      return ReplyData{incoming->id(), std::move(moved), {}};
-    }
-  }
-  if (!candidates.empty()) {
-    if (asker_.ask(incoming, &candidates, rounds + 1)) {
-      asking_.insert(key);
-      return std::nullopt;
-    }
-    Error busy(Code::kTooManyRequests, "too many requests wait for admission");
-    busy.retry_after_seconds = 1;
-    return ReplyData{incoming->id(), std::move(busy), {}};
-  }
-  keep_reviews(*incoming, reply);
-  ids_.insert(key);
-  if (!incoming->request->dry_run() && refusals_.note(key, reply, env_.ports.clock.now()))
-    turn_.refused.push_back(key);
-  return reply;
-}
-
-std::optional<ReplyData> Executor::start_side_work(Incoming* incoming, const std::string& key) {
-  if (Status s = side_work_.start(incoming); !s) return ReplyData{incoming->id(), s.error(), {}};
-  asking_.insert(key);
-  return std::nullopt;
-}
-
-void Executor::run_admitted() {
-  for (Incoming& incoming : std::exchange(admitted_, {})) {
-    asking_.erase(key_of(incoming));
-    // No request with this id has run in this turn: repetitions were dropped while it waited.
-    run(std::move(incoming));
-  }
+  answer(incoming.reply_to, *std::move(reply));
 }
 
 // Sends the reply, and the message to the node for each ticket in it.
@@ -494,53 +451,63 @@ Status Executor::check_fence(const wire::Request& request) {
                 std::to_string(request.epoch()));
 }
 
-ReplyData Executor::run_operations(const Incoming& incoming, AdmissionPass* admission) {
+std::optional<ReplyData> Executor::run_operations(const Incoming& incoming) {
   const wire::Request& request = *incoming.request;
   ReplyData reply{incoming.id(), {}, {}};
+  RollbackPoint begin(env_, tx_ ? &*tx_ : nullptr);
+  bool waits = false;
+  if (Status ran = contain([&] { waits = run_each(incoming, &reply); }); !ran) {
+    begin.roll_back();
+    env_.ports.log.error("request " + reply.id + " of " + incoming.actor + ": " +
+                         ran.error().message);
+    return ReplyData{incoming.id(), ran.error(), {}};
+  }
+  if (waits || request.dry_run() || (request.atomic() && reply.outcomes.back().failure))
+    begin.roll_back();
+  if (waits) return std::nullopt;
+  return reply;
+}
+
+bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
+  const wire::Request& request = *incoming.request;
   Origin origin = origin_of(incoming);
-  std::optional<Transaction::Savepoint> begin;
-  if (tx_) begin = tx_->savepoint();
-  size_t claims = env_.allocator.savepoint();
   size_t room = env_.ports.bus.max_payload();
   side_work_.begin(incoming);
+  bool waits = false;
   for (const wire::Operation* op : *request.operations()) {
-    if (admission != nullptr) admission->begin_operation(reply.outcomes.size());
-    OutcomeData& out = reply.outcomes.emplace_back();
-    std::optional<Transaction::Savepoint> here;
-    if (tx_) here = tx_->savepoint();
-    size_t claims_here = env_.allocator.savepoint();
+    if (incoming.reviews) incoming.reviews->begin_operation(reply->outcomes.size());
+    OutcomeData& out = reply->outcomes.emplace_back();
+    RollbackPoint here(env_, tx_ ? &*tx_ : nullptr);
     set_cause(op->cause() != nullptr ? op->cause() : request.cause(), &origin);
     bool writes = wire::is_write(op->verb());
-    Status done = writes || room > 0 ? run_operation(incoming, *op, origin, admission, &out)
-                                     : Status(reply_is_full());
-    if (done && request.operations()->size() > 1) done = take_room(writes, &room, &out);
-    if (done) continue;
-    if (here) tx_->rollback(*here);
-    env_.allocator.rollback(claims_here);
-    // This run only collects jobs and questions.
-    if (side_work_.deferred() != 0 || (admission != nullptr && admission->waits())) continue;
-    ++stats_.refused;
-    if (env_.audit != nullptr) note_refusal(*env_.audit, incoming, *op, done.error(), env_.ports);
-    out = refused(std::move(out), std::move(done).error());
+    Step step = writes || room > 0 ? run_operation(incoming, *op, origin, &out) : reply_is_full();
+    if (step && request.operations()->size() > 1) step = take_room(writes, &room, &out);
+    waits |= step.wait() == Wait::kReview || step.wait() == Wait::kWorker;
+    waits |= incoming.reviews && incoming.reviews->waits();  // for subscribers without a phase
+    if (step) continue;
+    here.roll_back();
+    if (waits) continue;  // the rest of this run only collects jobs and questions
+    if (const Error* why = step.refusal()) {
+      ++stats_.refused;
+      if (env_.audit != nullptr)
+        note_refusal(*env_.audit, incoming, *op, *why, env_.ports, out.audit_text);
+      out = refused(std::move(out), *why);
+    } else {
+      out = conversion_needed(std::move(out));
+    }
     if (request.atomic()) {
-      undo_all(request, reply.outcomes.size() - 1, &reply);
+      undo_all(request, reply->outcomes.size() - 1, reply);
       break;
     }
   }
-  bool asks = admission != nullptr && (admission->moved() || !admission->candidates().empty());
-  asks |= side_work_.deferred() != 0 || (admission != nullptr && admission->waits());
-  bool undo = request.dry_run() || asks || (request.atomic() && reply.outcomes.back().failure);
-  if (undo && begin) {
-    tx_->rollback(*begin);
-    env_.allocator.rollback(claims);
-  }
-  return reply;
+  return waits;
 }
 
 // Reverts all operations, because one of an atomic request failed.
 void Executor::undo_all(const wire::Request& request, size_t failed, ReplyData* reply) {
   Error why = *reply->outcomes[failed].failure;
-  why.message = "operation " + std::to_string(failed) + " of this request failed: " + why.message;
+  why.message =
+      phrase::kOperation + std::to_string(failed) + phrase::kOperationFailed + why.message;
   reply->outcomes.resize(request.operations()->size());
   for (size_t i = 0; i < reply->outcomes.size(); ++i) {
     if (i == failed) continue;
@@ -549,8 +516,8 @@ void Executor::undo_all(const wire::Request& request, size_t failed, ReplyData* 
   }
 }
 
-Status Executor::run_operation(const Incoming& incoming, const wire::Operation& op,
-                               const Origin& origin, AdmissionPass* admission, OutcomeData* out) {
+Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op,
+                             const Origin& origin, OutcomeData* out) {
   // On the heap: every thread of the process touches a whole array in thread-local storage.
   static thread_local const auto scratch = std::make_unique<unsigned char[]>(kScratchBytes);
   auto kind = kind_of(op, env_.ports.kinds);
@@ -564,14 +531,17 @@ Status Executor::run_operation(const Incoming& incoming, const wire::Operation& 
   s.ns = text_of(op.namespace_());
   s.name = text_of(op.name());
   s.subresource = text_of(op.subresource());
-  s.admission = admission;
+  s.same_numbers = s.admission = incoming.reviews.get();
   if (Status st = check_form(s); !st) return st;
   if (Status st = authorize(s); !st) return st;
   if (changes_state(op, env_.ports.kinds) && env_.state.room() != Room::kOk) {
     if (!may_use_last_room(s) || env_.state.room() == Room::kNone)
       return Error(Code::kUnavailable, env_.state.room_reason());
   }
-  return run_verb(s);
+  Step step = run_verb(s);
+  // A read shows nothing that could still be lost.
+  KUBUS_CHECK(!step || tx != nullptr || out->revision <= env_.state.unpinned().revision());
+  return step;
 }
 
 // ---- the batch ----
@@ -582,7 +552,12 @@ void Executor::commit() {
   auto turn = std::make_shared<Turn>(std::exchange(turn_, {}));
   bool shares = !turn->refused.empty() && env_.state.is_replicated();
   ids_.clear();
-  write_quota_status(env_, *tx_);
+  RollbackPoint before_quotas(env_, &*tx_);
+  if (Status ran = contain([&] { write_quota_status(env_, *tx_); }); !ran) {
+    before_quotas.roll_back();
+    env_.ports.log.error("the status of quotas: " + ran.error().message);
+  }
+  turn->seen = env_.state.latest().revision();
   note_upgraded_members(env_, *tx_);
   env_.allocator.keep();
   Transaction tx = *std::move(tx_);
@@ -614,8 +589,11 @@ void Executor::on_committed(Result<Committed> committed, Turn* turn) {
     return replier_.flush();
   }
   for (const Published& p : committed->events) {
-    if (AdmissionCatalog::configures(*p.kind)) admission_.invalidate();
+    if (configures_admission(*p.kind)) admission_.invalidate();
   }
+  // Acknowledged means durable. Without an answer, clients repeat their requests.
+  if (!KUBUS_HOLDS(env_.ports.log, turn->seen <= env_.state.unpinned().revision()))
+    turn->answers.clear();
   // Replies first: writers wait for them.
   for (Answer& a : turn->answers) answer(a.to, std::move(a.reply));
   replier_.flush();

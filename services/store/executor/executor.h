@@ -10,16 +10,15 @@
 #include <unordered_set>
 #include <vector>
 
-#include "services/store/admission/asker.h"
 #include "services/store/admission/catalog.h"
-#include "services/store/executor/bulk_reads.h"
 #include "services/store/executor/event_share.h"
-#include "services/store/executor/list_reads.h"
-#include "services/store/executor/outline_keeper.h"
 #include "services/store/executor/refusals.h"
-#include "services/store/executor/scope.h"
-#include "services/store/executor/side_work.h"
 #include "services/store/intake/queues.h"
+#include "services/store/operation/scope.h"
+#include "services/store/operation/side_work.h"
+#include "services/store/reads/bulk_reads.h"
+#include "services/store/reads/list_reads.h"
+#include "services/store/reads/outline_keeper.h"
 
 namespace kubus::store {
 
@@ -85,7 +84,7 @@ class Executor {
 
   const Brake& brake() const { return env_.brake; }
   const ExecutorStats& stats() const { return stats_; }
-  const AskerStats& admission_stats() const { return asker_.stats(); }
+  const AskerStats& admission_stats() const { return admission_.asker_stats(); }
   const WebhookCalls& webhook_calls() const { return admission_.calls(); }
 
  private:
@@ -97,6 +96,7 @@ class Executor {
   struct Turn {
     std::vector<Answer> answers;
     std::vector<std::string> refused;  // keys of the requests that it added to `refusals_`
+    Revision seen;                     // the last revision that its requests may have read
   };
   struct Parked {
     Incoming incoming;
@@ -108,34 +108,44 @@ class Executor {
   Which choice(bus::Instant now) const;
   void run_waiting(bus::Instant began);
   void run_parked();
-  void run_admitted();
   void run_bulk_reads();
-  // Returns the state of admission for the next run of a request; nullopt: it needs none.
-  std::optional<AdmissionPass> begin_pass(Incoming* incoming, const std::string& key);
-  // Keeps the request until its reviewers have answered.
-  void await_reviews(Incoming* incoming, const std::string& key);
+
+  // ---- waiting.cc ----
+
+  // Runs a request that may need admission or a worker. nullopt: it waits, and was taken.
+  std::optional<ReplyData> run_or_wait(Incoming* incoming, const std::string& key);
+  // Gives the request its Reviews, if anybody takes part in admission.
+  void begin_reviews(Incoming* incoming, const std::string& key);
+  // Call when something has arrived for a waiting request. It runs again once nothing is missing.
+  void resume(const std::string& key);
+  void run_resumed();
   // The gateway sends a write again with the conversion of its result. These keep its reviews for
   // that request, so that the webhooks are called once and their changes are the same.
   void keep_reviews(const Incoming& incoming, const ReplyData& reply);
   std::shared_ptr<Reviews> kept_reviews(const Incoming& incoming);
-  void on_repetition(const Incoming& incoming, const std::string& key);
-  void run_connects(Incoming incoming);
-  // Runs a write, after admission if subscribers match it. nullopt: it waits for their answers.
-  std::optional<ReplyData> run_write(Incoming* incoming, const std::string& key);
-  // Starts the jobs that the request has deferred. nullopt: it waits for them.
-  std::optional<ReplyData> start_side_work(Incoming* incoming, const std::string& key);
-  // Returns false if the request must run in the next turn.
+  // Returns whether the request repeats one that waits, and tells its client so.
+  bool repeats_waiting(const Incoming& incoming, const std::string& key);
+
+  // ---- executor.cc ----
+
+  // These return false if the request must run in the next turn.
   bool run(Incoming incoming);
+  bool run_request(Incoming incoming);
+  bool run_write(Incoming incoming);
+  void run_connects(Incoming incoming);
   void run_read(const Incoming& incoming);
   // Returns true if this store doesn't run the request.
   bool is_for_another(const Incoming& incoming);
   bool refuse_if_late(const Incoming& incoming);
   void park(Incoming incoming, Revision needed);
   void answer(const std::string& to, ReplyData reply);
-  ReplyData run_operations(const Incoming& incoming, AdmissionPass* admission = nullptr);
+  // Returns nullopt, and changes nothing, if the request must wait. Only writes and connects do.
+  std::optional<ReplyData> run_operations(const Incoming& incoming);
+  // Fills the reply. Returns whether the request must wait.
+  bool run_each(const Incoming& incoming, ReplyData* reply);
+  Step run_operation(const Incoming& incoming, const wire::Operation& op, const Origin& origin,
+                     OutcomeData* out);
   void undo_all(const wire::Request& request, size_t failed, ReplyData* reply);
-  Status run_operation(const Incoming& incoming, const wire::Operation& op, const Origin& origin,
-                       AdmissionPass* admission, OutcomeData* out);
   ReplyData recall(const Incoming& incoming, const PastRequest& past);
   ReplyData recall(const Incoming& incoming, const Refusals::Told& told);
   // Completes the outcome of a repeated operation, with the object only if it fits into `room`.
@@ -161,17 +171,15 @@ class Executor {
   EventShare event_share_;
   ListReads list_reads_;
   OutlineKeeper outline_;
-  Asker asker_;
   SideWork side_work_;
-  AdmissionCatalog admission_{env_.ports, subjects_, asker_};
-  std::unordered_map<std::string, Incoming> in_review_;  // requests that wait in a phase, by key
+  AdmissionCatalog admission_{env_.ports, subjects_};
+  std::unordered_map<std::string, Incoming> waiting_;  // for admission or a worker, by key
+  std::vector<std::string> resumed_;                   // keys of `waiting_`
   struct KeptReviews {
     std::shared_ptr<Reviews> reviews;
     std::unique_ptr<bus::Timer> expiry;
   };
   std::unordered_map<std::string, KeptReviews> converting_;
-  std::unordered_set<std::string> asking_;  // of the writes that wait for admission
-  std::vector<Incoming> admitted_;          // requests that admission approved
   std::unique_ptr<bus::Timer> turn_timer_, parked_timer_, events_timer_;
   bool awake_ = false;
   Duty duty_ = Duty::kLead;

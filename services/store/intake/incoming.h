@@ -17,7 +17,6 @@ namespace kubus::store {
 
 class Reviews;
 struct SideResults;
-struct Verdicts;
 
 // The bytes of a FlatBuffers vector; empty if the field is absent.
 inline ByteView bytes_of(const flatbuffers::Vector<uint8_t>* v) {
@@ -29,9 +28,8 @@ struct Incoming {
   const wire::Request* request = nullptr;               // inside `payload`, verified
   std::string actor;                                    // from the subject, which the bus enforces
   std::string reply_to;                                 // "" : nobody waits for the answer
-  std::shared_ptr<const Verdicts> verdicts = nullptr;   // admission's answers; null: not asked
   std::shared_ptr<SideResults> side_results = nullptr;  // of work beside the turn; null: none
-  std::shared_ptr<Reviews> reviews = nullptr;           // admission's phases; null: none
+  std::shared_ptr<Reviews> reviews = nullptr;           // admission's answers; null: none
   int64_t extended_ms = 0;                              // the later deadline of a repetition
 
   std::string id() const;

@@ -78,7 +78,6 @@ void QuotaLedger::find_quotas(const View& view) {
 
 void QuotaLedger::load(const View& view, int64_t now, std::string_view ns, Space* space) {
   *space = Space();
-  space->loaded = true;
   each_object(view, quota_kind(), &ns,
               [&](const Object& quota) { space->quotas.emplace_back(quota, view.kinds()); });
   std::vector<const schema::KindInfo*> kinds;
@@ -105,6 +104,7 @@ void QuotaLedger::load(const View& view, int64_t now, std::string_view ns, Space
       }
     });
   }
+  space->loaded = true;
 }
 
 QuotaLedger::Space* QuotaLedger::space_of(const Transaction& tx, std::string_view ns) {

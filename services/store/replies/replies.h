@@ -25,6 +25,7 @@ struct OutcomeData {
   std::string text;  // of a list's items
   std::string continue_token;
   std::string convert_to;  // with a failure: the version in which the store needs `object`
+  std::string audit_text;  // of a failure whose message may quote values; not sent
   std::optional<uint64_t> remaining;
   std::vector<std::string> warnings;
   Revision head;

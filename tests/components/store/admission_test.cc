@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "schemas/bus/admission_generated.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/store/testing/store_fixture.h"
 
@@ -247,6 +248,59 @@ TEST_F(Admission, IgnoresForeignAndMalformedAnswers) {
       });
   w.world.settle();
   EXPECT_EQ(map("a").code(), Code::kInternal);
+}
+
+TEST_F(Admission, TheHistoryNamesWhatAPatchChanged) {
+  subscribe("policy", kMaps);
+  answer = [](const auto&) { return allow(R"([{"op":"add","path":"/data/added","value":"1"}])"); };
+  serve("policy");
+  Revision written(map("a").revision());
+  Payload bytes = w.store().state().committed().event(written);
+  wire::EventT event;
+  flatbuffers::GetRoot<wire::Event>(bytes.data())->UnPackTo(&event);
+  ASSERT_EQ(event.mutations.size(), 1u);
+  EXPECT_EQ(event.mutations[0]->by, "admission subscriber \"policy\"");
+  EXPECT_THAT(event.mutations[0]->paths, ::testing::ElementsAre("data.added"));
+}
+
+TEST_F(Admission, SeesTheGeneratedNameThatIsStored) {
+  subscribe("policy", kMaps);
+  serve("policy");
+  Got got = w.create("configmaps", "default", R"({"metadata":{"generateName":"a-"}})");
+  ASSERT_EQ(questions.size(), 1u);
+  EXPECT_EQ(questions[0].name, got.text("metadata.name"));
+}
+
+TEST_F(Admission, IsAskedAboutAllChangesOfARequestAtOnce) {
+  subscribe("policy", R"({"groups":["*"],"resources":["*"],"operations":["CREATE"]})");
+  serve("policy");
+  delay = seconds(2);
+  ASSERT_TRUE(w.create("namespaces", "", R"({"metadata":{"name":"other"}})"));
+  ASSERT_EQ(questions.size(), 2u);
+  EXPECT_EQ(questions[1].resource, "serviceaccounts");
+  EXPECT_EQ(questions[0].deadline_ms, questions[1].deadline_ms);
+}
+
+// An eviction changes the Pod twice, and the first change gets another revision in each run.
+TEST_F(Admission, AnEvictionPassesWhileOthersWrite) {
+  ASSERT_TRUE(w.create_pod("p"));
+  subscribe("policy", R"({"groups":[""],"resources":["pods"],"operations":["DELETE"]})");
+  answer = [&](const auto&) {
+    auto other = w.request(wire::Verb::Create, "configmaps", "default", "");
+    other.operations[0]->object =
+        w.encode("configmaps", parse(R"({"metadata":{"generateName":"a-"}})"));
+    w.client("admin").call(std::move(other), [](const Result<kit::Answer>&) {});
+    return allow();
+  };
+  serve("policy");
+  auto eviction = w.request(wire::Verb::Create, "pods", "default", "p");
+  eviction.operations[0]->subresource = "eviction";
+  eviction.operations[0]->object = *codec::from_value(
+      kind("pods").body_of("eviction"), parse(R"({"metadata":{"name":"p"}})"), nullptr);
+  Got got = w.call(std::move(eviction));
+  EXPECT_TRUE(got) << got.message();
+  ASSERT_EQ(questions.size(), 1u);
+  EXPECT_EQ(questions[0].actor, "admin");
 }
 
 }  // namespace

@@ -1,0 +1,200 @@
+#include "services/store/operation/access.h"
+
+#include <algorithm>
+
+#include "schemas/bus/verbs.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/custom_info.h"
+#include "services/store/auth/impersonation.h"
+#include "services/store/errors/errors.h"
+#include "services/store/intake/incoming.h"
+#include "services/store/operation/selection.h"
+#include "services/store/subscriptions/rights.h"
+
+namespace kubus::store {
+namespace {
+
+using wire::Permission;
+using wire::Verb;
+
+const wire::Lane* lane_in(const wire::Operation& op) {
+  return wire::info(op.verb()).target == wire::Target::kLane ? op.lane() : nullptr;
+}
+
+// Returns whether the request names an object. Subresources are created on an existing one.
+bool names_object(const Scope& s) {
+  return wire::info(s.op.verb()).target == wire::Target::kObject ||
+         (s.op.verb() == Verb::Create && !s.subresource.empty());
+}
+
+// Exec, attach and port forwarding need the permission to create; reading logs needs the one to
+// get; a proxied request needs the one for its method.
+Verb authorized_as(const Scope& s) {
+  if (s.op.verb() != Verb::Connect) return s.op.verb();
+  const auto* words = s.op.connect() == nullptr ? nullptr : s.op.connect()->command();
+  if (s.subresource == "proxy" && words != nullptr && words->size() == 1)
+    return wire::proxy_verb(text_of(words->Get(0))).value_or(Verb::Create);
+  return s.subresource == "log" ? Verb::Get : Verb::Create;
+}
+
+bool reads_past(const wire::Operation& op) {
+  Permission needed = wire::info(op.verb()).permission;
+  if (needed == Permission::kHistory || needed == Permission::kArchive || op.at_time() != 0)
+    return true;
+  if (op.verb() == Verb::Get)
+    return op.revision() != 0 && op.match() != wire::ListMatch::NotOlderThan;
+  return op.verb() == Verb::List && op.match() == wire::ListMatch::Exact;
+}
+
+// Of a kind whose definition was deleted, only the history is left.
+bool is_gone(const Scope& s) {
+  if (!s.kind->custom || !s.kind->custom->gone || s.view().past()) return false;
+  Permission needed = wire::info(s.op.verb()).permission;
+  // A further page belongs to a list at an earlier revision.
+  bool continues = s.op.verb() == Verb::List && !text_of(s.op.continue_token()).empty();
+  return needed == Permission::kWrite ||
+         (needed == Permission::kRead && !reads_past(s.op) && !continues);
+}
+
+Status check_verb(const Scope& s) {
+  const wire::VerbInfo& verb = wire::info(s.op.verb());
+  if (verb.verb == Verb::Rekey && !s.kind->confidential)
+    return Error(Code::kBadRequest, s.kind->resource + " are not encrypted");
+  const auto* sub = s.subresource.empty() ? nullptr : s.kind->subresource(s.subresource);
+  if (!s.subresource.empty() && sub == nullptr)
+    return Error(Code::kNotFound, "the server could not find the requested resource: " +
+                                      s.kind->resource + " have no " + std::string(s.subresource));
+  if (wire::is_stream(s.subresource) != (verb.verb == Verb::Connect))
+    return Error(Code::kMethodNotAllowed,
+                 wire::is_stream(s.subresource)
+                     ? std::string(s.subresource) + " is a byte stream: use the verb connect"
+                     : "the verb connect is for byte streams only");
+  if (s.caller.actor == "store" && *s.kind == custom_kinds()) return {};
+  const std::vector<std::string>& verbs = sub == nullptr ? s.kind->verbs : sub->verbs;
+  if (std::find(verbs.begin(), verbs.end(), verb.listed_as) != verbs.end()) return {};
+  return Error(Code::kMethodNotAllowed,
+               "the server does not allow " + std::string(verb.name) + " on " + s.kind->resource);
+}
+
+}  // namespace
+
+Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema::Registry& kinds) {
+  std::string_view group = text_of(op.group()), resource = text_of(op.resource());
+  if (const wire::Lane* lane = lane_in(op)) {
+    group = text_of(lane->group());
+    resource = text_of(lane->resource());
+    if (text_of(lane->node()).size() != 0) resource = "";
+  }
+  if (resource.empty() && wire::info(op.verb()).target == wire::Target::kLane) return nullptr;
+  const schema::KindInfo* kind = kinds.ever_by_resource(group, resource);
+  if (kind == nullptr) return no_such_resource(group, resource);
+  std::string_view version = text_of(op.api_version());
+  if (!kind->custom || kind->custom->gone || version.find('/') == version.npos) return kind;
+  const schema::KindInfo* named = kinds.by_api_version(version, kind->kind);
+  if (!schema::same_kind(named, kind)) return no_such_resource(version, resource);
+  return named;
+}
+
+std::string_view filtered_lane(const wire::Operation& op) {
+  const wire::Lane* lane = op.lane();
+  if (lane == nullptr || wire::info(op.verb()).permission != Permission::kFollow) return "";
+  bool other = !text_of(lane->resource()).empty() || !text_of(lane->name()).empty() ||
+               !text_of(lane->node()).empty();
+  return other ? "" : text_of(lane->namespace_());
+}
+
+Status check_form(const Scope& s) {
+  // These verbs return entire objects, which a right to a subresource doesn't permit.
+  const wire::VerbInfo& verb = wire::info(s.op.verb());
+  if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
+    return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
+  if (s.kind == nullptr) return {};
+  if (is_gone(s)) return no_such_resource(s.kind->group, s.kind->resource);
+  if (Status st = check_verb(s); !st) return st;
+  if (!s.kind->namespaced && !s.ns.empty())
+    return Error(Code::kBadRequest, s.kind->resource + " have no namespace");
+  if (names_object(s) && s.name.empty())
+    return Error(Code::kBadRequest, "the request needs a name");
+  bool needs_namespace = names_object(s) || wire::is_write(s.op.verb());
+  if (needs_namespace && s.kind->namespaced && s.ns.empty())
+    return Error(Code::kBadRequest, "the request needs a namespace");
+  return {};
+}
+
+Caller caller_of(const Incoming& incoming) {
+  const wire::Identity *identity = incoming.identity(), *user = incoming.request->on_behalf_of();
+  return {incoming.actor, identity, identity == user ? nullptr : user};
+}
+
+bool changes_state(const wire::Operation& op, const schema::Registry& kinds) {
+  if (op.verb() != Verb::Create) return wire::is_write(op.verb());
+  auto kind = kind_of(op, kinds);
+  return !kind || !(*kind)->transient;
+}
+
+bool has_write(const wire::Request& request, const schema::Registry& kinds) {
+  const auto& all = *request.operations();
+  return std::any_of(all.begin(), all.end(),
+                     [&](const wire::Operation* op) { return changes_state(*op, kinds); });
+}
+
+Status authorize_create(const Scope& s) {
+  if (s.caller.identity == nullptr) return {};
+  Access access;
+  access.actor = s.caller.actor;
+  access.identity = s.caller.identity;
+  access.verb = Verb::Create;
+  access.kind = s.kind;
+  access.ns = s.ns;
+  return s.env.authorizer.authorize(access, s.view());
+}
+
+Status authorize(const Scope& s) {
+  if (s.caller.impersonator != nullptr) {
+    Status st =
+        check_impersonation(*s.caller.impersonator, *s.caller.identity, s.env.roles, s.view());
+    if (!st) return st;
+  }
+  // These are checked for each event found.
+  if (s.op.verb() == Verb::Trace || !filtered_lane(s.op).empty()) return {};
+  const wire::Lane* lane = lane_in(s.op);
+  Access access;
+  access.actor = s.caller.actor;
+  access.identity = s.caller.identity;
+  access.verb = authorized_as(s);
+  // Only what restricts the answer may narrow the access: an audit covers all kinds, an archive and
+  // a node's lane cover all namespaces, and a list ignores the operation's name.
+  access.kind = s.op.verb() == Verb::Audit ? nullptr : s.kind;
+  if (access.kind != nullptr) {
+    access.ns = lane == nullptr ? s.ns : text_of(lane->namespace_());
+    access.name = lane == nullptr ? s.name : text_of(lane->name());
+  }
+  access.subresource = s.subresource;
+  if (lane != nullptr) access.node = text_of(lane->node());
+  std::string node, name;
+  if (wire::info(s.op.verb()).target == wire::Target::kCollection && s.op.verb() != Verb::Create) {
+    name = selected_name(text_of(s.op.field_selector()));
+    access.name = name;
+  }
+  if (s.op.verb() == Verb::List)
+    node = selected_node(*s.kind, text_of(s.op.field_selector()), text_of(s.op.label_selector()));
+  access.selected_node = node;
+  access.label_selector = text_of(s.op.label_selector());
+  access.past = reads_past(s.op);
+  if (auto decided = authorize_delivery(access, s.env.authorizer, s.env.roles, s.view()))
+    return *decided;
+  return s.env.authorizer.authorize(access, s.view());
+}
+
+Revision needed_revision(const wire::Request& request) {
+  // Until a new store has created its first objects, requests wait.
+  uint64_t needed = std::max<uint64_t>(1, request.min_revision());
+  for (const wire::Operation* op : *request.operations()) {
+    bool read = op->verb() == wire::Verb::Get || op->verb() == wire::Verb::List;
+    if (read && op->at_time() == 0) needed = std::max(needed, op->revision());
+  }
+  return Revision(needed);
+}
+
+}  // namespace kubus::store

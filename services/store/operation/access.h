@@ -1,0 +1,28 @@
+// What is checked before a verb runs: the kind of the operation, its names, and its permission.
+#pragma once
+
+#include "services/store/operation/scope.h"
+
+namespace kubus::store {
+
+struct Incoming;
+
+// The kind that the operation is about; nullptr: a lane of no kind. kNotFound: an unknown resource.
+Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema::Registry& kinds);
+// Checks that the operation has the names that its verb needs, and that the kind has that verb.
+Status check_form(const Scope& s);
+Status authorize(const Scope& s);
+// Users need the permission to create, too, if an apply creates the object.
+Status authorize_create(const Scope& s);
+Caller caller_of(const Incoming& incoming);
+// Whether the operation can change the state. Reviews are created, but never stored.
+bool changes_state(const wire::Operation& op, const schema::Registry& kinds);
+bool has_write(const wire::Request& request, const schema::Registry& kinds);
+// The revision that the store must have reached before the request can run.
+Revision needed_revision(const wire::Request& request);
+
+// Returns the namespace of a filtered lane, or "*" for all; "" if the operation is on no such lane.
+// A filtered lane has the events of all kinds that the caller may watch.
+std::string_view filtered_lane(const wire::Operation& op);
+
+}  // namespace kubus::store

@@ -1,0 +1,130 @@
+#include <algorithm>
+
+#include "schemas/lib/base/strings.h"
+#include "services/store/operation/selection.h"
+#include "services/store/reads/page_text.h"
+#include "services/store/reads/reads.h"
+
+namespace kubus::store {
+namespace {
+
+constexpr size_t kListPageBytes = 512 * 1024;
+// Of texts: `limit` objects only if the loop can write them in a few milliseconds.
+constexpr size_t kTextPage = 200, kTextBytes = 2 << 20;
+// Of the Pods of one node, which clients ask for often and which a walk finds slowly.
+constexpr size_t kMaxOnNode = 4096, kNodePageBytes = 2 << 20;
+
+Result<Revision> revision_of(const Scope& s) {
+  if (s.op.at_time() != 0) return revision_at(s.view(), s.op.at_time());
+  if (s.op.match() != wire::ListMatch::Exact) return Revision();
+  if (s.op.revision() == 0)
+    return Error(Code::kBadRequest, "an exact read needs a resourceVersion other than 0");
+  return Revision(s.op.revision());
+}
+
+// Moves the objects of a page to its text. Returns false if they don't fit.
+bool write_all(ListPage* page, PageText* text) {
+  for (const Stored& stored : page->items) {
+    if (text->add(stored)) continue;
+    text->clear();
+    return false;
+  }
+  page->items.clear();
+  return true;
+}
+
+// Finds a narrow selection by its names. False: walk, because there are more than a page.
+Result<bool> shortcut(const Scope& s, const Selection& selection, const PageLimits& limits,
+                      ListPage* page) {
+  std::vector<std::pair<std::string, std::string>> keys;
+  std::string_view name = selection.equal_to("metadata.name");
+  if (!name.empty() && (!s.kind->namespaced || !s.ns.empty())) {
+    keys.emplace_back(s.ns, name);
+  } else if (!s.view().past()) {
+    // Pods, volumes and the Node.
+    auto names = s.view().on_node(selection.equal_to("spec.nodeName"), kMaxOnNode + 1);
+    if (names.size() > kMaxOnNode) return false;
+    for (View::Name& n : names) {
+      if (n.kind == s.kind->number && (s.ns.empty() || n.ns == s.ns))
+        keys.emplace_back(std::move(n.ns), std::move(n.name));
+    }
+    std::sort(keys.begin(), keys.end());
+  } else {
+    return false;
+  }
+  page->revision = s.view().revision();
+  size_t bytes = 0, max_bytes = std::max(limits.bytes, kNodePageBytes);
+  for (const auto& [ns, called] : keys) {
+    auto found = s.view().past() ? s.view().find_at(*s.kind, ns, called, page->revision)
+                                 : Result<Stored>(s.find(*s.kind, ns, called));
+    if (!found) return found.error();
+    if (!*found || !selection.matches(*found)) continue;
+    if (page->items.size() >= limits.objects || bytes >= max_bytes) return false;
+    bytes += found->bytes.size();
+    page->items.push_back(*std::move(found));
+  }
+  page->count = page->items.size();
+  return limits.text == nullptr || write_all(page, limits.text);
+}
+
+}  // namespace
+
+Status select_page(Scope& s, const PageLimits& limits, ListPage* page) {
+  auto selection = Selection::of(s.op, *s.kind);
+  if (!selection) return selection.error();
+  auto revision = revision_of(s);
+  if (!revision) return revision.error();
+  if (s.ns.size() > kMaxNs) {
+    page->revision = s.view().revision();
+    return {};
+  }
+  std::string token(text_of(s.op.continue_token()));
+  bool whole = token.empty() && !*revision && limits.objects >= kListPage;
+  auto found = whole && selection->is_narrow(s.ns) ? shortcut(s, *selection, limits, page)
+                                                   : Result<bool>(false);
+  if (!found) return found.error();
+  if (*found) return {};
+  ListQuery query;
+  query.kind = s.kind;
+  if (s.kind->namespaced && !s.ns.empty()) query.ns = std::string(s.ns);
+  query.revision = *revision;
+  query.limit = limits.objects;
+  query.max_bytes = limits.bytes;
+  query.max_work = selection->max_inspected(query.max_work);
+  query.live_pages = limits.live;
+  query.token = std::move(token);
+  if (!selection->everything())
+    query.filter = [&](const Stored& stored) { return selection->matches(stored); };
+  if (limits.text != nullptr) {
+    query.limit = std::min(limits.objects, kTextPage);
+    query.sink = [&](const Stored& stored) { return limits.text->add(stored); };
+  }
+  return s.view().list(query, page);
+}
+
+void fill_outcome(ListPage page, PageText* text, OutcomeData* out) {
+  out->continue_token = std::move(page.token);
+  out->revision = page.revision;
+  out->remaining = page.remaining;
+  out->items.reserve(page.items.size());
+  for (Stored& stored : page.items) out->items.push_back(std::move(stored.bytes));
+  if (text == nullptr) return;
+  out->count = page.count;
+  text->move_to(out);
+}
+
+Status run_list(Scope& s) {
+  auto text = PageText::of(s.op, *s.kind, s.env.ports, kTextBytes);
+  if (!text) return text.error();
+  size_t limit = s.op.limit() == 0 ? kListPage : s.op.limit();
+  ListPage page;
+  Status listed = select_page(s, {limit, kListPageBytes, false, text->get()}, &page);
+  if (listed) {
+    fill_outcome(std::move(page), text->get(), s.out);
+  } else {
+    s.out->continue_token = std::move(page.token);
+  }
+  return listed;
+}
+
+}  // namespace kubus::store

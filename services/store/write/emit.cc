@@ -1,0 +1,160 @@
+// The stage that turns a draft into a change of the batch, with what its event says.
+#include <algorithm>
+#include <cstring>
+
+#include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/store/kinds/indexed.h"
+#include "services/store/kinds/values.h"
+#include "services/store/write/stages.h"
+
+namespace kubus::store {
+namespace {
+
+using kinds::object_in;
+using kinds::text_in;
+
+constexpr size_t kMinValueBytes = 4;  // shorter values occur in any text
+constexpr size_t kMaxPaths = 65;      // one more than an event lists
+
+std::vector<std::string> changed_paths(const Draft& draft) {
+  std::optional<patch::Difference> fresh;
+  if (!draft.made) fresh = patch::difference(*draft.kind->type, draft.old, draft.now);
+  const auto& [changed, removed] = draft.made ? *draft.made : *fresh;
+  std::vector<std::string> out =
+      (removed.empty() ? changed : changed.united(removed)).paths(kMaxPaths);
+  for (const std::string& path : draft.also_changed) {
+    if (std::find(out.begin(), out.end(), path) == out.end()) out.insert(out.begin(), path);
+  }
+  return out;
+}
+
+// Writes the old labels and selectable fields that changed. Returns false if there are none.
+bool before_of(const Draft& draft, const schema::KindInfo& stored, ByteView bytes,
+               BeforeChange* out) {
+  const json::object& old = object_in(draft.old.get_object(), "metadata");
+  const json::object& now = object_in(draft.now.get_object(), "metadata");
+  if (object_in(old, "labels") != object_in(now, "labels")) {
+    out->labels_changed = true;
+    for (const auto& [key, v] : object_in(old, "labels"))
+      out->labels.push_back({std::string(key), std::string(kinds::text_of(v))});
+  }
+  Object was = draft.before.object(*draft.kind);
+  Object is = Object::trusted(*draft.kind, Payload(bytes, nullptr));
+  auto compare = [&](const std::string& path) {
+    auto a = was.field(path), b = is.field(path);
+    if (a.value_or("") != b.value_or("")) out->fields.push_back({path, a.value_or("")});
+  };
+  std::ranges::for_each(stored.selectable, compare);
+  // The versions of a custom kind can differ in them.
+  for (const std::string& path : draft.kind->selectable) {
+    if (std::ranges::count(stored.selectable, path) == 0) compare(path);
+  }
+  return out->labels_changed || !out->fields.empty();
+}
+
+// Returns the confidential values of an object, encoded and plain.
+std::vector<std::string> confidential_texts(const json::object& object) {
+  std::vector<std::string> out;
+  for (std::string_view field : {"data", "stringData"}) {
+    for (const auto& [name, v] : object_in(object, field)) {
+      std::string_view encoded = kinds::text_of(v);
+      if (!encoded.empty()) out.emplace_back(encoded);
+      auto plain = codec::from_base64(encoded);
+      if (plain && plain->size() >= kMinValueBytes) out.emplace_back(as_text(*plain));
+    }
+  }
+  return out;
+}
+
+// Returns the annotations that reveal no confidential value on an event: kubectl's copy of the
+// applied object does, and so does any text that repeats a value. Each is searched for each value,
+// so those beyond a limit of work are left out unsearched.
+json::object harmless_annotations(const json::object& object) {
+  constexpr size_t kMaxSearchedBytes = 32 << 20, kBytesOfSearch = 32;
+  json::object out(object.storage());
+  const json::object& all = object_in(object_in(object, "metadata"), "annotations");
+  if (all.empty()) return out;
+  std::vector<std::string> values = confidential_texts(object);
+  size_t searched = 0;
+  for (const auto& annotation : all) {
+    if (annotation.key() == "kubectl.kubernetes.io/last-applied-configuration") continue;
+    std::string_view text = kinds::text_of(annotation.value());
+    size_t work = values.size() * (text.size() + kBytesOfSearch);
+    if (searched + work > kMaxSearchedBytes) continue;
+    searched += work;
+    bool reveals = std::any_of(values.begin(), values.end(), [&](const std::string& v) {
+      return v.size() <= text.size() &&
+             ::memmem(text.data(), text.size(), v.data(), v.size()) != nullptr;
+    });
+    if (!reveals) out[annotation.key()] = annotation.value();
+  }
+  return out;
+}
+
+Result<Buffer> metadata_alone(const Draft& draft, Revision revision) {
+  json::value v(json::object{}, draft.now.storage());
+  const json::object& object = draft.now.get_object();
+  json::object& meta =
+      v.get_object().emplace("metadata", object_in(object, "metadata")).first->value().get_object();
+  if (meta.contains("annotations")) meta["annotations"] = harmless_annotations(object);
+  Result<Buffer> out = codec::from_value(*draft.kind, v, nullptr);
+  if (out) set_revision(*draft.kind, revision, &*out);
+  return out;
+}
+
+}  // namespace
+
+Step emit(Scope& s, Draft* written) {
+  const Draft& draft = *written;
+  ChangeType type = draft.type;
+  ByteView bytes = draft.bytes;
+  const schema::KindInfo& kind = *draft.kind;
+  const json::object& value = draft.now.get_object();
+  std::string_view node = kinds::node_of(kind, draft.name, value);
+  // An object has the revision of its event, and one uid for its whole life.
+  Object encoded = Object::trusted(kind, Payload(bytes, nullptr));
+  KUBUS_CHECK(encoded.revision() == s.tx->next_revision());
+  KUBUS_CHECK(!draft.before || encoded.uid() == draft.before.object(kind).uid());
+  Change c;
+  c.type = type;
+  c.kind = kind.custom ? &s.env.ports.kinds.storage_version(kind) : &kind;
+  c.ns = draft.ns;
+  c.name = draft.name;
+  c.uid = text_in(object_in(value, "metadata"), "uid");
+  c.object = bytes;
+  Result<Buffer> metadata = Buffer();
+  if (kind.confidential) {
+    metadata = metadata_alone(draft, s.tx->next_revision());
+    if (!metadata) return metadata.error();
+    c.metadata = *metadata;
+  }
+  std::vector<std::string> changed, owners;
+  BeforeChange before;
+  if (type == ChangeType::kModified) {
+    changed = changed_paths(draft);
+    c.changed = changed;
+    if (before_of(draft, *c.kind, bytes, &before)) c.before = &before;
+  }
+  std::vector<ObjectKey> references;
+  if (type != ChangeType::kDeleted) {
+    owners = kinds::owners_of(value);
+    c.owners = owners;
+    if (!node.empty()) references = kinds::references(kind, value);
+    c.references = references;
+  }
+  c.subresource = s.subresource;
+  c.manager = draft.manager;
+  c.mutations = draft.mutations;
+  c.node = node;
+  c.referable = kinds::is_referable(kind);
+  c.aged = kinds::is_aged(kind);
+  s.env.lookups.on_write(kind);
+  s.env.roles.on_write(kind, s.tx->next_revision());
+  written->revision = s.tx->add(c, s.origin);
+  return {};
+}
+
+}  // namespace kubus::store

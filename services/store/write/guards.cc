@@ -1,0 +1,87 @@
+// The stages that refuse an encoded object, whoever has made it.
+#include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/store/admission/phases.h"
+#include "services/store/auth/escalation.h"
+#include "services/store/auth/node_restriction.h"
+#include "services/store/kinds/indexed.h"
+#include "services/store/write/stages.h"
+
+namespace kubus::store {
+
+Step check_sizes(Scope&, Draft* draft) {
+  std::string_view node = kinds::node_of(*draft->kind, draft->name, draft->now.get_object());
+  if (draft->bytes.size() > kMaxObjectBytes) {
+    return Error(Code::kTooLarge, draft->kind->kind + " \"" + std::string(draft->name) + "\" has " +
+                                      std::to_string(draft->bytes.size()) +
+                                      " bytes; the limit is 1572864");
+  }
+  if (node.size() <= kMaxName && draft->name.size() <= kMaxName && draft->ns.size() <= kMaxNs)
+    return {};
+  validation::FieldErrors errors;
+  errors.too_long(node.size() > kMaxName ? "spec.nodeName" : "metadata.name", kMaxName);
+  return errors.error(draft->kind->kind, utf8_prefix(draft->name, kMaxName));
+}
+
+// Refuses what readers would refuse. An object that an earlier release stored in that state can
+// still be changed, because its deletion may need updates.
+Step check_readable(Scope&, Draft* draft) {
+  const schema::KindInfo& kind = *draft->kind;
+  if (codec::verify(kind, draft->bytes) ||
+      (draft->before && !codec::verify(kind, draft->before.bytes.view())))
+    return {};
+  std::string name = printable(draft->name);
+  if (valid_utf8(draft->name)) {
+    return Error(Code::kBadRequest,
+                 kind.kind + " \"" + name +
+                     "\" can't be stored: it is nested too deeply, or has a key that isn't UTF-8");
+  }
+  validation::FieldErrors errors;
+  errors.invalid("metadata.name", json::value(name), "must be valid UTF-8");
+  return errors.error(kind.kind, name);
+}
+
+// Users can't grant permissions that they don't hold. Components can.
+Step check_grants(Scope& s, Draft* draft) {
+  if (s.caller.identity == nullptr || draft->type == ChangeType::kDeleted) return {};
+  Object now = Object::trusted(*draft->kind, Payload(draft->bytes, nullptr));
+  return check_escalation(*s.caller.identity, draft->before, now, s.env.roles, s.view());
+}
+
+Step check_node_restriction(Scope& s, Draft* draft) {
+  std::string_view node = s.caller.identity == nullptr ? s.env.authorizer.node_of(s.caller.actor)
+                                                       : node_of_user(*s.caller.identity);
+  if (node.empty()) return {};
+  return check_node_write({node, *draft->kind, draft->name, draft->old.if_object(),
+                           draft->now.get_object(), s.subresource == "status"});
+}
+
+Step charge_quotas(Scope& s, Draft* draft) {
+  if (!draft->kind->namespaced) return {};
+  bool deleted = draft->type == ChangeType::kDeleted;
+  return s.env.quotas.charge(*s.tx, {.kind = *draft->kind,
+                                     .ns = draft->ns,
+                                     .name = draft->name,
+                                     .before = draft->before.bytes.view(),
+                                     .after = deleted ? ByteView() : ByteView(draft->bytes),
+                                     .of_status = s.subresource == "status"});
+}
+
+// Counts only the writer's own changes, and only in the run that makes them.
+Step heed_brake(Scope& s, Draft* draft) {
+  if (s.dry_run || is_provisional(s) || s.aggregates || s.caller.actor == "store") return {};
+  Object object = Object::trusted(*draft->kind, Payload(draft->bytes, nullptr));
+  Brake::Write write{.object = object,
+                     .type = draft->type,
+                     .deletes = draft->type == ChangeType::kDeleted ||
+                                s.op.verb() == wire::Verb::Delete ||
+                                s.op.verb() == wire::Verb::DeleteCollection,
+                     .actor = s.caller.actor,
+                     .user = s.origin.user,
+                     .request_id = s.origin.request_id};
+  return s.env.brake.admit(write, s.view(), s.env.ports);
+}
+
+}  // namespace kubus::store

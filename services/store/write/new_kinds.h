@@ -1,0 +1,14 @@
+// While a replicated store is upgraded, no object is written that an older member can't read.
+#pragma once
+
+#include "services/store/operation/draft.h"
+
+namespace kubus::store {
+
+// Records with the batch that all members know kKindsFormat, if they do. From then on a silent
+// member prevents no write.
+void note_upgraded_members(const Environment& env, Transaction& tx);
+// Returns kUnavailable if a member may not know the kind.
+Step check_members_know(Scope& s, Draft* draft);
+
+}  // namespace kubus::store

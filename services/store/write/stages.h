@@ -1,0 +1,65 @@
+// The stages that this folder adds to a write. write.cc has their order. Each takes the draft as
+// the stages before it have left it.
+#pragma once
+
+#include "services/store/kinds/kinds.h"
+#include "services/store/operation/draft.h"
+
+namespace kubus::store {
+
+// ---- rules.cc ----
+
+// Fills defaults, validates and allocates, by the kind and the subresource. Afterwards `now` is the
+// object itself, and of a write of the status only its metadata and status.
+Step apply_kind_rules(Scope& s, Draft* draft);
+// Applies the patches of subscribers without a phase, and then the kind's rules again.
+Step take_subscribers_patches(Scope& s, Draft* draft);
+// Sets the name of a new object. kAlreadyExists: it is in use.
+Step claim_name(Scope& s, Draft* draft);
+// Makes the writer the owner of what it changed. Afterwards `now` is whole.
+Step record_owners(Scope& s, Draft* draft);
+Step check_subscription(Scope& s, Draft* draft);
+Step add_warnings(Scope& s, Draft* draft);
+
+// ---- approval.cc, token_secret.cc ----
+
+// The rules of subresource approval.
+Status admit_approval(Scope& s, kinds::Context& ctx, const json::object& old, json::object& now);
+// Adds a token, the CA and the namespace to the draft if it is such a Secret and its account
+// exists. Only for changes of an existing object: the answer to a create would show the token to a
+// client that can't read Secrets. A controller sends the first change.
+Step fill_token_secret(Scope& s, Draft* draft);
+
+// ---- encode.cc ----
+
+// Sets `bytes` and `unchanged`. A change that ends a deletion becomes the removal.
+Step encode_object(Scope& s, Draft* draft);
+// Releases the addresses and ports of the object, and encodes its last state.
+Step encode_removal(Scope& s, Draft* draft);
+// Overwrites metadata.resourceVersion of an encoded object that has one.
+void set_revision(const schema::KindInfo& kind, Revision revision, Buffer* bytes);
+// Fills the outcome with the object, or its scale.
+Step answer_write(Scope& s, Draft* draft);
+
+// ---- guards.cc ----
+
+// kTooLarge: the object is too large; kInvalid: a name is too long.
+Step check_sizes(Scope& s, Draft* draft);
+Step check_readable(Scope& s, Draft* draft);
+Step check_grants(Scope& s, Draft* draft);
+Step check_node_restriction(Scope& s, Draft* draft);
+Step charge_quotas(Scope& s, Draft* draft);
+Step heed_brake(Scope& s, Draft* draft);
+
+// ---- emit.cc ----
+
+// Adds the change to the batch, and sets `revision`.
+Step emit(Scope& s, Draft* draft);
+
+// ---- aggregate.cc ----
+
+// ClusterRoles with an aggregation rule have the rules of the ClusterRoles that it selects. They
+// follow in the request that changes one of these, so no reader sees them out of step.
+Step update_aggregates(Scope& s, Draft* written);
+
+}  // namespace kubus::store

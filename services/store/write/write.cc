@@ -1,0 +1,122 @@
+#include "services/store/write/write.h"
+
+#include "schemas/lib/base/json_fields.h"
+#include "services/store/admission/phases.h"
+#include "services/store/admission/policies/policy_write.h"
+#include "services/store/admission/without_phase.h"
+#include "services/store/operation/audit.h"
+#include "services/store/write/kind_table.h"
+#include "services/store/write/new_kinds.h"
+#include "services/store/write/stages.h"
+
+namespace kubus::store {
+namespace {
+
+Step check_given_version(Scope& s, Draft* draft) {
+  if (draft->before)
+    return check_preconditions(s, *draft->kind, draft->name, draft->before, &draft->now);
+  // As in Kubernetes, only a create that stores its object refuses a resourceVersion.
+  if (s.dry_run) make_object(draft->now.get_object(), "metadata").erase("resourceVersion");
+  return {};
+}
+
+Step create_companions(Scope& s, Draft* created) {
+  const json::object& object = created->now.get_object();
+  for (kinds::Companion& c : kinds::companions(*s.kind, object, !s.env.cluster_ca.empty())) {
+    std::string_view name = text_in(object_in(c.object, "metadata"), "name");
+    if (s.find(*c.kind, c.ns, name)) continue;
+    OutcomeData ignored;
+    Scope inner{s.env, s.tx, s.caller, s.origin, s.op, c.kind, s.dry_run, s.memory, &ignored};
+    inner.ns = c.ns;
+    inner.admission = s.admission;
+    inner.same_numbers = s.same_numbers;
+    // A controller creates it then, so that a webhook for it neither delays nor refuses its owner.
+    if (is_reviewed(inner, "CREATE")) continue;
+    Draft draft(s.memory);
+    draft.kind = c.kind;
+    draft.ns = inner.ns;
+    draft.now = json::value(std::move(c.object), s.memory);
+    if (Step st = write_proposed(inner, &draft); !st) return st;
+  }
+  return {};
+}
+
+Step audit_violation(Scope& s, Draft* draft) {
+  if (!draft->violation.empty() && !is_provisional(s))
+    violation_recorder(s, draft->name)(draft->violation);
+  return {};
+}
+
+// A stage, and the drafts that need it.
+struct WriteStage {
+  Step (*run)(Scope&, Draft*);
+  bool (*applies)(const Draft&);
+};
+constexpr auto kAlways = [](const Draft&) { return true; };
+constexpr auto kIfProposed = [](const Draft& d) { return d.proposed; };
+constexpr auto kIfCreated = [](const Draft& d) { return d.type == ChangeType::kAdded; };
+constexpr auto kIfUpdated = [](const Draft& d) { return d.proposed && !kIfCreated(d); };
+constexpr auto kIfRemoved = [](const Draft& d) { return d.type == ChangeType::kDeleted; };
+constexpr auto kUnlessRemoved = [](const Draft& d) { return !kIfRemoved(d); };
+constexpr auto kIfChanged = [](const Draft& d) { return !d.unchanged; };
+
+}  // namespace
+
+Step write_object(Scope& s, Draft* draft) {
+  static constexpr WriteStage kStages[] = {
+      // Input becomes a valid object.
+      {check_given_version, kIfProposed},
+      {mutate_object, kIfProposed},  // admission: policies, webhooks, subscribers
+      {apply_kind_rules, kIfProposed},
+      {take_subscribers_patches, kIfProposed},  // which an earlier run has asked for
+      {claim_name, kIfCreated},
+      {fill_token_secret, kIfUpdated},
+      {check_policy_write, kIfProposed},
+      {record_owners, kIfProposed},
+      {check_subscription, kIfProposed},
+      {add_warnings, kIfProposed},
+
+      // It gets its stored form, which no later stage changes.
+      {encode_object, kUnlessRemoved},
+      {encode_removal, kIfRemoved},
+
+      // These can only refuse it.
+      {check_sizes, kIfChanged},
+      {check_readable, kIfChanged},
+      {check_members_know, kIfChanged},
+      {check_grants, kIfChanged},
+      {check_node_restriction, kIfChanged},
+      {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
+      {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers
+      {charge_quotas, kIfChanged},
+      {heed_brake, kIfChanged},  // last, so that it counts no write that the others refuse
+
+      {emit, kIfChanged},
+
+      // Other writes follow from it, each through this function.
+      {update_aggregates, kIfChanged},
+      {follow_definition, kIfChanged},
+      {create_companions, kIfCreated},
+
+      {audit_violation, kIfProposed},
+      {answer_write, kAlways},
+  };
+  for (const WriteStage& stage : kStages) {
+    if (!stage.applies(*draft)) continue;
+    if (Step step = stage.run(s, draft); !step) return step;
+  }
+  return {};
+}
+
+Step write_proposed(Scope& s, Draft* draft) {
+  draft->proposed = true;
+  if (!draft->before) draft->type = ChangeType::kAdded;
+  return write_object(s, draft);
+}
+
+Step write_removal(Scope& s, Draft* draft) {
+  draft->type = ChangeType::kDeleted;
+  return write_object(s, draft);
+}
+
+}  // namespace kubus::store
