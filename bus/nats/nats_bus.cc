@@ -17,6 +17,7 @@
 #include "bus/nats/silent_peer.h"
 #include "bus/nats/spare_reader.h"
 #include "bus/overtaking.h"
+#include "schemas/lib/base/backoff.h"
 
 namespace kubus::bus {
 namespace {
@@ -414,7 +415,7 @@ void NatsBus::Impl::schedule_retry() {
   wait += Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(wait.count()) / 2 + 1)));
   if (early) wait -= std::min<Duration>(wait, clock.now() - attempt_began);
   retry_timer = clock.after(wait, [this] { connect(); });
-  retry = std::min<Duration>(retry * 2, kLongestRetry);
+  retry = backoff_delay(retry, kLongestRetry, 1);
 }
 
 // Reads what has arrived, because requests that stay in the socket can't be served in a fair order.

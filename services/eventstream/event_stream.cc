@@ -5,6 +5,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::eventstream {
@@ -74,7 +75,7 @@ void EventStream::retry(const std::string& why) {
   attempt_.reset();
   if (!up_) return;
   retry_ = ports_.clock.after(backoff_, [this] { begin(); });
-  backoff_ = std::min<bus::Duration>(backoff_ * 2, kMaxBackoff);
+  backoff_ = backoff_delay(backoff_, kMaxBackoff, 1);
 }
 
 void EventStream::on_open(Result<bus::LogPlace> place) {

@@ -27,6 +27,7 @@
 #include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/title.h"
 #include "bus/host/signs_of_life.h"
+#include "schemas/lib/base/backoff.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -230,7 +231,7 @@ void Supervisor::on_end(Child& child, int wait_status) {
   child.last_end = describe_end(wait_status);
   child.backoff_ms = was_well || child.backoff_ms == 0
                          ? options_.backoff_first_ms
-                         : std::min(child.backoff_ms * 2, options_.backoff_most_ms);
+                         : backoff_delay(child.backoff_ms, options_.backoff_most_ms, 1);
   child.start_at_ms = now + child.backoff_ms;
   child.kill_at_ms = 0;
   if (!stopping_ && !child.removed) {

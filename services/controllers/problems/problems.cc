@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
@@ -178,7 +179,7 @@ void Problems::update(kit::Pass& pass, const Object& problem, json::object spec)
   if (pace.written) {
     bus::Duration passed = clock_.now() - *pace.written;
     if (passed < pace.pause) return pass.again_after(pace.pause - passed);
-    pace.pause = passed > 2 * kMaxPause ? kFirstPause : std::min(2 * pace.pause, kMaxPause);
+    pace.pause = passed > 2 * kMaxPause ? kFirstPause : backoff_delay(pace.pause, kMaxPause, 1);
   }
   pace.written = clock_.now();
   pass.merge_patch(problem.key(), json::serialize(json::object{{"spec", std::move(spec)}}), "",

@@ -6,6 +6,7 @@
 
 #include "bus/kit/reports.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -255,7 +256,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
   void retry_after(const Error& error) {
     if (!subjects_) return fail(error);
     retry_ = clock_.after(delay_, [this] { dial(); });
-    delay_ = std::min(delay_ * 2, kLongestRetry);
+    delay_ = backoff_delay(delay_, kLongestRetry, 1);
   }
 
   void fail(const Error& error) {
