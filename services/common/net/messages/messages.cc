@@ -20,7 +20,7 @@ std::string request_head(std::string_view method, std::string_view target, const
   for (const auto& [name, value] : headers) {
     std::string lower = to_lower(name);
     if (has_length && (lower == "content-length" || lower == "transfer-encoding")) continue;
-    out.append(name).append(": ").append(value).append("\r\n");
+    out.append(name).append(": ").append(trimmed(value, " \t")).append("\r\n");
   }
   if (has_length) out += fmt::format("Content-Length: {}\r\n", body_bytes);
   return out.append("\r\n");
