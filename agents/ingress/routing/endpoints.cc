@@ -8,17 +8,6 @@
 
 namespace kubus::ingress {
 
-const core::v1::ServicePort* find_port(const Object& service, std::string_view name, int number) {
-  const auto* spec = service.as<core::v1::Service>()->spec();
-  const auto* ports = spec ? spec->ports() : nullptr;
-  if (!ports) return nullptr;
-  for (const auto* p : *ports) {
-    if (p->protocol() && text_of(p->protocol()) != "TCP") continue;
-    if (name.empty() ? p->port() == number : text_of(p->name()) == name) return p;
-  }
-  return nullptr;
-}
-
 void add_backend(const std::string& name, const core::v1::ServicePort& port,
                  const std::vector<Object>& slices, Model* to) {
   to->backends[name] = endpoints_of(slices, text_of(port.name()));

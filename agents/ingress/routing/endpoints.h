@@ -6,15 +6,11 @@
 
 #include "agents/ingress/routing/model.h"
 #include "schemas/lib/object.h"
-
-namespace kubus::core::v1 {
-struct ServicePort;
-}
+#include "services/common/host/node/endpoints.h"
 
 namespace kubus::ingress {
 
-// Returns the Service's TCP port with that name or, if it is empty, number; nullptr: there is none.
-const core::v1::ServicePort* find_port(const Object& service, std::string_view name, int number);
+using agents::find_port;
 
 // Adds a backend for that port of a Service, with the protocol that its appProtocol names.
 void add_backend(const std::string& name, const core::v1::ServicePort& port,

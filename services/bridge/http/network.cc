@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/range_list.h"
@@ -117,20 +118,9 @@ class LocalAddresses {
 Network::Network(std::vector<ip::Range> allowed, std::function<std::vector<ip::Address>()> local)
     : allowed_(std::move(allowed)), local_(std::move(local)) {}
 
-std::vector<Network::Port> Network::ports_of(const json::value& owner) {
-  std::vector<Port> out;
-  for (const json::value& port : array_in(owner, "ports")) {
-    std::string_view protocol = text_in(port, "protocol");
-    if (protocol.empty() || protocol == "TCP")
-      out.push_back({string_in(port, "name"), number_in(port, "port")});
-  }
-  return out;
-}
-
-Network::Service Network::service_of(const json::value& object) {
+Network::Service Network::service_of(const json::value& object, const Object& stored) {
   const json::value& spec = value_in(object, "spec");
-  Service out{
-      {}, ports_of(spec), string_in(spec, "externalName"), text_in(spec, "clusterIP") == "None"};
+  Service out{{}, stored, string_in(spec, "externalName"), text_in(spec, "clusterIP") == "None"};
   for (const char* list : {"clusterIPs", "externalIPs"}) {
     for (const json::value& text : array_in(spec, list)) add_address(text, &out.addresses);
   }
@@ -161,7 +151,8 @@ void Network::set(std::string_view resource, const std::string& ns, const std::s
   };
   if (resource == "nodes") update(nodes_, name, node_addresses);
   if (resource == "nodes") update(pod_ranges_, name, pod_ranges_of);
-  if (resource == "services") update(services_, Key(ns, name), service_of);
+  if (resource == "services")
+    update(services_, Key(ns, name), [&](const json::value& v) { return service_of(v, object); });
   if (resource == "endpointslices")
     update(slices_, Key(ns, name), [&](const json::value& v) { return slice_of(v, object); });
 }
@@ -252,16 +243,14 @@ Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& n
   if (found == services_.end()) return missing("doesn't exist");
   const Service& service = found->second;
   if (!service.external_name.empty()) return Found({service.external_name, named.port});
-  auto port = std::ranges::find_if(
-      service.ports, [&](const Port& p) { return std::to_string(p.number) == named.port; });
-  if (port == service.ports.end() && !service.headless)
-    return missing(fmt::format("has no port {}", named.port));
+  const auto* port = agents::find_port(service.object, "", std::stoi(named.port));
+  if (!port && !service.headless) return missing(fmt::format("has no port {}", named.port));
   std::vector<Object> slices;
   for (const Slice* slice : slices_of(key)) slices.push_back(slice->object);
   // The name of a headless Service stands for its Pods, with any port.
   auto fixed_port = static_cast<uint16_t>(service.headless ? std::stoi(named.port) : 0);
   if (service.headless && fixed_port == 0) return missing("has no port 0");
-  auto all = agents::endpoints_of_port(slices, service.headless ? "" : port->name, "TCP",
+  auto all = agents::endpoints_of_port(slices, service.headless ? "" : text_of(port->name()), "TCP",
                                        std::nullopt, fixed_port);
   std::vector<Endpoint> ready;
   for (const agents::PortEndpoint& e : all.ready) {

@@ -46,13 +46,9 @@ class Network {
 
  private:
   using Key = std::pair<std::string, std::string>;  // namespace, name
-  struct Port {
-    std::string name;
-    int64_t number = 0;
-  };
   struct Service {
     std::vector<ip::Address> addresses;
-    std::vector<Port> ports;
+    Object object;
     std::string external_name;
     bool headless = false;
   };
@@ -62,8 +58,7 @@ class Network {
     Object object;
   };
 
-  static std::vector<Port> ports_of(const boost::json::value& owner);
-  static Service service_of(const boost::json::value& object);
+  static Service service_of(const boost::json::value& object, const Object& stored);
   static Slice slice_of(const boost::json::value& value, const Object& object);
   std::vector<const Slice*> slices_of(const Key& service) const;
   // Returns why the address itself is refused; "" if it isn't.

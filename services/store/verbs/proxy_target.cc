@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <charconv>
 
+#include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/host/node/endpoints.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/values.h"
 
@@ -79,15 +82,12 @@ Result<PodPort> port_of_pod(const Scope& s, const Stored& stored, const ProxyNam
 }
 
 // Returns the name that the port has in the Service's endpoints. Without a port, the only one.
-Result<std::string> service_port_name(const json::object& service, const ProxyName& wanted) {
-  const json::array& ports = array_in(object_in(service, "spec"), "ports");
-  for (const json::value& v : ports) {
-    const json::object& port = object_of(v);
-    bool matches = wanted.number != 0    ? number_in(port, "port") == wanted.number
-                   : wanted.port.empty() ? ports.size() == 1
-                                         : text_in(port, "name") == wanted.port;
-    if (matches && is_tcp_port(v)) return std::string(text_in(port, "name"));
-  }
+Result<std::string> service_port_name(const Object& service, const ProxyName& wanted) {
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  bool only = wanted.port.empty() && spec && spec->ports() && spec->ports()->size() == 1;
+  int number = only ? spec->ports()->Get(0)->port() : wanted.number;
+  if (const auto* port = agents::find_port(service, number != 0 ? "" : wanted.port, number))
+    return kubus::string_of(port->name());
   std::string of = "service " + in_quotes(wanted.name);
   if (wanted.port.empty())
     return Error(Code::kUnavailable, "choose a TCP port of " + of + " with NAME:PORT");
@@ -98,7 +98,7 @@ Result<std::string> service_port_name(const json::object& service, const ProxyNa
 Result<PodPort> port_of_service(const Scope& s, const Stored& stored, const ProxyName& wanted) {
   static const schema::KindInfo& kEndpoints = schema::builtin_kind("", "endpoints");
   static const schema::KindInfo& kPods = schema::builtin_kind("", "pods");
-  auto name = service_port_name(whole_object(*s.kind, stored), wanted);
+  auto name = service_port_name(stored.object(*s.kind), wanted);
   if (!name) return name.error();
   const json::object endpoints = whole_object(kEndpoints, s.find(kEndpoints, s.ns, wanted.name));
   std::vector<PodPort> ready;

@@ -1,5 +1,6 @@
 #include "services/common/host/node/endpoints.h"
 
+#include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 
@@ -35,6 +36,17 @@ void add(const discovery::v1::Endpoint& e, uint16_t port, std::optional<ip::Fami
 }
 
 }  // namespace
+
+const core::v1::ServicePort* find_port(const Object& service, std::string_view name, int number) {
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  const auto* ports = spec ? spec->ports() : nullptr;
+  if (!ports) return nullptr;
+  for (const auto* p : *ports) {
+    if (p->protocol() && text_of(p->protocol()) != "TCP") continue;
+    if (name.empty() ? p->port() == number : text_of(p->name()) == name) return p;
+  }
+  return nullptr;
+}
 
 PortEndpoints endpoints_of_port(const std::vector<Object>& slices, std::string_view port,
                                 std::string_view protocol, std::optional<ip::Family> family,

@@ -11,11 +11,18 @@
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/object.h"
 
+namespace kubus::core::v1 {
+struct ServicePort;
+}
+
 namespace kubus::discovery::v1 {
 struct Endpoint;
 }
 
 namespace kubus::agents {
+
+// Returns the Service's TCP port with that name or, if it is empty, number; nullptr: there is none.
+const core::v1::ServicePort* find_port(const Object& service, std::string_view name, int number);
 
 struct PortEndpoint {
   std::string address;

@@ -21,8 +21,7 @@ Result<std::vector<Endpoint>> endpoints_of(const Object& service, const std::vec
   const ServiceSpec* spec = service.as<core::v1::Service>()->spec();
   if (text_of(get(spec, &ServiceSpec::type)) == "ExternalName")
     return std::vector<Endpoint>{{string_of(spec->external_name()), port}};
-  for (const auto* p : Elements(get(spec, &ServiceSpec::ports))) {
-    if (p->port() != port || text_of(p->protocol()) != "TCP") continue;
+  if (const auto* p = agents::find_port(service, "", port)) {
     std::vector<Endpoint> out;
     auto found = agents::endpoints_of_port(slices, text_of(p->name()), "TCP", std::nullopt);
     for (const agents::PortEndpoint& e : found.ready) {
