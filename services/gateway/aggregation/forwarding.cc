@@ -7,6 +7,7 @@
 #include <map>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/common/net/reach/client.h"
@@ -105,8 +106,9 @@ Error access_denied(const std::string& user, const json::object& access) {
   const json::object& r = object_in(access, "resourceAttributes");
   if (r.empty()) {
     const json::object& url = object_in(access, "nonResourceAttributes");
-    return Error(Code::kForbidden, fmt::format(R"(forbidden: User "{}" cannot {} path "{}")", user,
-                                               text_in(url, "verb"), text_in(url, "path")));
+    return Error(Code::kForbidden,
+                 fmt::format(R"({}"{}"{}{} path "{}")", phrase::kForbiddenUser, user,
+                             phrase::kCannot, text_in(url, "verb"), text_in(url, "path")));
   }
   auto optional = [&](std::string_view key, std::string_view before, std::string_view after) {
     return text_in(r, key).empty() ? "" : fmt::format("{}{}{}", before, text_in(r, key), after);
@@ -114,11 +116,12 @@ Error access_denied(const std::string& user, const json::object& access) {
   std::string scope = optional("namespace", "in the namespace \"", "\"");
   return Error(
       Code::kForbidden,
-      fmt::format(R"({0}.{1}{2} is forbidden: User "{3}" cannot {4} resource "{0}{5}" in API )"
+      fmt::format(R"({0}.{1}{2} is {7}"{3}"{8}{4} resource "{0}{5}" in API )"
                   R"(group "{1}" {6})",
                   text_in(r, "resource"), text_in(r, "group"), optional("name", " \"", "\""), user,
                   text_in(r, "verb"), optional("subresource", "/", ""),
-                  scope.empty() ? "at the cluster scope" : scope));
+                  scope.empty() ? "at the cluster scope" : scope, phrase::kForbiddenUser,
+                  phrase::kCannot));
 }
 
 std::string forwarded_target(const HttpRequest& request) {
