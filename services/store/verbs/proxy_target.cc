@@ -85,7 +85,7 @@ Result<PodPort> port_of_pod(const Scope& s, const Stored& stored, const ProxyNam
 Result<std::string> service_port_name(const Object& service, const ProxyName& wanted) {
   const auto* spec = service.as<core::v1::Service>()->spec();
   bool only = wanted.port.empty() && spec && spec->ports() && spec->ports()->size() == 1;
-  int number = only ? spec->ports()->Get(0)->port() : wanted.number;
+  int number = only ? spec->ports()->Get(0)->port().value_or(0) : wanted.number;
   if (const auto* port = agents::find_port(service, number != 0 ? "" : wanted.port, number))
     return kubus::string_of(port->name());
   std::string of = "service " + in_quotes(wanted.name);
