@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/structural/structural.h"
+#include "services/common/net/url/url.h"
 #include "services/store/custom/definition_status.h"
 #include "services/store/custom/definitions.h"
 #include "services/store/custom/forms.h"
@@ -13,6 +14,20 @@
 
 namespace kubus::store {
 namespace {
+
+std::string_view conversion_url_of(const json::object& definition) {
+  const json::object& conversion = object_in(object_in(definition, "spec"), "conversion");
+  return text_in(object_in(object_in(conversion, "webhook"), "clientConfig"), "url");
+}
+
+// Kubernetes' rules accept URLs that the gateway can't call. A stored one may stay.
+void check_callable_url(const json::object& now, const json::object* old,
+                        validation::FieldErrors* errors) {
+  std::string_view url = conversion_url_of(now);
+  if (url.empty() || (old && conversion_url_of(*old) == url) || targets::parse_url(url)) return;
+  errors->invalid("spec.conversion.webhookClientConfig.url", json::value(url),
+                  "url must be a valid URL; desired format: https://host[/path]");
+}
 
 class DefinitionForm final : public DefinedForm {
  public:
@@ -47,6 +62,7 @@ class DefinitionForm final : public DefinedForm {
     wait_ = s_.env.side->defer(name, std::move(key), [now, old] {
       auto out = std::make_shared<Findings>();
       structural::check_definition(*now, old.get(), &out->errors, &out->warnings);
+      if (out->errors.empty()) check_callable_url(*now, old.get(), &out->errors);
       return out;
     });
   }
