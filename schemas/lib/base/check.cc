@@ -5,13 +5,13 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <stdexcept>
 
 namespace kubus {
 namespace {
 
-// No std::exception, so that only contain() catches it.
-struct FailedCheck {
-  std::string message;
+struct FailedCheck : std::logic_error {
+  using std::logic_error::logic_error;
 };
 
 std::atomic<bool> survives = false;
@@ -37,7 +37,7 @@ std::string broken_invariant(const char* file, int line, const char* condition) 
 void fail_check(const char* file, int line, const char* condition) {
   std::string message = broken_invariant(file, line, condition);
   if (containments == 0) abort_with(message);
-  throw FailedCheck{std::move(message)};
+  throw FailedCheck(message);
 }
 
 Status contain(const std::function<void()>& work) {
@@ -50,7 +50,7 @@ Status contain(const std::function<void()>& work) {
   try {
     work();
   } catch (const FailedCheck& failed) {
-    status = Error(Code::kInternal, failed.message);
+    status = Error(Code::kInternal, failed.what());
   } catch (const std::exception& thrown) {
     status = Error(Code::kInternal, fmt::format("invariant broken: {}", thrown.what()));
   }

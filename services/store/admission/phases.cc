@@ -184,7 +184,7 @@ Step mutate_object(Scope& s, Draft* draft) {
 
 Step validate_object(Scope& s, Draft* draft) {
   // Subscribers without a phase may still change the object.
-  if (!has_phases(s) || s.admission->waits_without_phase()) return {};
+  if (!has_phases(s) || s.admission->has_questions()) return {};
   Reviewed what = reviewed_draft(s, *draft, draft->name);
   what.values = [&](json::value* object, json::value* old) -> Status {
     if (Status st = to_typed(*draft->kind, draft->now, object); !st) return st;
@@ -256,7 +256,7 @@ bool is_reviewed(const Scope& s, std::string_view operation) {
 }
 
 bool is_provisional(const Scope& s) {
-  return s.admission != nullptr && s.admission->waits();
+  return s.admission != nullptr && (s.admission->waits() || s.admission->has_questions());
 }
 
 }  // namespace kubus::store

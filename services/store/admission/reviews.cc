@@ -3,17 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "services/store/errors/errors.h"
+
 namespace kubus::store {
 namespace {
 
 // In each round one of the concurrent writers of an object succeeds.
-constexpr int kMaxReviewRestarts = 128, kMaxRestartsWithoutPhase = 2;
+constexpr int kMaxReviewRestarts = 128;
+constexpr int kMaxRoundsOfQuestions = 3;
 
 }  // namespace
 
-void Reviews::begin_run(Revision start, const Asker::Sender& sender) {
-  sender_ = sender;
+void Reviews::begin_run(Revision start) {
   start_ = start;
+  questions_.clear();
   subscribed_changes_of_run = 0;
 }
 
@@ -32,8 +35,7 @@ Result<PhaseProgress*> Reviews::progress(Phase phase, std::string name,
                                          PhaseProgress::Basis basis) {
   Entry& entry = entries_[{operation_, phase, std::move(name)}];
   if (entry.progress.begun && entry.progress.basis != basis) {
-    int most = phase == Phase::kNone ? kMaxRestartsWithoutPhase : kMaxReviewRestarts;
-    if (++entry.restarts > most)
+    if (++entry.restarts > kMaxReviewRestarts)
       return Error(Code::kConflict, "the object kept changing during admission");
     entry.progress = {};
   }
@@ -65,6 +67,33 @@ std::function<void()> Reviews::await(const std::shared_ptr<ReviewStep>& step) {
     step->open = false;
     close();
   };
+}
+
+Status Reviews::send_questions(const Asker::Sender& sender) {
+  if (++rounds_of_questions_ > kMaxRoundsOfQuestions)
+    return Error(Code::kConflict, "the objects kept changing during admission");
+  Asker& asker = catalog_.asker();
+  auto has_room = [&](const Subscriber* s) { return asker.has_room(*s, questions_.size()); };
+  for (const auto& [operation, question] : questions_) {
+    if (!std::ranges::all_of(question.asked, has_room))
+      return too_busy("too many requests wait for admission");
+  }
+  for (auto& [operation, question] : std::exchange(questions_, {})) {
+    PhaseProgress& progress =
+        entries_[{operation, Phase::kNone, std::to_string(question.change)}].progress;
+    progress = {.basis = std::move(question.basis), .begun = true};
+    for (const Subscriber* subscriber : question.asked) {
+      auto answer = std::make_shared<Asker::Answer>();
+      progress.answers.emplace_back(subscriber->title(), answer);
+      // It is awaited without a name, because clients aren't told about this wait.
+      auto take = [answer, close = await_name("")](Asker::Answer given) {
+        *answer = std::move(given);
+        close();
+      };
+      asker.ask(sender, question.candidate, *subscriber, take);
+    }
+  }
+  return {};
 }
 
 std::string Reviews::awaited() const {

@@ -54,7 +54,7 @@ struct PhaseProgress {
   std::vector<Asked> asked;  // by reviewer
   std::vector<Mutation> mutations;
 
-  // Of phase kNone: by the title of the subscriber, in order of name. A missing one is empty.
+  // Of phase kNone: by the title of the subscriber, in order of name.
   std::vector<std::pair<std::string, std::shared_ptr<Asker::Answer>>> answers;
 };
 
@@ -68,9 +68,7 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
   void on_answers(std::function<void()> resume) { resume_ = std::move(resume); }
 
   // Call before each run, with the latest revision.
-  void begin_run(Revision start, const Asker::Sender& sender);
-  // Valid during a run. The store makes some changes of a request in its own name.
-  const Asker::Sender& sender() const { return sender_; }
+  void begin_run(Revision start);
   Revision start() const { return start_; }
   // Call before each operation of each run.
   void begin_operation(size_t index);
@@ -89,16 +87,24 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
 
   // Marks the step as open. The function that it returns closes it.
   std::function<void()> await(const std::shared_ptr<ReviewStep>& step);
-  // The same for the answer of a subscriber without a phase.
-  std::function<void()> await_without_phase() { return await_name(""); }
   bool has_begun() const { return !entries_.empty(); }
   bool waits() const { return !awaited_.empty(); }
-  bool waits_without_phase() const { return awaited_.contains(""); }
   // The name of a reviewer of phase kMutate or kValidate whose answer is missing, or "".
   std::string awaited() const;
 
-  // Counted for phase kNone, which also sees the changes that follow from an operation.
-  size_t changes_of_operation = 0, subscribed_changes_of_run = 0;
+  // ---- phase kNone: a run collects its questions, and they are sent together ----
+
+  struct Question {
+    size_t change;  // its number within the operation
+    PhaseProgress::Basis basis;
+    Candidate candidate;
+    std::vector<const Subscriber*> asked;
+  };
+  size_t changes_of_operation = 0, subscribed_changes_of_run = 0;  // so far
+  void add_question(Question question) { questions_.emplace_back(operation_, std::move(question)); }
+  bool has_questions() const { return !questions_.empty(); }
+  // Call after a run in which nothing else was missing. An error refuses the whole request.
+  Status send_questions(const Asker::Sender& sender);
 
  private:
   struct Entry {
@@ -111,7 +117,8 @@ class Reviews : public std::enable_shared_from_this<Reviews>, public bus::Random
   AdmissionCatalog& catalog_;
   bus::Random& random_;
   Revision start_;
-  Asker::Sender sender_ = {};
+  std::vector<std::pair<size_t, Question>> questions_;  // of this run, with their operations
+  int rounds_of_questions_ = 0;
   std::function<void()> resume_;
   size_t operation_ = 0, drawn_ = 0;
   std::map<size_t, std::vector<uint64_t>> numbers_;  // by operation

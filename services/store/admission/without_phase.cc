@@ -35,7 +35,8 @@ const PhaseProgress* known_answers(const Scope& s, const Draft& draft) {
 }
 
 Result<Candidate> candidate_of(const Target& target, const Draft& draft) {
-  Candidate c{target.operation, draft.kind, target.ns, target.name, target.subresource};
+  Candidate c{target.operation, draft.kind, std::string(target.ns), std::string(target.name),
+              std::string(target.subresource)};
   if (draft.kind->confidential) {
     auto now = shown_to_subscribers(*draft.kind, draft.now);
     auto old = shown_to_subscribers(*draft.kind, draft.old);
@@ -50,20 +51,6 @@ Result<Candidate> candidate_of(const Target& target, const Draft& draft) {
   }
   if (c.operation == "DELETE") c.object.clear();
   return c;
-}
-
-void send_questions(const Scope& s, const Candidate& candidate,
-                    const std::vector<const Subscriber*>& asked, PhaseProgress* progress) {
-  progress->begun = true;
-  for (const Subscriber* subscriber : asked) {
-    auto answer = std::make_shared<Asker::Answer>();
-    progress->answers.emplace_back(subscriber->title(), answer);
-    auto take = [answer, close = s.admission->await_without_phase()](Asker::Answer given) {
-      *answer = std::move(given);
-      close();
-    };
-    s.admission->catalog().asker().ask(s.admission->sender(), candidate, *subscriber, take);
-  }
 }
 
 Status heed_answers(const Scope& s, const PhaseProgress& progress) {
@@ -90,13 +77,11 @@ Step ask_subscribers(Scope& s, Draft* draft) {
   if (++s.admission->subscribed_changes_of_run > kMaxSubscribedChanges)
     return Error(Code::kTooLarge, "a request may change up to 512 objects that need admission");
   if (known != nullptr) return heed_answers(s, *known);
-  auto progress =
-      s.admission->progress(Phase::kNone, std::to_string(change), subscribed_basis(s, *draft));
-  if (!progress) return progress.error();
   Result<Candidate> candidate = candidate_of(target, *draft);
   if (!candidate) return candidate.error();
-  send_questions(s, *candidate, asked, *progress);
-  return heed_answers(s, **progress);  // one with too many open questions has refused at once
+  s.admission->add_question(
+      {change, subscribed_basis(s, *draft), *std::move(candidate), std::move(asked)});
+  return {};
 }
 
 bool has_subscribers_patches(const Scope& s, const Draft& draft) {

@@ -172,7 +172,7 @@ void Executor::turn() {
   run_parked();
   run_resumed();
   run_bulk_reads();
-  run_waiting(began);
+  run_queued(began);
   if (tx_) commit();
   replier_.flush();
   Revision have = env_.state.committed().revision();
@@ -196,7 +196,7 @@ Which Executor::choice(bus::Instant now) const {
   return event_share_.wait(now) > bus::Duration(0) ? Which::kWithoutEvents : Which::kAll;
 }
 
-void Executor::run_waiting(bus::Instant began) {
+void Executor::run_queued(bus::Instant began) {
   bus::Instant now = env_.ports.clock.now();
   size_t limit = std::min(options_.turn_requests, overlap_limit(queues_.size(), env_.state));
   for (size_t n = 0; n < limit; ++n) {
@@ -483,7 +483,7 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
     Step step = writes || room > 0 ? run_operation(incoming, *op, origin, &out) : reply_is_full();
     if (step && request.operations()->size() > 1) step = take_room(writes, &room, &out);
     waits |= step.wait() == Wait::kReview || step.wait() == Wait::kWorker;
-    waits |= incoming.reviews && incoming.reviews->waits();  // for subscribers without a phase
+    waits |= incoming.reviews && incoming.reviews->has_questions();
     if (step) continue;
     here.roll_back();
     if (waits) continue;  // the rest of this run only collects jobs and questions
@@ -552,11 +552,7 @@ void Executor::commit() {
   auto turn = std::make_shared<Turn>(std::exchange(turn_, {}));
   bool shares = !turn->refused.empty() && env_.state.is_replicated();
   ids_.clear();
-  RollbackPoint before_quotas(env_, &*tx_);
-  if (Status ran = contain([&] { write_quota_status(env_, *tx_); }); !ran) {
-    before_quotas.roll_back();
-    env_.ports.log.error("the status of quotas: " + ran.error().message);
-  }
+  write_quota_status(env_, *tx_);
   turn->seen = env_.state.latest().revision();
   note_upgraded_members(env_, *tx_);
   env_.allocator.keep();

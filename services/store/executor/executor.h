@@ -106,7 +106,7 @@ class Executor {
 
   void turn();
   Which choice(bus::Instant now) const;
-  void run_waiting(bus::Instant began);
+  void run_queued(bus::Instant began);
   void run_parked();
   void run_bulk_reads();
 

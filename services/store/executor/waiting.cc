@@ -47,7 +47,11 @@ std::optional<ReplyData> Executor::run_or_wait(Incoming* incoming, const std::st
     keep_reviews(*incoming, *reply);
     return reply;
   }
-  if (Status s = side_work_.start(incoming); !s) return ReplyData{incoming->id(), s.error(), {}};
+  Status started = side_work_.start(incoming);
+  if (started && incoming->reviews && !lacks_answers(*incoming))
+    started = incoming->reviews->send_questions(
+        {incoming->actor, incoming->identity(), incoming->request->dry_run()});
+  if (!started) return ReplyData{incoming->id(), started.error(), {}};
   KUBUS_CHECK(lacks_answers(*incoming));  // or nothing would resume it
   waiting_.emplace(key, std::move(*incoming));
   return std::nullopt;
@@ -63,9 +67,7 @@ void Executor::begin_reviews(Incoming* incoming, const std::string& key) {
       incoming->reviews = std::make_shared<Reviews>(admission_, env_.ports.random);
     incoming->reviews->on_answers([this, key] { resume(key); });
   }
-  incoming->reviews->begin_run(
-      env_.state.latest().revision(),
-      {incoming->actor, incoming->identity(), incoming->request->dry_run()});
+  incoming->reviews->begin_run(env_.state.latest().revision());
 }
 
 void Executor::resume(const std::string& key) {

@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <map>
 
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_update.h"
@@ -163,7 +164,6 @@ const KindBehaviour& behaviour(const KindInfo& kind) {
   static const std::map<std::pair<std::string_view, std::string_view>, const KindBehaviour*> kOwn =
       {
 #define KIND(group, kind, type) {{group, #kind}, &behaviour_of_##type()},
-#include "schemas/lib/base/phrases.h"
 #include "services/store/kinds/registered_kinds.inc"
 #undef KIND
       };

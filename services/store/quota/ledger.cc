@@ -71,9 +71,9 @@ bool is_measured(const schema::KindInfo& kind) {
 // ---- the state ----
 
 void QuotaLedger::find_quotas(const View& view) {
-  found_ = true;
   each_object(view, quota_kind(), nullptr,
               [&](const Object& quota) { spaces_.try_emplace(std::string(quota.ns())); });
+  found_ = true;
 }
 
 void QuotaLedger::load(const View& view, int64_t now, std::string_view ns, Space* space) {

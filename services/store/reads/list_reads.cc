@@ -227,6 +227,7 @@ void ListReads::start_next() {
       if (!incoming.is_late(env_.ports.clock.wall_ns() / kNanosInMs)) job = plan(incoming);
       if (job && !(is_allowed(incoming, *job->query.kind) && provide(job.get()))) job.reset();
     });
+    if (!planned) env_.ports.log.error(planned.error().message);
     if (!planned || !job) {
       run_here_(incoming);
       replier_.flush();
@@ -246,7 +247,6 @@ void ListReads::start(std::shared_ptr<Job> job) {
   env_.ports.workers.run(
       "list " + std::to_string(job->lane),
       [job] {
-        // The loop runs a failed list again, and reports what it finds.
         if (Status ran = contain([&] { job->run(); }); !ran) job->status = ran;
       },
       [this, job, alive = std::weak_ptr<int>(alive_)] {
@@ -267,6 +267,8 @@ void ListReads::on_done(Job& job) {
     reply.outcomes.push_back(std::move(job.out));
     replier_.add(job.incoming.reply_to, std::move(reply));
   } else {
+    if (job.status.error().code == Code::kInternal)
+      env_.ports.log.error(job.status.error().message);
     run_here_(job.incoming);
   }
   replier_.flush();

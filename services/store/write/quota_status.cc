@@ -1,5 +1,6 @@
 #include "services/store/write/quota_status.h"
 
+#include "schemas/lib/base/check.h"
 #include "services/store/kinds/values.h"
 #include "services/store/write/own_status.h"
 
@@ -19,14 +20,21 @@ json::object status_of(const Quota& quota, const json::object& object) {
 
 void write_quota_status(Environment& env, Transaction& tx) {
   static const schema::KindInfo& kQuotas = schema::builtin_kind("", "resourcequotas");
-  for (const QuotaLedger::Changed& changed : env.quotas.take_changed(tx)) {
+  std::vector<QuotaLedger::Changed> all;
+  if (Status st = contain([&] { all = env.quotas.take_changed(tx); }); !st)
+    env.ports.log.error("the usage of quotas can't be counted: " + st.error().message);
+  for (const QuotaLedger::Changed& changed : all) {
     Origin origin{.actor = "store", .cause_revisions = {changed.cause.value()}};
     for (const Quota& quota : changed.quotas) {
-      Transaction::Savepoint before = tx.savepoint();
-      Step done = write_own_status({env, tx, origin, kQuotas, changed.ns, quota.name()},
-                                   [&](const json::object& o) { return status_of(quota, o); });
+      RollbackPoint before(env, &tx);
+      Step done;
+      Status ran = contain([&] {
+        done = write_own_status({env, tx, origin, kQuotas, changed.ns, quota.name()},
+                                [&](const json::object& o) { return status_of(quota, o); });
+      });
+      if (!ran) done = ran;
       if (done.refusal() == nullptr) continue;  // nobody reviews it, so it never waits
-      tx.rollback(before);
+      before.roll_back();
       env.ports.log.error("the status of ResourceQuota " + changed.ns + "/" + quota.name() +
                           " can't be written: " + done.refusal()->message);
     }

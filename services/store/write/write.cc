@@ -74,13 +74,13 @@ Step write_object(Scope& s, Draft* draft) {
       {check_policy_write, kIfProposed},
       {record_owners, kIfProposed},
       {check_subscription, kIfProposed},
-      {add_warnings, kIfProposed},
+      {add_warnings, kIfUpdated},  // also for one that is refused below
 
-      // It gets its stored form, which no later stage changes.
+      // It gets its stored form. An update that takes the last finalizer becomes a removal.
       {encode_object, kUnlessRemoved},
       {encode_removal, kIfRemoved},
 
-      // These can only refuse it.
+      // These judge it, and leave it as it is.
       {check_sizes, kIfChanged},
       {check_readable, kIfChanged},
       {check_members_know, kIfChanged},
@@ -98,6 +98,7 @@ Step write_object(Scope& s, Draft* draft) {
       {follow_definition, kIfChanged},
       {create_companions, kIfCreated},
 
+      {add_warnings, kIfCreated},
       {audit_violation, kIfProposed},
       {answer_write, kAlways},
   };

@@ -52,12 +52,15 @@ void Asker::listen() {
       ports_.bus.subscribe(bus::Pattern::given(reply_), [this](bus::Message m) { on_answer(m); });
 }
 
+bool Asker::has_room(const Subscriber& subscriber, size_t questions) const {
+  auto open = open_.find(subscriber.title());
+  return open == open_.end() || open->second + questions <= kMaxQuestions;
+}
+
 void Asker::ask(const Sender& sender, const Candidate& c, const Subscriber& s,
                 std::function<void(Answer)> done) {
-  size_t& open = open_[s.title()];
-  if (open >= kMaxQuestions)
-    return done({too_busy("too many requests wait for " + s.title()), "", {}});
-  ++open;
+  if (!has_room(s, 1)) return done({too_busy("too many requests wait for " + s.title()), "", {}});
+  ++open_[s.title()];
   listen();
   std::string id = ports_.random.uuid();
   int64_t deadline_ms =

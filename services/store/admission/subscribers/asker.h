@@ -20,7 +20,7 @@ namespace kubus::store {
 struct Candidate {
   std::string_view operation;  // "CREATE", …
   const schema::KindInfo* kind = nullptr;
-  std::string_view ns, name, subresource;
+  std::string ns, name, subresource;
   Buffer object, old;  // confidential kinds: metadata alone
   bool patchable = false;
 };
@@ -49,6 +49,8 @@ class Asker {
   Asker(bus::Ports ports, const bus::Subjects& subjects) : ports_(ports), subjects_(subjects) {}
   Asker(const Asker&) = delete;
 
+  // Whether the subscriber can get so many more questions.
+  bool has_room(const Subscriber& subscriber, size_t questions) const;
   // Asks one subscriber, and calls `done` once.
   void ask(const Sender& sender, const Candidate& candidate, const Subscriber& subscriber,
            std::function<void(Answer)> done);

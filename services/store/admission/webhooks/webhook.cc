@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "bus/actors.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
@@ -138,8 +139,16 @@ class Webhook final : public Reviewer {
     if (!calls) return;  // the store has ended
     std::string uid = calls->ports().random.uuid();
     calls->call({id_, client_config_, body_of(*review, uid), timeout_},
-                [this, &calls = *calls, uid, review, done = std::move(done)](
-                    const Result<std::string>& body) { done(decide(calls, uid, *review, body)); });
+                [this, &calls = *calls, uid, review,
+                 done = std::move(done)](const Result<std::string>& body) {
+                  Decision decision;
+                  if (Status read = contain([&] { decision = decide(calls, uid, *review, body); });
+                      !read) {
+                    calls.ports().log.error(name() + ": " + read.error().message);
+                    decision.denial = read.error();
+                  }
+                  done(std::move(decision));
+                });
   }
 
   Decision decide(WebhookCalls& calls, std::string_view uid, const Review& review,
