@@ -136,14 +136,12 @@ http::ClientRequest GatewayLink::request_for(const std::string& method,
   prefix.remove_suffix(std::string_view(remote::kPath).size());
   http::ClientRequest out{.host = target_.server_name.empty() ? target_.host : target_.server_name,
                           .port = target_.port,
-                          .method = method,
-                          .target = fmt::format("{}{}", prefix, target),
-                          .headers = target_.headers,
+                          .message = {method, fmt::format("{}{}", prefix, target), target_.headers},
                           .via_host = target_.host,
                           .repeats_headers = true};
   bool ipv6 = target_.host.find(':') != std::string::npos;
   std::string host = ipv6 ? fmt::format("[{}]", target_.host) : target_.host;
-  out.headers.emplace_back("Host", fmt::format("{}:{}", host, target_.port));
+  out.message.headers.emplace_back("Host", fmt::format("{}:{}", host, target_.port));
   return out;
 }
 
@@ -151,10 +149,10 @@ http::ClientRequest GatewayLink::request_for(const std::string& method,
 void GatewayLink::send(uint64_t id, Passage* passage) {
   const http::HttpRequest& r = passage->exchange->request();
   http::ClientRequest request = request_for(r.method, r.target);
-  request.body = r.body;
+  request.message.body = r.body;
   for (const char* name : {"accept", "content-type", "last-event-id", "kubectl-session"}) {
     if (std::string value = r.header(name); !value.empty())
-      request.headers.emplace_back(name, std::move(value));
+      request.message.headers.emplace_back(name, std::move(value));
   }
   http::Downloader::Handlers handlers;
   handlers.begin = [this, passage](int status, const http::Headers& headers) {

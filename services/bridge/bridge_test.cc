@@ -100,7 +100,8 @@ TEST_F(BridgeTest, BringsThePastThenThePresent) {
   EXPECT_EQ(target.events.size(), 15u);
   EXPECT_EQ(target.events[0]["source"], "/kubus/test");
   EXPECT_EQ(target.events[0]["type"], "io.kubus.configmaps.added");
-  EXPECT_EQ(target.posts[0].headers.back().second, "application/cloudevents+json; charset=utf-8");
+  EXPECT_EQ(target.posts[0].message.headers.back().second,
+            "application/cloudevents+json; charset=utf-8");
 }
 
 TEST_F(BridgeTest, FromNowMeansNow) {
@@ -215,7 +216,7 @@ TEST_F(BridgeTest, BatchesArriveWhole) {
   ASSERT_TRUE(delivers(250));
   expect_all(1, 250);
   EXPECT_LE(target.posts.size(), 5u);
-  EXPECT_EQ(target.posts[0].headers.back().second,
+  EXPECT_EQ(target.posts[0].message.headers.back().second,
             "application/cloudevents-batch+json; charset=utf-8");
 }
 

@@ -18,11 +18,10 @@ void FakeNetwork::later(const std::string& to, std::function<void(Result<ClientA
   });
 }
 
-void FakeNetwork::get(const HttpGet& r, bus::Duration,
-                      std::function<void(Result<ClientAnswer>)> done) {
-  seen_.push_back(std::string("GET http") + (r.tls ? "s" : "") + "://" + r.host + ":" +
-                  std::to_string(r.port) + r.path);
-  later(r.path, std::move(done));
+void FakeNetwork::get(const ClientRequest& r, std::function<void(Result<ClientAnswer>)> done) {
+  seen_.push_back(std::string("GET http") + (r.tls ? "s" : "") + "://" + r.host + ":" + r.port +
+                  r.message.target);
+  later(r.message.target, std::move(done));
 }
 
 void FakeNetwork::connect(const std::string& host, int port, bus::Duration,

@@ -27,8 +27,7 @@ class FakeNetwork final : public Network {
   // ---- requests so far: "GET http://10.0.0.1:80/x", "connect 10.0.0.1:80", "health 10.0.0.1:80"
   const std::vector<std::string>& seen() const { return seen_; }
 
-  void get(const HttpGet& request, bus::Duration timeout,
-           std::function<void(Result<ClientAnswer>)> done) override;
+  void get(const ClientRequest& request, std::function<void(Result<ClientAnswer>)> done) override;
   void connect(const std::string& host, int port, bus::Duration timeout,
                std::function<void(Status)> done) override;
   void health(const std::string& host, int port, const std::string& service, bus::Duration timeout,

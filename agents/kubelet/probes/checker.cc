@@ -9,10 +9,10 @@ namespace {
 constexpr int kMaxRedirects = 10;
 constexpr size_t kMaxOutput = 1024;
 
-std::string url_of(const HttpGet& g) {
+std::string url_of(const ClientRequest& g) {
   bool v6 = g.host.find(':') != std::string::npos;
   return std::string(g.tls ? "https://" : "http://") + (v6 ? "[" + g.host + "]" : g.host) + ":" +
-         std::to_string(g.port) + g.path;
+         g.port + g.message.target;
 }
 
 bool is_redirect(int status) {
@@ -20,21 +20,21 @@ bool is_redirect(int status) {
 }
 
 // Resolves a redirect's location; false: it isn't an HTTP URL.
-bool follow(std::string_view location, HttpGet* next) {
+bool follow(std::string_view location, ClientRequest* next) {
   size_t fragment = location.find('#');
   location = location.substr(0, fragment);
   if (location.empty()) return false;
   if (location.find("://") == std::string_view::npos) {
     if (location[0] == '/') {
-      next->path = std::string(location);
+      next->message.target = std::string(location);
     } else {
-      std::string path = next->path.substr(0, next->path.find('?'));
-      next->path = path.substr(0, path.rfind('/') + 1) + std::string(location);
+      std::string path = next->message.target.substr(0, next->message.target.find('?'));
+      next->message.target = path.substr(0, path.rfind('/') + 1) + std::string(location);
     }
     return true;
   }
   auto url = targets::parse_url(location, targets::UrlBytes::kAny);
-  if (url) *next = {url->tls, url->host, std::stoi(url->port), url->target, next->headers};
+  if (url) *next = {url->tls, url->host, url->port, {"GET", url->target, next->message.headers}};
   return url.ok();
 }
 
@@ -87,7 +87,8 @@ void Checker::run(const Check& check, const Where& where, bus::Duration timeout,
     case Check::Kind::kExec:
       return exec(number, check, where.container_id, timeout);
     case Check::Kind::kHttp:
-      return get(number, {check.tls, host, check.port, check.path, check.headers});
+      return get(number,
+                 {check.tls, host, std::to_string(check.port), {"GET", check.path, check.headers}});
     case Check::Kind::kTcp:
       return network_.connect(host, check.port, timeout, told);
     case Check::Kind::kGrpc:
@@ -107,20 +108,21 @@ void Checker::exec(uint64_t number, const Check& check, const std::string& conta
                 held([this, number](Result<ExecResult> r) { finish(number, verdict_of(r)); }));
 }
 
-void Checker::get(uint64_t number, const HttpGet& request) {
-  bus::Duration left = runs_.at(number).until - ports_.clock.now();
-  network_.get(request, left, held([this, number, request](Result<ClientAnswer> answer) {
+void Checker::get(uint64_t number, ClientRequest request) {
+  request.timeout = runs_.at(number).until - ports_.clock.now();
+  network_.get(request, held([this, number, request](Result<ClientAnswer> answer) {
                  on_answer(number, request, answer);
                }));
 }
 
 // Redirects to the same host are followed; one to another host counts as a success.
-void Checker::on_answer(uint64_t number, const HttpGet& asked, const Result<ClientAnswer>& answer) {
+void Checker::on_answer(uint64_t number, const ClientRequest& asked,
+                        const Result<ClientAnswer>& answer) {
   auto run = runs_.find(number);
   if (run == runs_.end()) return;
   if (!answer)
     return finish(number, {false, "GET " + url_of(asked) + ": " + answer.error().message});
-  HttpGet next = asked;
+  ClientRequest next = asked;
   bool followed = is_redirect(answer->status) && follow(answer->header("location"), &next);
   if (followed && next.host == asked.host) {
     if (++run->second.redirects <= kMaxRedirects) return get(number, next);

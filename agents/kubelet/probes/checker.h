@@ -44,8 +44,8 @@ class Checker {
   };
   void exec(uint64_t number, const Check& check, const std::string& container_id,
             bus::Duration timeout);
-  void get(uint64_t number, const HttpGet& request);
-  void on_answer(uint64_t number, const HttpGet& asked, const Result<ClientAnswer>& answer);
+  void get(uint64_t number, ClientRequest request);
+  void on_answer(uint64_t number, const ClientRequest& asked, const Result<ClientAnswer>& answer);
   void finish(uint64_t number, Verdict verdict);
   template <class F>
   auto held(F f) {

@@ -12,21 +12,14 @@
 
 namespace kubus::kubelet {
 
-struct HttpGet {
-  bool tls = false;  // the certificate isn't verified
-  std::string host;  // an address or a name
-  int port = 0;
-  std::string path;
-  http::Headers headers;
-};
-
 using http::ClientAnswer;
+using http::ClientRequest;
 
 class Network {
  public:
   virtual ~Network() = default;
-  // Sends one request; doesn't follow redirects.
-  virtual void get(const HttpGet& request, bus::Duration timeout,
+  // Sends one request, and adds Host. Doesn't follow redirects or verify the certificate.
+  virtual void get(const ClientRequest& request,
                    std::function<void(Result<ClientAnswer>)> done) = 0;
   virtual void connect(const std::string& host, int port, bus::Duration timeout,
                        std::function<void(Status)> done) = 0;

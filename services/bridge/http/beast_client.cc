@@ -23,16 +23,18 @@ Result<std::string> read_token(const std::string& path) {
 }  // namespace
 
 Result<http::ClientRequest> request_of(HttpPost post) {
-  http::Headers headers{{"Host", targets::authority_of(post.url)}, {"User-Agent", "kubus-bridge"}};
-  headers.insert(headers.end(), post.headers.begin(), post.headers.end());
+  auto& [method, target, headers, body] = post.message;
+  method = "POST";
+  target = post.url.target;
+  headers.insert(headers.begin(),
+                 {{"Host", targets::authority_of(post.url)}, {"User-Agent", "kubus-bridge"}});
   if (!post.token_file.empty()) {
     auto token = read_token(post.token_file);
     if (!token) return token.error();
     headers.emplace_back("Authorization", "Bearer " + *token);
   }
-  return http::ClientRequest{
-      post.url.tls,    post.url.host,      post.url.port,        "POST",
-      post.url.target, std::move(headers), std::move(post.body), post.timeout};
+  return http::ClientRequest{post.url.tls, post.url.host, post.url.port, std::move(post.message),
+                             post.timeout};
 }
 
 Result<ClientAnswer> answer_of(const Result<ClientAnswer>& got, bus::Duration timeout) {

@@ -95,8 +95,9 @@ struct BeastClientTest : ::testing::Test {
     return *out;
   }
   HttpPost to(const std::string& target, const std::string& body = "{}") {
-    return {
-        .url = *parse_url(server.url(target)), .body = body, .timeout = std::chrono::seconds(5)};
+    return {.url = *parse_url(server.url(target)),
+            .message = {.body = body},
+            .timeout = std::chrono::seconds(5)};
   }
 
   asio::io_context loop;
@@ -111,7 +112,7 @@ TEST_F(BeastClientTest, SendsWhatItIsTold) {
     return "HTTP/1.1 429 Too Many\r\nRetry-After: 7\r\nContent-Length: 4\r\n\r\nslow";
   };
   HttpPost request = to("/in?x=1", "hello");
-  request.headers = {{"X-Team", "a"}};
+  request.message.headers = {{"X-Team", "a"}};
   auto answer = post(request);
   ASSERT_TRUE(answer.ok()) << answer.error().message;
   EXPECT_EQ(answer->status, 429);
@@ -145,7 +146,7 @@ TEST_F(BeastClientTest, NobodyThereIsAnError) {
   server.answer = [](const auto&) { return std::string(); };
   EXPECT_FALSE(post(to("/")).ok());
   auto url = parse_url("http://127.0.0.1:1/");
-  EXPECT_FALSE(post({.url = *url, .body = "x"}).ok());
+  EXPECT_FALSE(post({.url = *url, .message = {.body = "x"}}).ok());
 }
 
 TEST_F(BeastClientTest, AMalformedAnswerIsCalledThat) {

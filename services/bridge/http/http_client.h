@@ -20,9 +20,8 @@ using targets::Url;
 
 struct HttpPost {
   Url url;
-  http::Headers headers;
-  std::string token_file;  // "" : none; read for each request: `Authorization: Bearer …`
-  std::string body;
+  http::RequestMessage message;  // the client sets the method, and the target from `url`
+  std::string token_file = {};   // "" : none; read for each request: `Authorization: Bearer …`
   bus::Duration timeout = std::chrono::seconds(10);
   // For a Service of the cluster: sends to each ready endpoint. One that accepts is a success.
   bool to_all_endpoints = false;

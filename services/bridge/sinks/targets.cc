@@ -232,12 +232,11 @@ class HttpTarget : public MessageSink {
 
   HttpPost request_for(const Items& items, Messages messages, size_t max_event_bytes) const {
     HttpPost request{.url = endpoint_.url,
-                     .headers = endpoint_.headers,
-                     .token_file = {},
-                     .body = body_of(items, messages, max_event_bytes)};
+                     .message = {.headers = endpoint_.headers,
+                                 .body = body_of(items, messages, max_event_bytes)}};
     // Replicas of Alertmanager don't pass alerts on to each other.
     request.to_all_endpoints = target_.type == Type::kAlertmanager;
-    request.headers.emplace_back("Content-Type", content_type());
+    request.message.headers.emplace_back("Content-Type", content_type());
     sign(messages, &request);
     return request;
   }
@@ -269,11 +268,12 @@ class HttpTarget : public MessageSink {
     std::string id = fmt::format("{}_{}", context().uid, messages.front().id);
     if (messages.size() > 1) id.append("_").append(messages.back().id);
     int64_t now = std::chrono::nanoseconds(context().ports.clock.wall_ns()) / seconds(1);
-    request->headers.emplace_back("webhook-id", id);
-    request->headers.emplace_back("webhook-timestamp", std::to_string(now));
+    request->message.headers.emplace_back("webhook-id", id);
+    request->message.headers.emplace_back("webhook-timestamp", std::to_string(now));
     if (endpoint_.signing_key.empty()) return;
-    request->headers.emplace_back("webhook-signature",
-                                  webhook_signature(endpoint_.signing_key, id, now, request->body));
+    request->message.headers.emplace_back(
+        "webhook-signature",
+        webhook_signature(endpoint_.signing_key, id, now, request->message.body));
   }
 
   Delivery judge(size_t count, const Result<ClientAnswer>& answer) {

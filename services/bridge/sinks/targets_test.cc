@@ -38,10 +38,10 @@ struct Receiver {
   std::string refused_word;  // a request that contains it gets 400
   std::string all() const {
     std::string out;
-    for (const HttpPost& post : posts) out += post.body;
+    for (const HttpPost& post : posts) out += post.message.body;
     return out;
   }
-  json::value body(size_t i) const { return json::parse(posts.at(i).body); }
+  json::value body(size_t i) const { return json::parse(posts.at(i).message.body); }
 };
 
 class ReceiverClient : public HttpClient {
@@ -50,9 +50,9 @@ class ReceiverClient : public HttpClient {
   void post(HttpPost request, Done done) override {
     receiver_.times.push_back(clock_.now());
     ClientAnswer answer = receiver_.answer;
-    if (request.body.size() > receiver_.max_bytes) answer = {413, {}, ""};
+    if (request.message.body.size() > receiver_.max_bytes) answer = {413, {}, ""};
     if (!receiver_.refused_word.empty() &&
-        request.body.find(receiver_.refused_word) != std::string::npos)
+        request.message.body.find(receiver_.refused_word) != std::string::npos)
       answer = {400, {}, ""};
     if (answer.status == 200) receiver_.posts.push_back(std::move(request));
     timers_.push_back(clock_.after(milliseconds(5), [answer, done] { done(answer); }));
@@ -151,7 +151,7 @@ TEST_F(TargetsTest, EveryFormatLinksToTheWorkloadWhileItHadTheProblem) {
     resolve_problem();
     ASSERT_EQ(receiver.posts.size(), 2U) << target;
     for (const HttpPost& post : receiver.posts)
-      EXPECT_THAT(post.body, HasSubstr(fmt::format(fmt::runtime(around), link)));
+      EXPECT_THAT(post.message.body, HasSubstr(fmt::format(fmt::runtime(around), link)));
   }
 }
 
@@ -184,7 +184,7 @@ TEST_F(TargetsTest, ADeletedObjectIsLinkedAtItsLastMoment) {
   c.world.run_for(seconds(5));
   c.store.erase({&schema::builtin_kind("", "configmaps"), "shop", "m"});
   c.world.run_for(seconds(5));
-  EXPECT_THAT(receiver.posts.back().body,
+  EXPECT_THAT(receiver.posts.back().message.body,
               HasSubstr(fmt::format("</ui/object/configmaps/shop/m?at={}|Open>", last)));
 }
 
@@ -309,8 +309,8 @@ TEST_F(TargetsTest, AMessageThatIsTooLargeIsShortened) {
           fmt::format(R"({{"metadata":{{"name":"small{}"}},"data":{{"k":"whole"}}}})", round));
     c.world.run_for(seconds(5));
     ASSERT_EQ(receiver.posts.size(), 2U) << target;
-    EXPECT_THAT(receiver.posts[0].body, HasSubstr("created configmap/large"));
-    EXPECT_THAT(receiver.posts[1].body, HasSubstr("whole"));
+    EXPECT_THAT(receiver.posts[0].message.body, HasSubstr("created configmap/large"));
+    EXPECT_THAT(receiver.posts[1].message.body, HasSubstr("whole"));
   }
 }
 
@@ -435,8 +435,8 @@ TEST_F(TargetsTest, ChangesOfSecretsHaveNoValues) {
   c.put("secrets", "shop", R"({"metadata":{"name":"s"},"data":{"k":"bmV3"}})");
   c.world.run_for(seconds(1));
   ASSERT_EQ(receiver.posts.size(), 2U);
-  EXPECT_THAT(receiver.posts[1].body, HasSubstr("changed secret/s in shop"));
-  EXPECT_THAT(receiver.posts[1].body, Not(::testing::ContainsRegex("b2xk|bmV3")));
+  EXPECT_THAT(receiver.posts[1].message.body, HasSubstr("changed secret/s in shop"));
+  EXPECT_THAT(receiver.posts[1].message.body, Not(::testing::ContainsRegex("b2xk|bmV3")));
 }
 
 TEST_F(TargetsTest, ErrorsNameTheSecretsKeyButNotItsValue) {

@@ -32,18 +32,17 @@ size_t Webhook::most_event_bytes() const {
 
 void Webhook::deliver(Items items, Done done) {
   HttpPost post{.url = options_.url,
-                .headers = options_.headers,
+                .message = {.headers = options_.headers},
                 .token_file = options_.token_file,
-                .body = {},
                 .timeout = options_.timeout};
   std::string_view type = options_.batched ? cloudevents::kBatchMediaType : cloudevents::kMediaType;
-  post.headers.emplace_back("Content-Type", std::string(type) + kUtf8);
+  post.message.headers.emplace_back("Content-Type", std::string(type) + kUtf8);
   if (options_.batched) {
     std::vector<std::string> texts;
     for (const auto& item : items) texts.push_back(item->text);
-    post.body = cloudevents::batch(texts);
+    post.message.body = cloudevents::batch(texts);
   } else {
-    post.body = items.front()->text;
+    post.message.body = items.front()->text;
   }
   std::weak_ptr<bool> alive = alive_;
   client_.post(std::move(post), [this, alive, items = std::move(items),

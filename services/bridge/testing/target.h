@@ -58,7 +58,7 @@ class FakeClient : public HttpClient {
     if (target_.down) return done(Error(Code::kUnavailable, "connecting: Connection refused"));
     if (target_.answer) return done(*target_.answer);
     if (strikes(target_.fail)) return done(ClientAnswer{503, {}, "busy"});
-    auto body = boost::json::parse(request_.body);
+    auto body = boost::json::parse(request_.message.body);
     boost::json::array events;
     if (body.is_array()) {
       events = body.as_array();

@@ -110,7 +110,7 @@ struct CheckingGateway : reach::Https {
 
   std::unique_ptr<reach::Call> send(const reach::Server&, reach::Request request,
                                     Done done) override {
-    documents += request.target == "/openapi/v2";
+    documents += request.message.target == "/openapi/v2";
     auto call = std::make_unique<Pending>();
     bool hangs = hang_every != 0 && ++requests % hang_every == 0;
     call->timer = ports.clock.after(hangs ? request.timeout : 1ms, [this, hangs, done] {

@@ -43,8 +43,8 @@ Result<std::pair<std::string, reach::Request>> metrics_request(const json::value
   // Adapters' charts bind their roles to this account.
   Peer user{"system:serviceaccount:kube-system:horizontal-pod-autoscaler",
             {"system:serviceaccounts", "system:serviceaccounts:kube-system"}};
-  reach::Request request{"GET", std::move(target), *remote_user_headers(user)};
-  request.headers.emplace_back("Accept", "application/json");
+  reach::Request request{{"GET", std::move(target), *remote_user_headers(user)}};
+  request.message.headers.emplace_back("Accept", "application/json");
   return std::pair(api_service_name(parsed), std::move(request));
 }
 

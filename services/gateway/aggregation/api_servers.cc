@@ -153,7 +153,8 @@ void ApiServers::check_discovery(const std::shared_ptr<Entry>& entry, size_t req
   entry->server.key_pem = std::move(own.key_pem);
   reach::Request request =
       own_request(fmt::format("/apis/{}/{}", entry->api.group, entry->api.version));
-  std::string url = fmt::format("https://{}{}", authority_of(entry->server.to), request.target);
+  std::string url =
+      fmt::format("https://{}{}", authority_of(entry->server.to), request.message.target);
   auto done = [this, url, requests, weak = Weak(entry)](Result<reach::Answer> answer) {
     auto e = weak.lock();  // it owns the call
     if (answer && answer->status != kOk)

@@ -156,7 +156,7 @@ reach::Request own_request(std::string target) {
   constexpr bus::Duration kDocumentTime = std::chrono::seconds(5);
   reach::Headers headers = *remote_user_headers({"system:kube-aggregator", {"system:masters"}});
   headers.emplace_back("Accept", "application/json");
-  return {"GET", std::move(target), std::move(headers), "", kDocumentTime};
+  return {{"GET", std::move(target), std::move(headers)}, kDocumentTime};
 }
 
 Result<json::array> discovered_resources(std::string_view body, std::string_view group,

@@ -141,9 +141,10 @@ void Conversions::call(const json::value& client_config, json::array objects,
   auto review = std::make_shared<const json::object>(
       conversion_review(to, ports_.random.uuid(), std::move(objects)));
   reach::Request request{
-      .target = location->target,
-      .headers = {{"Content-Type", "application/json"}, {"Accept", "application/json"}},
-      .body = json::serialize(*review),
+      .message = {"POST",
+                  location->target,
+                  {{"Content-Type", "application/json"}, {"Accept", "application/json"}},
+                  json::serialize(*review)},
       .timeout = kConversionTimeout,
       .repeats = true};
   Buffer authorities = codec::from_base64(text_in(client_config, "caBundle")).value_or(Buffer());

@@ -72,11 +72,12 @@ void WebhookCaller::post(const std::string& reply, const wire::WebhookCall& call
   if (!location) return answer(reply, id, location.error());
   Buffer authorities = codec::from_base64(text_in(*config, "caBundle")).value_or(Buffer());
   reach::Request request{
-      .target = fmt::format("{}?timeout={}s", location->target, call.timeout_seconds()),
-      .headers = {{"Content-Type", "application/json"},
-                  {"Accept", "application/json"},
-                  {"User-Agent", "kubus-admission"}},
-      .body = string_of(call.body()),
+      .message = {"POST",
+                  fmt::format("{}?timeout={}s", location->target, call.timeout_seconds()),
+                  {{"Content-Type", "application/json"},
+                   {"Accept", "application/json"},
+                   {"User-Agent", "kubus-admission"}},
+                  string_of(call.body())},
       .timeout = std::chrono::seconds(call.timeout_seconds()),
       .max_answer_bytes = ports_.bus.max_payload() - kResultEnvelopeBytes,
       .repeats = true};

@@ -41,7 +41,7 @@ class LampWebhook : public reach::Https {
   std::unique_ptr<reach::Call> send(const reach::Server&, reach::Request request,
                                     Done done) override {
     ++calls;
-    json::value review = json::parse(request.body, {}, {.max_depth = 100});
+    json::value review = json::parse(request.message.body, {}, {.max_depth = 100});
     json::object asked = object_in(review, "request");
     bool to_v1 = asked["desiredAPIVersion"] == "acme.test/v1";
     for (json::value& object : asked["objects"].as_array()) {

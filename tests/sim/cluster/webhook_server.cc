@@ -14,18 +14,18 @@ namespace {
 namespace json = boost::json;
 
 reach::Answer answer_review(const reach::Request& http) {
-  json::object review = json::parse(http.body).as_object();
+  json::object review = json::parse(http.message.body).as_object();
   const json::object& request = object_in(review, "request");
   auto metadata = [&](const char* of) { return object_in(object_in(request, of), "metadata"); };
   json::object response{{"uid", text_in(request, "uid")}, {"allowed", true}};
-  if (http.target.starts_with("/stamp")) {
+  if (http.message.target.starts_with("/stamp")) {
     std::string patch =
         fmt::format(R"([{{"op":"add","path":"/metadata/annotations/replaces","value":"0{}"}}])",
                     text_in(metadata("oldObject"), "resourceVersion"));
     response["patchType"] = "JSONPatch";
     response["patch"] = codec::base64(as_bytes(patch));
   } else if (std::stoi(string_in(object_in(metadata("object"), "annotations"), "size")) >
-             std::stoi(http.target.substr(http.target.rfind('/') + 1))) {
+             std::stoi(http.message.target.substr(http.message.target.rfind('/') + 1))) {
     response["allowed"] = false;
     make_object(response, "status")["message"] = "the size is above the limit";
   }

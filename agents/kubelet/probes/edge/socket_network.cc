@@ -21,25 +21,22 @@ class SocketNetwork final : public Network {
   SocketNetwork(boost::asio::io_context& loop, Post post)
       : post_(std::move(post)), client_(*http::Downloader::create(loop, probe_options())) {}
 
-  void get(const HttpGet& request, bus::Duration timeout,
-           std::function<void(Result<ClientAnswer>)> done) override {
-    std::string port = std::to_string(request.port);
+  void get(const ClientRequest& request, std::function<void(Result<ClientAnswer>)> done) override {
     bool v6 = request.host.find(':') != std::string::npos;
-    http::Headers headers{
-        {"Host", fmt::format("{}{}{}:{}", v6 ? "[" : "", request.host, v6 ? "]" : "", port)},
-        {"User-Agent", "kube-probe/1.36"},
-        {"Accept", "*/*"},
-        {"Connection", "close"}};
-    headers.insert(headers.end(), request.headers.begin(), request.headers.end());
-    client_->fetch(http::ClientRequest{request.tls, request.host, port, "GET", request.path,
-                                       std::move(headers), "", timeout},
-                   0, std::move(done));
+    http::Headers headers{{"Host", fmt::format("{}{}{}:{}", v6 ? "[" : "", request.host,
+                                               v6 ? "]" : "", request.port)},
+                          {"User-Agent", "kube-probe/1.36"},
+                          {"Accept", "*/*"},
+                          {"Connection", "close"}};
+    ClientRequest sent = request;
+    sent.message.headers.insert(sent.message.headers.begin(), headers.begin(), headers.end());
+    client_->fetch(std::move(sent), 0, std::move(done));
   }
 
   void connect(const std::string& host, int port, bus::Duration timeout,
                std::function<void(Status)> done) override {
-    client_->fetch(http::ClientRequest{false, host, std::to_string(port), "", "", {}, "", timeout},
-                   0, [done = std::move(done)](const Result<ClientAnswer>& got) {
+    client_->fetch(ClientRequest{false, host, std::to_string(port), {}, timeout}, 0,
+                   [done = std::move(done)](const Result<ClientAnswer>& got) {
                      done(got ? Status() : Status(got.error()));
                    });
   }

@@ -63,11 +63,13 @@ class SocketNetworkTest : public testing::Test {
     while (!out) loop_.run_one();
     return *out;
   }
-  Result<ClientAnswer> get(HttpGet request, milliseconds timeout = seconds(30)) {
+  ClientRequest to(std::string target, milliseconds timeout = seconds(30)) {
+    return {
+        false, "127.0.0.1", std::to_string(server_.port()), {"GET", std::move(target)}, timeout};
+  }
+  Result<ClientAnswer> get(const ClientRequest& request) {
     std::optional<Result<ClientAnswer>> out;
-    if (request.host.empty()) request.host = "127.0.0.1";
-    if (request.port == 0) request.port = server_.port();
-    network_->get(request, timeout, [&](Result<ClientAnswer> r) {
+    network_->get(request, [&](Result<ClientAnswer> r) {
       EXPECT_FALSE(out);
       out = std::move(r);
     });
@@ -93,7 +95,9 @@ class SocketNetworkTest : public testing::Test {
 
 TEST_F(SocketNetworkTest, SendsAProbesHeaders) {
   server_.answer = "HTTP/1.1 204 No Content\r\n\r\n";
-  auto answer = get({.path = "/ready?x=1", .headers = {{"X-One", "1"}, {"Host", "web.example"}}});
+  ClientRequest request = to("/ready?x=1");
+  request.message.headers = {{"X-One", "1"}, {"Host", "web.example"}};
+  auto answer = get(request);
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->status, 204);
   EXPECT_EQ(server_.seen.rfind("GET /ready?x=1 HTTP/1.1\r\n", 0), 0u);
@@ -104,7 +108,7 @@ TEST_F(SocketNetworkTest, SendsAProbesHeaders) {
 
 TEST_F(SocketNetworkTest, ReturnsTheLocationOfARedirect) {
   server_.answer = "HTTP/1.1 302 Found\r\nLocation: /there\r\nContent-Length: 0\r\n\r\n";
-  auto answer = get({.path = "/"});
+  auto answer = get(to("/"));
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->status, 302);
   EXPECT_EQ(answer->header("location"), "/there");
@@ -112,13 +116,13 @@ TEST_F(SocketNetworkTest, ReturnsTheLocationOfARedirect) {
 
 TEST_F(SocketNetworkTest, TheBodyIsNotRead) {
   server_.answer = "HTTP/1.1 200 OK\r\nContent-Length: 100000000000\r\n\r\nbegin";
-  auto answer = get({.path = "/"});
+  auto answer = get(to("/"));
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->status, 200);
 }
 
 TEST_F(SocketNetworkTest, SilentServersTimeOut) {
-  auto answer = get({.path = "/"}, milliseconds(50));
+  auto answer = get(to("/", milliseconds(50)));
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().code, Code::kTimeout);
 }
@@ -127,10 +131,13 @@ TEST_F(SocketNetworkTest, MalformedResponsesAreErrors) {
   for (std::string text : {std::string("hello\r\n\r\n"), std::string("HTTP/1.1 200 OK\r\n"),
                            "HTTP/1.1 200 OK\r\nX: " + std::string(100000, 'x') + "\r\n\r\n"}) {
     server_.answer = text;
-    EXPECT_FALSE(get({.path = "/"})) << text.substr(0, 40);
+    EXPECT_FALSE(get(to("/"))) << text.substr(0, 40);
   }
-  EXPECT_FALSE(get({.tls = true, .path = "/"}, milliseconds(50)));
-  EXPECT_FALSE(get({.host = "no such host", .path = "/"}));
+  ClientRequest tls = to("/", milliseconds(50)), unknown = to("/");
+  tls.tls = true;
+  unknown.host = "no such host";
+  EXPECT_FALSE(get(tls));
+  EXPECT_FALSE(get(unknown));
 }
 
 TEST_F(SocketNetworkTest, ConnectsOrReturnsTheReason) {
@@ -142,8 +149,7 @@ TEST_F(SocketNetworkTest, ConnectsOrReturnsTheReason) {
 
 TEST_F(SocketNetworkTest, NothingIsCalledAfterDestruction) {
   bool told = false;
-  network_->get({.host = "127.0.0.1", .port = server_.port(), .path = "/"}, milliseconds(20),
-                [&](const Result<ClientAnswer>&) { told = true; });
+  network_->get(to("/", milliseconds(20)), [&](const Result<ClientAnswer>&) { told = true; });
   network_.reset();
   work_.reset();
   loop_.run_for(milliseconds(200));

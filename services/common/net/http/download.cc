@@ -46,8 +46,10 @@ Result<ClientRequest> request_to(const std::string& server, const char* method,
   if (!valid) return Error(Code::kBadRequest, "\"" + server + "\" isn't ADDRESS:PORT");
   Headers all{{"Host", server}, {"Connection", "close"}};
   all.insert(all.end(), headers.begin(), headers.end());
-  return ClientRequest{true,   address.to_string(), std::to_string(port), method,
-                       target, std::move(all),      std::move(body)};
+  return ClientRequest{true,
+                       address.to_string(),
+                       std::to_string(port),
+                       {method, target, std::move(all), std::move(body)}};
 }
 
 // Returns whether the only fault is an unknown authority that `trusts` accepts.
@@ -251,13 +253,14 @@ void Transfer::start(Result<ClientRequest> request) {
   if (!request) return refuse(request.error());
   request_ = *std::move(request);
   Headers headers;
-  for (const auto& header : request_.headers) {
+  for (const auto& header : request_.message.headers) {
     if (!request_.repeats_headers)
       std::erase_if(headers, [&](const auto& h) { return beast::iequals(h.first, header.first); });
     headers.push_back(header);
   }
-  message_ = request_head(request_.method, request_.target, headers, request_.body.size());
-  message_ += std::exchange(request_.body, {});
+  RequestMessage& m = request_.message;
+  message_ = request_head(m.method, m.target, headers, m.body.size());
+  message_ += std::exchange(m.body, {});
   if (request_.timeout) {
     deadline_.expires_after(*request_.timeout);
     deadline_.async_wait([self = shared_from_this()](error_code code) {
@@ -373,7 +376,7 @@ void Transfer::on_proxy_answer() {
 }
 
 void Transfer::shake_hands() {
-  if (request_.method.empty()) return finish({});
+  if (request_.message.method.empty()) return finish({});
   error_code ignored;
   socket().socket().set_option(tcp::no_delay(true), ignored);
   if (!request_.tls) return send();
@@ -397,7 +400,7 @@ void Transfer::send() {
 }
 
 void Transfer::read_header() {
-  parser_.emplace(proxy_call_ || request_.method == "HEAD", options_.max_header_bytes);
+  parser_.emplace(proxy_call_ || request_.message.method == "HEAD", options_.max_header_bytes);
   limit_silence();
   receive();
 }

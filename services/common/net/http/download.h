@@ -53,18 +53,6 @@ struct DownloadOptions {
   std::function<Result<std::optional<Proxy>>(const Destination&)> proxy_for = {};
 };
 
-struct ClientRequest {
-  bool tls = true;
-  std::string host, port;      // an address or a name; a number
-  std::string method, target;  // no method: only connects
-  Headers headers = {};        // with Host
-  std::string body = {};
-  // For the entire request, instead of max_silence. Then the error is kTimeout.
-  std::optional<std::chrono::nanoseconds> timeout = {};
-  std::string via_host = {};     // connects there; the certificate must still name `host`
-  bool repeats_headers = false;  // otherwise the last header of a name replaces the others
-};
-
 // An answer on its way. Destroying it ends the connection, without a callback.
 class Download {
  public:

@@ -16,7 +16,7 @@ namespace {
 
 constexpr int kMaxRepeats = 10;
 
-Result<std::string> checked_head(const Destination& to, const Request& request) {
+Result<std::string> checked_head(const Destination& to, const http::RequestMessage& request) {
   Headers headers = request.headers;
   headers.emplace(headers.begin(), "Host", authority_of(to));
   bool valid =
@@ -66,9 +66,9 @@ class HttpsCall final : public Call {
 
  private:
   void start() {
-    auto head = checked_head(server_.to, request_);
+    auto head = checked_head(server_.to, request_.message);
     if (!head) return fail_soon(head.error());
-    parser_.emplace(request_.method == "HEAD");
+    parser_.emplace(request_.message.method == "HEAD");
     received_ = false;
     stream::Stream::Handlers h;
     h.data = [this](stream::Channel, std::string_view bytes) { on_data(bytes); };
@@ -77,7 +77,7 @@ class HttpsCall final : public Call {
     if (!taken) return fail_soon(taken.error());
     connection_ = *std::move(taken);
     // Only a kept connection can end within a write, and then the request is repeated.
-    connection_.stream->write(stream::Channel::kIn, *std::move(head) + request_.body);
+    connection_.stream->write(stream::Channel::kIn, *std::move(head) + request_.message.body);
   }
 
   void on_data(std::string_view bytes) {
@@ -111,7 +111,7 @@ class HttpsCall final : public Call {
       if (status == 307 || status == 308) {
         auto target = redirected_target(server_.to, parser_->answer().header("location"));
         if (!target) return finish(target.error());
-        request_.target = *std::move(target);
+        request_.message.target = *std::move(target);
         return repeat_after({});
       }
       auto delay = retry_delay(status, parser_->answer().header("retry-after"));

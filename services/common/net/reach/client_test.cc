@@ -81,7 +81,7 @@ struct Reach : testing::Test {
   }
 
   // Returns the body, or the error's message.
-  std::string send(const Server& to, Request request = {.body = "hello"}) {
+  std::string send(const Server& to, Request request = {.message = {"POST", "/", {}, "hello"}}) {
     std::optional<std::string> out;
     auto call = https->send(to, std::move(request), [&](const Result<Answer>& answer) {
       out = answer ? answer->body : answer.error().message;
@@ -120,7 +120,7 @@ struct Reach : testing::Test {
 TEST_F(Reach, KeepsAConnectionForAMinuteAtMost) {
   std::string large(1 << 20, 'x');
   EXPECT_EQ(send(url), "hello");
-  EXPECT_EQ(send(url, {.body = large}), large);
+  EXPECT_EQ(send(url, {.message = {"POST", "/", {}, large}}), large);
   EXPECT_EQ(dialer.dials, 1);
   cluster.world.run_for(61s);
   EXPECT_EQ(send(url), "hello");
@@ -179,7 +179,7 @@ TEST_F(Reach, AcceptsAServerWithTheSubjectOfItsAuthorityAsDownloadsDo) {
     (*downloader)
         ->fetch(
             http::ClientRequest{
-                true, host, std::to_string(server->port()), "GET", "/", {{"Host", host}}},
+                true, host, std::to_string(server->port()), {"GET", "/", {{"Host", host}}}},
             100, [&](const Result<http::ClientAnswer>& answer) { fetched = answer.ok(); });
     wait_for([&] { return fetched.has_value(); });
     EXPECT_EQ(fetched, accepted) << host;
@@ -191,7 +191,7 @@ TEST_F(Reach, AcceptsAServerWithTheSubjectOfItsAuthorityAsDownloadsDo) {
 
 TEST_F(Reach, ARequestThatHangsDelaysNoOther) {
   Status hung;
-  auto call = https->send(url, {.target = "/hang", .timeout = 30s},
+  auto call = https->send(url, {.message = {"POST", "/hang"}, .timeout = 30s},
                           [&](const Result<Answer>& answer) { hung = answer.error(); });
   wait_for([&] { return !held.empty(); });
   EXPECT_EQ(send(url), "hello");
@@ -202,7 +202,7 @@ TEST_F(Reach, ARequestThatHangsDelaysNoOther) {
 }
 
 TEST_F(Reach, FollowsRedirectsOnlyOnTheSameServer) {
-  const Request request{.target = "/a", .body = "hello", .repeats = true};
+  const Request request{.message = {"POST", "/a", {}, "hello"}, .repeats = true};
   const std::string own = authority_of(url.to);
   auto redirect = [](int status, const std::string& to) {
     return Answer{status, {{"Location", to}}, ""};
@@ -224,7 +224,7 @@ TEST_F(Reach, FollowsRedirectsOnlyOnTheSameServer) {
 }
 
 TEST_F(Reach, RetriesAfterTheStatedTimeIfItFitsTheTimeout) {
-  const Request request{.body = "hello", .timeout = 30s, .repeats = true};
+  const Request request{.message = {"POST", "/", {}, "hello"}, .timeout = 30s, .repeats = true};
   auto busy = [](int status, const char* seconds) {
     return Answer{status, {{"Retry-After", seconds}}, ""};
   };
@@ -240,9 +240,9 @@ TEST_F(Reach, RetriesAfterTheStatedTimeIfItFitsTheTimeout) {
 }
 
 TEST_F(Reach, RefusesControlCharactersAndLargeAnswers) {
-  EXPECT_EQ(send(url, {.headers = {{"A", "b\r\nC: d"}}}),
+  EXPECT_EQ(send(url, {.message = {"POST", "/", {{"A", "b\r\nC: d"}}}}),
             "the URL or a header has a control character");
-  EXPECT_EQ(send(url, {.body = "hello", .max_answer_bytes = 4}),
+  EXPECT_EQ(send(url, {.message = {"POST", "/", {}, "hello"}, .max_answer_bytes = 4}),
             "the answer has more than 4 bytes");
 }
 

@@ -36,10 +36,7 @@ using http::Headers;
 using Answer = http::ClientAnswer;
 
 struct Request {
-  std::string method = "POST";
-  std::string target = "/";  // path and query, percent-encoded
-  Headers headers = {};      // without Host and Content-Length
-  std::string body = {};
+  http::RequestMessage message;                      // without Host and Content-Length
   bus::Duration timeout = std::chrono::seconds(10);  // for everything, connecting included
   size_t max_answer_bytes = 16 << 20;
   // Repeats the request up to ten times within its timeout: after 307 or 308 to the same server,
