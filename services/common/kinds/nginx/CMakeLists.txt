@@ -1,2 +1,2 @@
 optimize_less()
-component(nginx DEPS kubus_base kubus_validation)
+component(nginx DEPS kubus_base kubus_url kubus_validation)

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::nginx {
 namespace {
@@ -147,14 +148,11 @@ std::optional<ExternalAuth> parse_auth_url(std::string_view text) {
   std::string_view server = text.substr(0, text.find_first_of("/?"));
   text.remove_prefix(server.size());
   auto path = parse_template((text.starts_with('/') ? "" : "/") + std::string(text));
-  if (!path) return std::nullopt;
-  ExternalAuth out{.tls = scheme != "http", .path = *std::move(path)};
-  if (size_t colon = server.find(':'); colon != server.npos) {
-    out.port =
-        static_cast<uint16_t>(number_up_to(server.substr(colon + 1), UINT16_MAX).value_or(0));
-    if (out.port == 0) return std::nullopt;
-    server = server.substr(0, colon);
-  }
+  auto url = targets::parse_url((scheme == "http" ? "http://" : "https://") + std::string(server));
+  if (!path || !url || server.starts_with('[') || std::stoi(url->port) == 0) return std::nullopt;
+  ExternalAuth out{.tls = url->tls, .path = *std::move(path)};
+  if (server != url->host) out.port = static_cast<uint16_t>(std::stoi(url->port));
+  server = url->host;
   if (server == "$host" || server == "$http_host" || server == "$best_http_host") return out;
   if (server.ends_with('.')) server.remove_suffix(1);
   out.host = to_lower(server);
