@@ -44,6 +44,7 @@ export interface Step {
   needs?: Manifest;
 }
 
+const ABSENT = new RegExp(`not exist|${PHRASE.notFound}|was found`);
 const PARALLEL_CHECKS = 4;
 // The default of `kubus apply`, so that the two never conflict.
 const WRITE_OPTIONS = 'fieldManager=kubus&fieldValidation=Strict&includeObject=None';
@@ -105,8 +106,8 @@ function stepsOf(manifests: Manifest[], cluster: Cluster): Step[] {
 
 /** Returns the object of the manifest whose absence is the reason for a refusal. */
 function missingObject(reply: Reply, step: Step, steps: Step[]): Manifest | undefined {
-  const message = textAt(reply.body, 'message').replace(/^\S+ "[^"]*" is forbidden: /, '');
-  if (![403, 404].includes(reply.code) || !/not exist|not found|was found/.test(message)) return undefined;
+  const message = textAt(reply.body, 'message').replace(new RegExp(`^\\S+ "[^"]*"${PHRASE.isForbidden}`), '');
+  if (![403, 404].includes(reply.code) || !ABSENT.test(message)) return undefined;
   const words = message.toLowerCase().split(/[\s"/,]+/);
   return steps.find(({ manifest, kind, namespace }) => {
     if (!kind || manifest === step.manifest || (namespace !== '' && namespace !== step.namespace)) return false;

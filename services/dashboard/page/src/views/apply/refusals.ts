@@ -1,5 +1,6 @@
 // Turns the API's refusals and warnings into remarks about the lines of a manifest.
 import { sentence } from '../../core/format';
+import { PHRASE } from '../../core/phrases';
 import type { Manifest, Remark } from '../../yaml/manifests';
 import { FieldFinder } from '../../yaml/paths';
 import { memberAt, textAt } from '../../yaml/scalars';
@@ -16,7 +17,7 @@ export interface Objections {
   conflicts: Conflict[];
 }
 
-const STRICT = /(unknown|duplicate) field "((?:[^"\\]|\\.)*)"/g;
+const STRICT = new RegExp(String.raw`(unknown field "|${PHRASE.duplicateField})((?:[^"\\]|\\.)*)"`, 'g');
 const LEADING_PATH = /^(\.?[a-z]\w*(?:\.[^\s.[:]+|\[[^\]]*\])*): (.*)$/s;
 const NOT_A_STRING = /expected a string, got (true|false|-?[\d.]+)$/;
 
@@ -46,7 +47,7 @@ export function remarkOf(manifest: Manifest, message: string): Remark {
 function remarksOfMessage(manifest: Manifest, code: number, message: string): Remark[] {
   const strict = Array.from(message.matchAll(STRICT), ([, problem, path = '']) => ({
     line: manifest.lineOf(path),
-    message: `${problem === 'unknown' ? 'Unknown' : 'Duplicate'} field "${lastName(path)}".`,
+    message: `${problem === PHRASE.duplicateField ? 'Duplicate' : 'Unknown'} field "${lastName(path)}".`,
   }));
   if (strict.length > 0) return strict;
   if (code === 404 && message.startsWith('namespaces ')) {
