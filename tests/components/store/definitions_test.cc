@@ -74,6 +74,17 @@ TEST_F(DefinitionLife, LeavesNothingIfItIsRefusedOrADryRun) {
   EXPECT_EQ(w.host("store").ports().kinds.by_user_word("widgets"), nullptr);
 }
 
+TEST_F(DefinitionLife, RefusesAConversionUrlThatCannotBeCalled) {
+  ASSERT_TRUE(w.define());
+  ASSERT_TRUE(w.redefine("/spec/conversion", R"({"strategy":"Webhook","webhook":{
+      "conversionReviewVersions":["v1"],"clientConfig":{"url":"https://example.com:8443/"}}})"));
+  for (const char* url : {R"("https://example.com:65536/")", R"("https://example.com/#")"}) {
+    Got got = w.redefine("/spec/conversion/webhook/clientConfig/url", url);
+    EXPECT_EQ(got.code(), Code::kInvalid) << url;
+    EXPECT_THAT(got.message(), HasSubstr("url must be a valid URL"));
+  }
+}
+
 TEST_F(DefinitionLife, WaitsForNamesThatAnotherKindHas) {
   ASSERT_TRUE(w.define());
   ASSERT_TRUE(w.define(open_definition("wd", "Gadget")));

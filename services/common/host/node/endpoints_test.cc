@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::agents {
@@ -28,6 +29,21 @@ std::string usable(const std::vector<Object>& slices, const char* port = "http",
 
 constexpr const char* kEnding =
     R"({"addresses":["10.0.0.2"],"conditions":{"ready":false,"serving":true,"terminating":true}})";
+
+TEST(FindPort, MatchesTcpPortsByNameOrElseByNumber) {
+  const auto& kind = schema::builtin_kind("", "services");
+  auto service = [&](const char* text) {
+    return *Object::from(kind, Payload(*codec::from_json(kind, text, nullptr)));
+  };
+  Object dns = service(R"({"metadata":{"name":"s"},"spec":{"ports":[{"name":"web","port":80},
+      {"name":"udp","port":53,"protocol":"UDP"},{"name":"tcp","port":53,"protocol":"TCP"}]}})");
+  const auto* ports = dns.as<core::v1::Service>()->spec()->ports();
+  EXPECT_EQ(find_port(dns, "web", 53), ports->Get(0));
+  EXPECT_EQ(find_port(dns, "", 53), ports->Get(2));
+  EXPECT_EQ(find_port(dns, "udp", 53), nullptr);
+  EXPECT_EQ(find_port(dns, "", 81), nullptr);
+  EXPECT_EQ(find_port(service(R"({"metadata":{"name":"s"}})"), "", 80), nullptr);
+}
 
 TEST(PortEndpoints, ReadyOnesAreUsedBeforeTerminatingOnes) {
   Object ready = slice(R"({"addresses":["10.0.0.1"]})"), ending = slice(kEnding);
