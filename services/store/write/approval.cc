@@ -14,7 +14,7 @@ namespace {
 using kinds::object_in;
 using kinds::text_in;
 
-constexpr int64_t kMaxSeconds = 365 * 86400;
+constexpr int64_t kMaxCertificateSeconds = 365 * 86400;
 
 // Users need the verb approve for the signer, or for all signers of its domain.
 Status check_approver(const Scope& s, std::string_view signer) {
@@ -49,7 +49,8 @@ void sign(const Scope& s, const pki::SignerRules& rules, const json::object& spe
   options.key_usage = encipherment ? "digitalSignature,keyEncipherment" : "digitalSignature";
   options.extended_key_usage = rules.extended_usage == "client auth" ? "clientAuth" : "serverAuth";
   options.now_unix_seconds = now;
-  options.seconds = std::min(kMaxSeconds, kinds::number_in(spec, "expirationSeconds", kMaxSeconds));
+  options.seconds =
+      std::min(kMaxCertificateSeconds, kinds::number_in(spec, "expirationSeconds", kMaxSeconds));
   auto request = codec::from_base64(text_in(spec, "request"));
   auto certificate = pki::sign_request({s.env.cluster_ca, s.env.cluster_ca_key},
                                        std::string(as_text(*request)), options);
