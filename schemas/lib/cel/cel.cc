@@ -47,10 +47,6 @@ const Type& Program::result_type() const {
   return *parts_->type;
 }
 
-const TypePtr& Program::shared_result_type() const {
-  return parts_->type;
-}
-
 uint64_t Program::estimated_cost() const {
   return parts_->estimated_cost;
 }

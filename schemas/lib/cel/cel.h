@@ -64,7 +64,6 @@ class Program {
   ~Program();
 
   const Type& result_type() const;
-  const TypePtr& shared_result_type() const;
   // Returns the highest cost of one evaluation as Kubernetes estimates it, up to kUnlimited.
   uint64_t estimated_cost() const;
   // Returns whether the expression refers to a variable, such as oldSelf.

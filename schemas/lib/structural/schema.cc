@@ -121,10 +121,6 @@ Status Schema::conform(json::value& object, std::vector<codec::Problem>* problem
   return filled ? Status() : Status(std::move(filled).error());
 }
 
-bool Schema::has_defaults() const {
-  return parts_->root.has(kDefaults);
-}
-
 bool Schema::validate(const json::value& object, const Write& write,
                       validation::FieldErrors* errors) const {
   const Node& root = parts_->root;

@@ -69,7 +69,6 @@ class Schema {
   // after prune() for reads of objects that were stored under an earlier definition. It stops after
   // 8 MiB of defaults.
   bool fill_defaults(json::value& object) const;
-  bool has_defaults() const;
   // Prunes and fills defaults for a write. kTooLarge: not all defaults fit.
   Status conform(json::value& object, std::vector<codec::Problem>* problems) const;
 

@@ -38,10 +38,7 @@ void WebhookCalls::call(const Call& call, Done done) {
     return done(Error(Code::kTooLarge, "the objects are too large for one message"));
   Load& load = loads_[call.webhook];
   if (load.calls >= kMaxOpenCalls || load.bytes >= kMaxOpenBytes) {
-    Error busy(Code::kTooManyRequests,
-               "too many requests wait for webhook " + in_quotes(call.webhook.name));
-    busy.retry_after_seconds = 1;
-    return done(std::move(busy));
+    return done(too_busy("too many requests wait for webhook " + in_quotes(call.webhook.name)));
   }
   ++load.calls;
   load.bytes += message.size();
