@@ -1,6 +1,9 @@
 #include "cli/compose/node.h"
 
+#include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
+#include <sstream>
+#include <utility>
 
 #include <algorithm>
 #include <set>
@@ -89,6 +92,31 @@ class NodeReader {
   size_t count_ = 0, bytes_ = 0;
 };
 
+// At a stray comma yaml-cpp reports empty documents without end, and LoadAll() would keep them all.
+void check_documents_end(const std::string& text) {
+  struct Progress : YAML::EventHandler {
+    using At = const YAML::Mark&;
+    using Text = const std::string&;
+    void OnDocumentStart(const YAML::Mark& mark) override {
+      if (std::exchange(position, mark.pos) == mark.pos)
+        throw YAML::Exception(mark, "unexpected character");
+    }
+    void OnDocumentEnd() override {}
+    void OnNull(At, YAML::anchor_t) override {}
+    void OnAlias(At, YAML::anchor_t) override {}
+    void OnScalar(At, Text, YAML::anchor_t, Text) override {}
+    void OnSequenceStart(At, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+    void OnSequenceEnd() override {}
+    void OnMapStart(At, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+    void OnMapEnd() override {}
+    int position = -1;
+  };
+  std::istringstream in(text);
+  YAML::Parser parser(in);
+  Progress progress;
+  while (parser.HandleNextDocument(progress)) continue;
+}
+
 }  // namespace
 
 Node::Node() = default;
@@ -117,6 +145,7 @@ Result<std::vector<Node>> parse_nodes(std::string_view bytes, const std::string&
   auto text = codec::decode_text(bytes);
   if (!text) return Error(Code::kBadRequest, file + ": " + text.error().message);
   try {
+    check_documents_end(*text);
     NodeReader reader(file);
     std::vector<Node> out;
     for (const YAML::Node& document : YAML::LoadAll(*text)) {

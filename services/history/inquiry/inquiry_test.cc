@@ -5,6 +5,7 @@
 #include "services/history/inquiry/blame.h"
 #include "services/history/inquiry/cause_tree.h"
 #include "services/history/inquiry/explanations.h"
+#include "services/history/inquiry/points.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -81,6 +82,12 @@ TEST(Notes, SayHowAContainerEnded) {
                 "container ok: terminated, exit code 0, Completed"}));
   EXPECT_TRUE(explanations_of("configmaps", pod).empty());
   EXPECT_TRUE(explanations_of("pods", json::value()).empty());
+}
+
+TEST(FarPoints, AFarTimeStaysOnItsSideOfThePresent) {
+  for (std::string year : {"2300", "4052", "9999"})
+    EXPECT_GT(parse_point("--at", year + "-01-01T00:00:00Z", 0)->time_ns, INT64_MAX / 2) << year;
+  EXPECT_LT(parse_point("--at", "1600-01-01T00:00:00Z", 0)->time_ns, 0);
 }
 
 }  // namespace

@@ -75,7 +75,8 @@ Result<Point> parse_point(const std::string& option, const std::string& text, in
   if (auto length = parse_duration(age)) {
     out.time_ns = now_ns - length->count();
   } else if (auto time = codec::parse_micro_time(text)) {
-    out.time_ns = std::chrono::nanoseconds(std::chrono::microseconds(*time)).count();
+    // Nanoseconds reach from the year 1678 to 2262, and so beyond any history.
+    out.time_ns = std::clamp<int64_t>(*time, INT64_MIN / 1000, INT64_MAX / 1000) * 1000;
   } else if (auto local = parse_local_time(text, now_ns)) {
     out.time_ns = *local;
   } else {
