@@ -13,14 +13,16 @@ struct BrokenInvariant : ::testing::Test {
 
   // Sends a request that creates a Service, and meets the fault in its second write.
   Got write_with(std::function<void()> fault) {
+    w.world.run_for(std::chrono::seconds(5));  // until the store has made its first objects
     w.store().executor().set_members_outdated([fault]() mutable {
       if (fault) std::exchange(fault, nullptr)();
       return std::vector<std::string>{"old"};
     });
     auto request = w.request(wire::Verb::Create, "services", "default", "");
     request.operations[0]->object = w.encode("services", parse(kService));
-    auto second = w.request(wire::Verb::Create, "problems", "default", "");
-    second.operations[0]->object = w.encode("problems", parse(R"({"metadata":{"name":"p"}})"));
+    auto second = w.request(wire::Verb::Create, "subscriptions", "default", "");
+    second.operations[0]->object = w.encode("subscriptions", parse(R"({"metadata":{"name":"s"},
+        "spec":{"kinds":["configmaps"],"target":{"type":"NATS","subject":"s"}}})"));
     request.operations.push_back(std::move(second.operations[0]));
     return w.call(std::move(request));
   }
