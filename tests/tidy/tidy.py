@@ -35,6 +35,8 @@ STOREYS = {
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
 MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
+VERSIONED = ("bus/clients/python/pyproject.toml", "bus/clients/typescript/package.json", "bus/clients/typescript/package-lock.json",
+             "compose/examples/node/package-lock.json")
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
@@ -218,6 +220,17 @@ def check_links(root, findings):
                     findings.append(f"{page.relative_to(root).as_posix()}:{number}: the link {link} leads nowhere")
 
 
+def check_versions(root: pathlib.Path, findings: list[str]) -> None:
+    """Package managers need the project's version as a literal in the manifests of the client libraries."""
+    project = root / "CMakeLists.txt"
+    version = re.findall(r"^project\(kubus VERSION ([\d.]+)", project.read_text() if project.exists() else "", re.MULTILINE)
+    for name in VERSIONED if version else ():
+        path = root / name
+        found = re.findall(r'name"?(?::| =) "kubus",?\s+"?version"?(?::| =) "([^"]*)"', path.read_text()) if path.exists() else []
+        if set(found) != set(version):
+            findings.append(f"{name}: the version of kubus must be {version[0]}, as in CMakeLists.txt")
+
+
 def check_tree(root):
     findings = []
     for path in sources(root):
@@ -228,6 +241,7 @@ def check_tree(root):
         check_lengths(name, text, findings)
     check_cycles(root, findings)
     check_links(root, findings)
+    check_versions(root, findings)
     for component in sorted({component_of(p.relative_to(root).as_posix()) for p in sources(root)}):
         readme = root / component / "README.md"
         if component in ("tests",):
@@ -280,6 +294,8 @@ def self_test():
         "services/a/y/y.h": '#include "services/a/z/z.h"\n',
         "services/a/z/z.h": '#include "services/a/x/x.h"\n',
     }
+    cases["a version"] = {"CMakeLists.txt": "project(kubus VERSION 1.0.1)\n"} | {
+        name: f'name = "kubus"\nversion = "1.0.{int(name != VERSIONED[0])}"\n' for name in VERSIONED}
     for name, files in cases.items():
         with tempfile.TemporaryDirectory() as d:
             root = pathlib.Path(d)
