@@ -1,21 +1,15 @@
-#include <pwd.h>
 #include <unistd.h>
 
 #include "agents/ingress/controller.h"
 #include "agents/ingress/haproxy/haproxy.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
+#include "services/common/host/os/haproxy_user.h"
 #include "services/common/kinds/nginx/values.h"
 
 namespace {
 
 using namespace kubus;
-
-// The user that Debian's package creates. Only root can become another user.
-std::string haproxy_user() {
-  constexpr const char* kUser = "haproxy";
-  return ::geteuid() == 0 && ::getpwnam(kUser) != nullptr ? kUser : "";
-}
 
 int serve(const bus::HostProgram& program) {
   const OptionValues& given = program.values();
@@ -34,7 +28,7 @@ int serve(const bus::HostProgram& program) {
        .settings = {.address = given.text("address"),
                     .http_port = static_cast<uint16_t>(given.number("http-port")),
                     .https_port = static_cast<uint16_t>(given.number("https-port")),
-                    .user = haproxy_user(),
+                    .user = ::geteuid() == 0 ? haproxy_user().name : "",
                     .trusted_proxies = *trusted}});
   return host.run();
 }

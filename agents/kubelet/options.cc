@@ -1,10 +1,9 @@
 #include "agents/kubelet/options.h"
 
-#include <filesystem>
-
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/host/os/installation.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -13,9 +12,7 @@ constexpr const char* kVersion = "v1.36.0+kubus";
 constexpr const char* kPauseImage = "kubus.local/pause:1";
 
 std::string default_archive() {
-  std::error_code code;
-  auto self = std::filesystem::read_symlink("/proc/self/exe", code);
-  return (self.parent_path().parent_path() / "images/pause.tar").string();
+  return own_installation() + "/images/pause.tar";
 }
 
 void declare_reclaim_options(kubus::Options* options) {

@@ -1,4 +1,3 @@
-#include <pwd.h>
 
 #include <cstdlib>
 #include <iostream>
@@ -19,6 +18,7 @@
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/os/haproxy_user.h"
 
 namespace {
 
@@ -36,9 +36,7 @@ Status finish(proxy::Mode mode, const std::string& name) {
 
 // Nodes without haproxy need the rules, too: for the packets of other nodes.
 proxy::IngressController ingress_controller(const ip::Range& pods) {
-  constexpr uint32_t kNobody = UINT32_MAX - 1;
-  const passwd* user = ::getpwnam("haproxy");
-  return {user != nullptr ? user->pw_uid : kNobody, pods};
+  return {haproxy_user().id, pods};
 }
 
 proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,

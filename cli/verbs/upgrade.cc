@@ -101,7 +101,7 @@ Result<std::vector<Machine>> select_machines(const std::vector<Machine>& all,
 
 Status upgrade_first(Session& session, const std::vector<Machine>& others, bool dry_run) {
   constexpr const char* kName = "control plane";
-  if (runs_installation(session.layout(), own_installation())) {
+  if (runs_own_installation(session.layout())) {
     show(kName, "up to date");
     return {};
   }
@@ -197,7 +197,7 @@ Status upgrade_joined(Session& session, const Machine& machine, const UpgradeOrd
 
 Status upgrade_others(Session& session, const Invocation& call, const std::string& address,
                       const std::vector<Machine>& machines) {
-  auto digest = digest_of_file(own_installation() + kComponentsFile);
+  auto digest = digest_of_programs(own_installation());
   if (!digest) return digest.error();
   std::unique_ptr<http::HttpServer> server;
   for (const Machine& m : machines) {

@@ -95,8 +95,10 @@ class Renderer {
     out += std::string("  stats socket unix@") + kAdminSocket +
            " mode 600 level admin expose-fd listeners\n";
     if (settings_.user.empty()) return out;
-    return out + "  user " + settings_.user + "\n  group " + settings_.user + "\n  chroot " +
-           kEmptyDirectory + "\n";
+    bool number = std::isdigit(static_cast<unsigned char>(settings_.user[0])) != 0;
+    return out + (number ? "  uid " : "  user ") + settings_.user +
+           (number ? "\n  gid " : "\n  group ") + settings_.user + "\n  chroot " + kEmptyDirectory +
+           "\n";
   }
 
   std::string frontends() {

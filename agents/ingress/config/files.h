@@ -20,7 +20,7 @@ constexpr const char* kEmptyDirectory = "empty";
 struct Settings {
   std::string address;  // on which haproxy listens
   uint16_t http_port = 80, https_port = 443;
-  std::string user;  // as which it works: user and group; "": the one that starts it
+  std::string user;  // as which it works: name or number; "": the one that starts it
   // Networks of proxies in front, whose X-Forwarded headers count; in CIDR notation.
   std::vector<std::string> trusted_proxies;
 };

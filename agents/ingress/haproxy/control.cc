@@ -13,6 +13,7 @@
 
 #include "agents/ingress/haproxy/socket.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/pki.h"
 
@@ -21,7 +22,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* kProgram = "/usr/sbin/haproxy";
 constexpr const char* kMasterSocket = "master.sock";
 constexpr const char* kPidFile = "haproxy.pid";
 constexpr const char* kNextFile = "haproxy.cfg~";
@@ -44,8 +44,13 @@ std::string alerts_of(const std::string& output) {
   return out.empty() ? output : out;
 }
 
+// Without a bundle it is Debian's, also where PATH leads to another version.
+std::string haproxy_program() {
+  return own_bundle().empty() ? "/usr/sbin/haproxy" : own_bundle() + "/helpers/haproxy";
+}
+
 Status run_haproxy(std::vector<std::string> arguments) {
-  arguments.insert(arguments.begin(), kProgram);
+  arguments.insert(arguments.begin(), haproxy_program());
   auto ended = run_program(arguments);
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};

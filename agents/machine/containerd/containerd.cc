@@ -12,6 +12,7 @@
 #include "schemas/lib/base/replaced.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::agents {
@@ -40,19 +41,20 @@ std::string path_of(const std::string& dir) {
   return dir;
 }
 
-constexpr const char* kDebianPlugins = "/usr/lib/cni";
-
 // containerd takes programs from one directory only.
 Status link_plugins() {
   std::error_code code;
   fs::create_directories(kPluginPrograms, code);
-  for (const auto& entry : fs::directory_iterator(kDebianPlugins, code)) {
+  for (const auto& entry : fs::directory_iterator(cni_plugins_folder(), code)) {
     fs::path link = fs::path(kPluginPrograms) / entry.path().filename();
-    if (!fs::exists(fs::symlink_status(link, code))) fs::create_symlink(entry.path(), link, code);
+    if (fs::exists(link, code)) continue;
+    fs::remove(link, code);  // it may lead to an installation that was removed
+    fs::create_symlink(entry.path(), link, code);
   }
   if (!code) return {};
-  return Error(Code::kInternal, std::string("can't link the CNI plugins of ") + kDebianPlugins +
-                                    " in " + kPluginPrograms + ": " + code.message());
+  return Error(Code::kInternal, std::string("can't link the CNI plugins of ") +
+                                    cni_plugins_folder() + " in " + kPluginPrograms + ": " +
+                                    code.message());
 }
 
 std::string cni_settings(bool network) {
@@ -61,7 +63,7 @@ std::string cni_settings(bool network) {
   };
   if (!network)
     return setting("bin_dir", kPluginPrograms) + setting("conf_dir", kPluginConfigurations);
-  return setting("bin_dir", kDebianPlugins) + setting("conf_dir", "@/cni") +
+  return setting("bin_dir", cni_plugins_folder()) + setting("conf_dir", "@/cni") +
          setting("conf_template", "@/network.template");
 }
 
@@ -199,6 +201,10 @@ std::string network_template(const std::string& dir, int mtu) {
 }
 
 }  // namespace
+
+std::string cni_plugins_folder() {
+  return own_bundle().empty() ? "/usr/lib/cni" : own_bundle() + "/cni";
+}
 
 std::string bridge_name(const std::string& dir) {
   return "kb" + short_hash(path_of(dir));

@@ -21,10 +21,12 @@ constexpr int kEthernetMtu = 1500;
 
 // Writes config.toml below `dir`, replacing an earlier one. With `network`, also the template of a
 // CNI network, which comes up when the kubelet reports the addresses of its node's Pods. Without,
-// containerd waits for the configuration of another plugin; those of Debian are linked for it.
+// containerd waits for the configuration of another plugin; the usual ones are linked for it.
 // `mtu`: that of Pods; it changes only while their bridge doesn't exist.
 Status prepare_containerd(const std::string& dir, bool network = true, int mtu = kEthernetMtu);
 
+// The CNI plugins of the bundle, or those of Debian.
+std::string cni_plugins_folder();
 // The name of the bridge that connects the Pods; up to 15 characters.
 std::string bridge_name(const std::string& dir);
 std::string containerd_socket(const std::string& dir);

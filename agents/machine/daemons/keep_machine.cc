@@ -14,7 +14,9 @@ namespace {
 
 Status start_upgrade(const Layout& layout) {
   if (lock_owner(upgrade_lock(layout)) != 0) return {};
-  auto started = output_of_program({"/proc/self/exe", "upgrade-machine", "--state", layout.dir});
+  // Only its launcher can start a program of a bundle.
+  std::string program = own_bundle().empty() ? "/proc/self/exe" : find_program("kubus-components");
+  auto started = output_of_program({program, "upgrade-machine", "--state", layout.dir});
   return started ? Status() : Status(started.error());
 }
 
@@ -24,7 +26,7 @@ Status keep_machine(const Layout& layout) {
   auto config = read_config(layout);
   if (!config) return config.error();
   Result<std::string> digest = std::string();
-  if (config->joined()) digest = digest_of_file("/proc/" + std::to_string(::getpid()) + "/exe");
+  if (config->joined()) digest = running_digest();
   if (!digest) return digest.error();
   auto credentials = bus::read_credentials(layout.credentials("kubelet:" + config->node));
   if (!credentials) return credentials.error();

@@ -54,7 +54,7 @@ Status keep_member(const Layout& layout) {
   if (!*plane) return Error(Code::kBadRequest, "this control plane isn't replicated");
   auto machines = read_machine_list(layout);
   if (!machines) return machines.error();
-  auto digest = digest_of_file("/proc/" + std::to_string(::getpid()) + "/exe");
+  auto digest = running_digest();
   if (!digest) return digest.error();
   auto secret = read_file(layout.pki("sa.key"));
   if (!secret) return secret.error();

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "agents/machine/containerd/containerd.h"
 #include "agents/machine/state/ranges.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -65,9 +66,10 @@ void check_node(std::vector<Finding>* out) {
   need_program("runc", "runc", out);
   need_program("ctr", "containerd", out);
   for (const char* plugin : {"bridge", "host-local", "portmap", "loopback"}) {
-    if (!exists(std::string("/usr/lib/cni/") + plugin)) {
-      out->push_back({std::string("the CNI plugin ") + plugin + " is not in /usr/lib/cni",
-                      "apt-get install containernetworking-plugins"});
+    if (!exists(agents::cni_plugins_folder() + "/" + plugin)) {
+      out->push_back(
+          {std::string("the CNI plugin ") + plugin + " is not in " + agents::cni_plugins_folder(),
+           "apt-get install containernetworking-plugins"});
       break;
     }
   }

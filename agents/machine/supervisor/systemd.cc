@@ -60,6 +60,13 @@ bool is_packaged_cluster(const Layout& layout) {
   return !pid_file.empty() && is_same_inode(pid_file.parent_path(), layout.run());
 }
 
+// The service of the archive hides that of the package. The property reads "{ path=PROGRAM ; …".
+std::string packaged_program() {
+  std::string command = unit_property(kPackagedService, "ExecStart");
+  size_t start = command.find('=') + 1;
+  return command.substr(start, command.find(" ;") - start);
+}
+
 // Returns the services and scopes in the cgroups of a process.
 std::set<std::string> units_of(pid_t pid) {
   std::set<std::string> out;
@@ -96,7 +103,7 @@ std::string unit_word(std::string_view text, std::string_view doubled) {
 // Returns the name of the service, and writes it unless it is the package's.
 Result<std::string> provide_service(const Layout& layout) {
   std::string program = find_program("kubus");
-  if (is_same_inode(program, "/usr/bin/kubus") && is_packaged_cluster(layout))
+  if (is_same_inode(program, packaged_program()) && is_packaged_cluster(layout))
     return std::string(kPackagedService);
   std::string text = service_unit(program, layout);
   if (Status s = write_file(runtime_unit_file(layout), text); !s) return s.error();

@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <sstream>
 
+#include "services/common/host/image/sha256.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 
@@ -17,13 +18,16 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// kComponentsFile is last: a machine that crashes earlier starts its old agents.
-std::vector<std::string> installed_files(const std::string& installation) {
+// A bundle is first, because its launchers need it. kComponentsFile is last: a machine that crashes
+// earlier reports its old programs.
+std::vector<std::string> installed_files(const std::string& installation, bool with_bundle) {
   std::vector<std::string> out{"/images/pause.tar", "/bin/kubus"};
+  if (with_bundle) out.insert(out.begin(), kBundleFolder);
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator(installation + "/bin", ignored)) {
     std::string file = "/bin/" + entry.path().filename().string();
-    if (file.starts_with("/bin/kubus-") && file != kComponentsFile) out.push_back(file);
+    if (file.starts_with("/bin/kubus-") && file != kComponentsFile && file != kBundleFolder)
+      out.push_back(file);
   }
   out.emplace_back(kComponentsFile);
   return out;
@@ -38,15 +42,14 @@ bool exchange_files(const std::string& a, const std::string& b) {
 
 }  // namespace
 
-std::string own_installation() {
-  std::error_code ignored;
-  return fs::read_symlink("/proc/self/exe", ignored).parent_path().parent_path().string();
+Result<std::string> digest_of_programs(const std::string& installation) {
+  return agents::sha256_of_file(installation + kComponentsFile);
 }
 
-Result<std::string> digest_of_file(const std::string& path) {
-  auto line = output_of_program({"sha256sum", "--zero", path});
-  if (!line) return line;
-  return line->substr(0, line->find(' '));
+Result<std::string> running_digest() {
+  bool bundled = !own_bundle().empty() && runs_installed(::getpid(), "kubus-components");
+  return bundled ? digest_of_programs(own_installation())
+                 : agents::sha256_of_file("/proc/self/exe");
 }
 
 namespace {
@@ -71,9 +74,10 @@ Result<std::string> add_libraries(const std::string& archive, const std::string&
 Result<std::string> pack_programs(const std::string& installation, const Layout& layout) {
   std::string path = layout.run() + "/programs.tar";
   std::vector<std::string> tar{"tar", "-cf", path, "-C", installation};
-  for (const std::string& file : installed_files(installation)) tar.push_back("." + file);
+  bool bundled = !own_bundle().empty();
+  for (const std::string& file : installed_files(installation, bundled)) tar.push_back("." + file);
   auto out = output_of_program(tar);
-  if (out) out = add_libraries(path, installation);
+  if (out && !bundled) out = add_libraries(path, installation);
   if (out) out = read_file(path);
   ::unlink(path.c_str());
   return out;
@@ -93,15 +97,14 @@ Status StagedPrograms::unpack(const std::string& archive, const std::string& dig
   std::string path = dir_ + "/programs.tar";
   if (Status s = make_directories(dir_); !s) return s;
   if (Status s = write_file(path, archive); !s) return s;
-  if (auto r = output_of_program({"tar", "-xf", path, "-C", dir_, "--no-same-owner"}); !r)
-    return r.error();
-  auto found = digest_of_file(dir_ + kComponentsFile);
+  if (auto r = output_of_program({"tar", "-xf", path, "-C", dir_, "-o"}); !r) return r.error();
+  auto found = digest_of_programs(dir_);
   if (!found) return found.error();
   if (*found != digest) return Error(Code::kConflict, "the programs have another digest");
   if (auto r = output_of_program({dir_ + kComponentsFile, "--version"}); !r)
     return Error(Code::kInvalid, "the new programs don't run there: " + r.error().message);
-  files_ = installed_files(dir_);
-  auto synced = output_of_program({"sync", "--file-system", dir_});
+  files_ = installed_files(dir_, exists(dir_ + kBundleFolder));
+  auto synced = output_of_program({"sync", "-f", dir_});
   return synced ? Status() : Status(synced.error());
 }
 

@@ -1,4 +1,4 @@
-// An installation of Kubus: a directory with bin/ and images/, such as /usr/lib/kubus.
+// Passes the programs of an installation from one machine to another.
 #pragma once
 
 #include <string>
@@ -6,16 +6,18 @@
 
 #include "agents/machine/state/layout.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/host/os/installation.h"
 
 namespace kubus::machine {
 
 // Contains everything that a machine runs after joining, so its digest identifies the programs.
+// Beside a bundle it is a launcher, which ends with the digest of the bundle.
 inline constexpr const char* kComponentsFile = "/bin/kubus-components";
 
-// Returns the installation of which this program is a part.
-std::string own_installation();
-// Returns the file's SHA-256 in hexadecimal digits.
-Result<std::string> digest_of_file(const std::string& path);
+// Returns the SHA-256 of the installation's kComponentsFile.
+Result<std::string> digest_of_programs(const std::string& installation);
+// Returns the digest of the programs that this process is a part of.
+Result<std::string> running_digest();
 // Returns the installation's programs and sandbox image as a tar archive.
 Result<std::string> pack_programs(const std::string& installation, const Layout& layout);
 

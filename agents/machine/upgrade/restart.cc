@@ -1,6 +1,5 @@
 #include "agents/machine/upgrade/restart.h"
 
-#include <filesystem>
 #include <map>
 
 #include "agents/machine/supervisor/supervisor.h"
@@ -41,14 +40,9 @@ Status await_stable_components(Session& session) {
 
 }  // namespace
 
-bool runs_installation(const Layout& layout, const std::string& installation) {
-  auto runs = [&](int64_t pid, const char* file) {
-    std::error_code ignored;
-    return std::filesystem::equivalent("/proc/" + std::to_string(pid) + "/exe", installation + file,
-                                       ignored);
-  };
-  return runs(lock_owner(layout.lock()), kComponentsFile) &&
-         runs(component_pids(layout)["store"], "/bin/kubus-store");
+bool runs_own_installation(const Layout& layout) {
+  return runs_installed(lock_owner(layout.lock()), "kubus-components") &&
+         runs_installed(static_cast<pid_t>(component_pids(layout)["store"]), "kubus-store");
 }
 
 bool runs_as_service(const Layout& layout) {

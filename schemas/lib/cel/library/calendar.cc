@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "schemas/lib/base/zoneinfo.h"
 #include "schemas/lib/cel/functions.h"
 #include "schemas/lib/cel/text.h"
 #include "schemas/lib/cel/times.h"
@@ -27,7 +28,8 @@ std::optional<int64_t> zone_offset(std::string_view zone, int64_t time, Meter& m
   auto allowed = [](char c) { return is_word_character(c) || c == '/' || c == '+' || c == '-'; };
   if (zone.size() > 64 || !std::ranges::all_of(zone, allowed) || !meter.work(1000))
     return std::nullopt;
-  auto path = std::filesystem::path(fmt::format("/usr/share/zoneinfo/{}", zone)).lexically_normal();
+  auto path =
+      std::filesystem::path(fmt::format("{}/{}", zoneinfo_folder(), zone)).lexically_normal();
   std::error_code ignored;
   cctz::time_zone loaded;
   if (!std::filesystem::is_regular_file(path, ignored) || !cctz::load_time_zone(path, &loaded))

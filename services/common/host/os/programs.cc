@@ -11,20 +11,16 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
 #include <sstream>
 
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/installation.h"
 
 namespace kubus {
 
 std::string find_program(const std::string& name) {
-  std::error_code code;
-  auto self = std::filesystem::read_symlink("/proc/self/exe", code);
-  if (!code) {
-    std::string beside = (self.parent_path() / name).string();
-    if (::access(beside.c_str(), X_OK) == 0) return beside;
-  }
+  std::string beside = own_program_folder() + "/" + name;
+  if (::access(beside.c_str(), X_OK) == 0) return beside;
   const char* path = std::getenv("PATH");
   std::istringstream folders(path ? path : "");
   for (std::string folder; std::getline(folders, folder, ':');) {

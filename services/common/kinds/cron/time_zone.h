@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "schemas/lib/base/result.h"
+#include "schemas/lib/base/zoneinfo.h"
 
 namespace kubus::cron {
 
@@ -19,7 +20,7 @@ class TimeZone {
   // "Europe/Berlin", or a former name such as "US/Eastern". Returns kNotFound if the database has
   // no such zone, kBadRequest if the name or the zone's file is malformed.
   static Result<TimeZone> load(std::string_view name,
-                               const std::string& database = "/usr/share/zoneinfo");
+                               const std::string& database = zoneinfo_folder());
 
   // Seconds east of UTC at that time.
   int32_t offset_at(int64_t time) const;
