@@ -4,6 +4,7 @@
 
 #include <cstdio>
 
+#include "agents/machine/setup/container.h"
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/preflight.h"
 #include "agents/machine/supervisor/background.h"
@@ -38,8 +39,12 @@ Status start_in_background(const ClusterConfig& config, const Layout& layout) {
 }  // namespace
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
-  load_kernel_modules(config);
-  std::vector<Finding> findings = check_machine(config, layout);
+  std::vector<Finding> findings = check_container(config, layout);
+  if (findings.empty()) {
+    load_kernel_modules(config);
+    if (!config.node.empty() && config.runtime_endpoint.empty()) delegate_cgroups();
+    findings = check_machine(config, layout);
+  }
   if (findings.empty()) return {};
   Error error(Code::kUnavailable, "this machine is not ready:");
   for (const Finding& f : findings) error.message += "\n  - " + f.what + "; remedy: " + f.remedy;

@@ -10,11 +10,13 @@
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/foreground.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
 #include "schemas/lib/token/join.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 
 namespace kubus::cli::verb_join {
 namespace {
@@ -27,6 +29,7 @@ void declare(Options* options) {
   options->text("key", "KEY", "Key that `kubus token create --control-plane` printed");
   declare_settings(options, true);
   declare_wait_option(options);
+  declare_foreground_option(options);
 }
 
 // A machine that was removed from a cluster can join again, or join another one.
@@ -117,6 +120,18 @@ Result<std::string> take_places(const SharedFiles& files, const Layout& layout,
   return warning;
 }
 
+// A container repeats its command at each start, when the token may have expired.
+bool has_joined(const Layout& layout) {
+  auto config = read_config(layout);
+  return config && (config->joined() || is_replicated(layout)) && check_not_removed(layout);
+}
+
+Error start_joined(const Invocation& call, const Layout& layout) {
+  std::printf("  note       this machine has joined before, and keeps its cluster and settings\n");
+  return exec_program({find_program("kubus"), "up", "--state", layout.dir, "--wait",
+                       std::to_string(call.options.number("wait"))});
+}
+
 Status run(const Invocation& call) {
   prepare_own_process();
   if (call.words.size() != 1)
@@ -126,6 +141,7 @@ Status run(const Invocation& call) {
   if (!token::parse_join_token(call.options.text("token")))
     return Error(Code::kBadRequest, "--token has the form abc123.0123456789abcdef");
   Layout layout = layout_of(call.options.text("state"));
+  if (call.options.flag("foreground") && has_joined(layout)) return start_joined(call, layout);
   if (Status s = check_new(layout); !s) return s;
   auto config = config_of(call, *server);
   if (!config) return config.error();
@@ -165,10 +181,10 @@ extern const Verb kVerb{
     .details =
         "`kubus token create` prints the command with its values. Afterwards `up`, `down` "
         "and `status` work on this machine's part of the cluster; with `--control-plane`, all "
-        "verbs work here.",
+        "verbs work here. With `--foreground`, a machine that has joined before only starts again.",
     .examples = {{"kubus join 10.0.0.1:6443 --token abc123.0123456789abcdef --ca-hash sha256:…"}},
     .declare = declare,
-    .run = run,
+    .run = [](const Invocation& call) { return start_and_stay(call, run); },
 };
 
 }  // namespace kubus::cli::verb_join

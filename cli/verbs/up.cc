@@ -17,6 +17,7 @@
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
+#include "cli/cluster/foreground.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/other_machines.h"
 #include "cli/cluster/readiness.h"
@@ -38,6 +39,7 @@ void declare(Options* options) {
                 "Restart the components of a running cluster, for example after an upgrade; its "
                 "Pods keep running");
   declare_wait_option(options);
+  declare_foreground_option(options);
 }
 
 uint16_t port_of(const Invocation& call, const char* option) {
@@ -323,9 +325,10 @@ extern const Verb kVerb{
     .examples = {{"kubus up"},
                  {"kubus up --state /srv/test --api-port 7443 --bus-port 5222"},
                  {"kubus up --no-node --state /tmp/control-plane"},
-                 {"kubus up --restart"}},
+                 {"kubus up --restart"},
+                 {"kubus up --foreground --hollow 3"}},
     .declare = declare,
-    .run = run,
+    .run = [](const Invocation& call) { return start_and_stay(call, run); },
 };
 
 }  // namespace kubus::cli::verb_up
