@@ -99,18 +99,25 @@ Result<std::vector<std::string>> layers_of(const ImageRecipe& recipe) {
   return out;
 }
 
+std::string architecture_of(const ImageRecipe& recipe) {
+  return recipe.architecture.empty() ? kArchitecture : recipe.architecture;
+}
+
 std::string config_of(const ImageRecipe& recipe, const std::vector<std::string>& layers) {
   json::object run{{"WorkingDir", recipe.working_dir}};
   if (!recipe.user.empty()) run["User"] = recipe.user;
   if (!recipe.entrypoint.empty()) run["Entrypoint"] = texts(recipe.entrypoint);
   if (!recipe.command.empty()) run["Cmd"] = texts(recipe.command);
+  json::object volumes;
+  for (const std::string& path : recipe.volumes) volumes[path] = json::object();
+  if (!volumes.empty()) run["Volumes"] = std::move(volumes);
   std::vector<std::string> environment{"PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"};
   environment.insert(environment.end(), recipe.environment.begin(), recipe.environment.end());
   run["Env"] = texts(environment);
   json::array digests;
   for (const std::string& layer : layers) digests.emplace_back("sha256:" + sha256(layer));
   return json::serialize(
-      json::object{{"architecture", kArchitecture},
+      json::object{{"architecture", architecture_of(recipe)},
                    {"os", "linux"},
                    {"config", std::move(run)},
                    {"rootfs", {{"type", "layers"}, {"diff_ids", std::move(digests)}}}});
@@ -135,16 +142,35 @@ class Blobs {
   std::map<std::string, std::string> blobs_;
 };
 
+// `docker load` with its classic store reads this list instead of the index.
+std::string docker_manifest(const std::string& name, const json::object& config,
+                            const json::array& layers) {
+  auto path_of = [](const json::object& blob) {
+    std::string digest(blob.at("digest").as_string());
+    return "blobs/" + digest.replace(digest.find(':'), 1, "/");
+  };
+  json::array paths;
+  for (const json::value& layer : layers) paths.emplace_back(path_of(layer.as_object()));
+  json::object image{{"Config", path_of(config)}, {"RepoTags", texts({name})}, {"Layers", paths}};
+  return json::serialize(json::array(1, image));
+}
+
 }  // namespace
 
 Result<std::string> build_image(const ImageRecipe& recipe) {
   if (recipe.name.empty()) return bad("the image needs a name");
+  if (std::string wanted = architecture_of(recipe); wanted != "amd64" && wanted != "arm64")
+    return bad("the architecture must be amd64 or arm64, not \"" + wanted + "\"");
+  for (const std::string& path : recipe.volumes) {
+    if (!path.starts_with('/')) return bad("\"" + path + "\" isn't an absolute path");
+  }
   auto layers = layers_of(recipe);
   if (!layers) return layers.error();
   Blobs blobs;
   json::object config = blobs.add(kConfigType, config_of(recipe, *layers));
   json::array listed;
   for (std::string& layer : *layers) listed.push_back(blobs.add(kLayerType, std::move(layer)));
+  std::string for_docker = docker_manifest(recipe.name, config, listed);
   json::object manifest{{"schemaVersion", 2},
                         {"mediaType", kManifestType},
                         {"config", std::move(config)},
@@ -157,6 +183,7 @@ Result<std::string> build_image(const ImageRecipe& recipe) {
   tar.file("oci-layout", R"({"imageLayoutVersion":"1.0.0"})");
   tar.file("index.json",
            json::serialize(json::object{{"schemaVersion", 2}, {"manifests", {std::move(entry)}}}));
+  tar.file("manifest.json", for_docker);
   blobs.write(&tar);
   return tar.finish();
 }

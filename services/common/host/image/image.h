@@ -22,12 +22,14 @@ struct ImageRecipe {
   std::vector<ImageFile> files;     // the layer above them
   std::vector<std::string> entrypoint, command, environment;  // environment: "NAME=value"
   std::string working_dir = "/";
-  std::string user;  // "1000" or "1000:1000"; empty: root
+  std::string user;                  // "1000" or "1000:1000"; empty: root
+  std::vector<std::string> volumes;  // directories for which Docker and podman create a volume
+  std::string architecture;          // "amd64" or "arm64"; empty: this machine's
 };
 
-// Missing parent directories are added. kBadRequest: no name, a relative path, a path given twice;
-// kNotFound: a host path or layer that is no readable file. Executable files stay so; all belong to
-// root.
+// Missing parent directories are added. kBadRequest: no name, a relative path, a path given twice,
+// an unknown architecture; kNotFound: a host path or layer that is no readable file. Executable
+// files stay so; all belong to root.
 Result<std::string> build_image(const ImageRecipe& recipe);
 // build_image into a file, whole or not at all.
 Status write_image(const ImageRecipe& recipe, const std::string& out_path);

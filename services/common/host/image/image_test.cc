@@ -55,6 +55,21 @@ TEST_F(ImageTest, FilesLieAboveTheGivenLayers) {
   EXPECT_EQ(build_image(recipe_).error().code, Code::kNotFound);
 }
 
+TEST_F(ImageTest, NamesVolumesAndAnotherArchitecture) {
+  recipe_.volumes = {"/data"};
+  for (const std::string architecture : {"amd64", "arm64"}) {
+    recipe_.architecture = architecture;
+    std::string bytes = *build_image(recipe_);
+    EXPECT_NE(bytes.find(R"("architecture":")" + architecture), std::string::npos);
+    EXPECT_NE(bytes.find(R"("Volumes":{"/data":{}})"), std::string::npos);
+  }
+  recipe_.architecture = "x86_64";
+  EXPECT_EQ(build_image(recipe_).error().code, Code::kBadRequest);
+  recipe_.architecture = "";
+  recipe_.volumes = {"data"};
+  EXPECT_EQ(build_image(recipe_).error().code, Code::kBadRequest);
+}
+
 TEST_F(ImageTest, EqualInputGivesEqualBytes) {
   EXPECT_EQ(*build_image(recipe_), *build_image(recipe_));
   auto before = *build_image(recipe_);

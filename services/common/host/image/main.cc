@@ -24,6 +24,8 @@ int main(int argc, char** argv) {
   options.list("cmd", "WORD", "Arguments of the command").take_several();
   options.list("env", "NAME=VALUE", "Environment variable");
   options.text("user", "UID[:GID]", "User that containers run as; by default root");
+  options.list("volume", "PATH", "Directory for which Docker and podman create a volume");
+  options.text("architecture", "ARCH", "amd64 or arm64; by default this machine's");
   options.text("output,o", "FILE", "Archive to write").require();
   if (auto end = program.parse(argc, argv)) return *end;
   const kubus::OptionValues& given = program.values();
@@ -33,6 +35,8 @@ int main(int argc, char** argv) {
   recipe.command = given.list("cmd");
   recipe.environment = given.list("env");
   recipe.user = given.text("user");
+  recipe.volumes = given.list("volume");
+  recipe.architecture = given.text("architecture");
   recipe.layers = given.list("layer");
   for (const std::string& entry : given.list("add")) recipe.files.push_back(file_of(entry));
   kubus::Status done = kubus::agents::write_image(recipe, given.text("output"));
