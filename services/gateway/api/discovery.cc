@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "schemas/lib/base/architecture.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/gateway/api/answers.h"
 
@@ -225,7 +226,7 @@ std::string version_document() {
                                       {"buildDate", "1970-01-01T00:00:00Z"},
                                       {"goVersion", ""},
                                       {"compiler", "g++"},
-                                      {"platform", "linux/amd64"}});
+                                      {"platform", std::string("linux/") + kArchitecture}});
 }
 
 // The paths that are served besides those of single resources.

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 
+#include "schemas/lib/base/architecture.h"
 #include "services/common/host/image/image.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/image/tar.h"
@@ -20,14 +21,6 @@ namespace json = boost::json;
 constexpr const char* kManifestType = "application/vnd.oci.image.manifest.v1+json";
 constexpr const char* kConfigType = "application/vnd.oci.image.config.v1+json";
 constexpr const char* kLayerType = "application/vnd.oci.image.layer.v1.tar";
-
-#if defined(__x86_64__)
-constexpr const char* kArchitecture = "amd64";
-#elif defined(__aarch64__)
-constexpr const char* kArchitecture = "arm64";
-#else
-#error "add the name that images use for this architecture"
-#endif
 
 std::optional<std::string> content_of(const std::string& path) {
   struct stat info {};
