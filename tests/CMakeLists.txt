@@ -60,6 +60,7 @@ e2e_test(e2e_export_manifests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/export_manifests.s
 e2e_test(e2e_kubectl ${CMAKE_CURRENT_SOURCE_DIR}/e2e/kubectl.sh SKIP)
 e2e_test(e2e_events ${CMAKE_CURRENT_SOURCE_DIR}/e2e/events.sh)
 e2e_test(e2e_for_people ${CMAKE_CURRENT_SOURCE_DIR}/e2e/for_people.sh)
+e2e_test(e2e_version ${CMAKE_CURRENT_SOURCE_DIR}/e2e/version.sh)
 e2e_test(e2e_undo ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo.sh SKIP)
 e2e_test(e2e_custom_history ${CMAKE_CURRENT_SOURCE_DIR}/e2e/custom_history.sh)
 e2e_test(e2e_history_api ${CMAKE_CURRENT_SOURCE_DIR}/e2e/history_api.sh)

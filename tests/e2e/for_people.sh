@@ -19,7 +19,6 @@ spec:
   template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}
 Y
 say "without a cluster"
-expect "kubus " kubus version
 expect "deployment.apps/web checked (dry run)" kubus apply -f "$work/shop.yaml" --dry-run=client
 refuse 'did you mean "image"?' kubus create -f - --dry-run=client < <(sed s/image:/imgae:/ "$work/shop.yaml")
 refuse 'did you mean "history"?' kubus histroy

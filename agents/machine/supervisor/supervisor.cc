@@ -28,6 +28,7 @@
 #include "agents/machine/supervisor/title.h"
 #include "bus/host/signs_of_life.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/options/program.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -318,8 +319,10 @@ void Supervisor::write_status() {
                     {"restarts", child.restarts},
                     {"lastEnd", child.last_end}});
   }
-  boost::json::object status{
-      {"pid", getpid()}, {"stopping", stopping_}, {"components", std::move(list)}};
+  boost::json::object status{{"pid", getpid()},
+                             {"release", version()},
+                             {"stopping", stopping_},
+                             {"components", std::move(list)}};
   std::string text = boost::json::serialize(status);
   Status s = write_file(options_.status_file, text);
   if (!s && overwrite_json(options_.status_file, text)) s = {};

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 #include <map>
 
+#include "schemas/lib/options/program.h"
 #include "services/gateway/remote/lane_relay.h"
 #include "services/gateway/remote/request_relay.h"
 #include "services/gateway/remote/stream_relay.h"
@@ -30,7 +31,8 @@ class RemoteClients::Connection {
     const wire::IdentityT& user =
         identity.impersonate ? *identity.impersonate : *identity.on_behalf_of;
     boost::json::object hello{{"cluster", peer_.client.options().cluster.value()},
-                              {"user", user.user}};
+                              {"user", user.user},
+                              {"release", version()}};
     send(remote::FrameType::kHello, 0, boost::json::serialize(hello));
   }
   ~Connection() { ended_ = true; }

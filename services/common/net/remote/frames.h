@@ -18,7 +18,7 @@ constexpr const char* kProtocol = "v1.bus.kubus.io";
 
 // The client chooses the numbers of lanes, usage requests and streams. Unknown types are ignored.
 enum class FrameType : uint8_t {
-  kHello = 1,  // from the gateway, first: {"cluster": …, "user": …}
+  kHello = 1,  // from the gateway, first: {"cluster": …, "user": …, "release": …}
   kRequest,    // to the gateway: a wire::Request
   kReplies,    // from the gateway: a wire::Replies
   kFollow,     // to the gateway: the pattern of a lane's events

@@ -110,6 +110,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
   bool up() const { return up_; }
   const std::string& cluster() const { return cluster_; }
   const std::string& user() const { return user_; }
+  const std::string& release() const { return release_; }
 
  private:
   struct Subscriber {
@@ -172,6 +173,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
       return fail(Error(Code::kConflict, "the gateway doesn't serve the expected cluster"));
     cluster_ = cluster;
     user_ = string_in(hello, "user");
+    release_ = string_in(hello, "release");
     subjects_.emplace(ClusterName(cluster_));
     up_ = true;
     delay_ = kFirstRetry;
@@ -266,7 +268,7 @@ class GatewayBus::Impl : public std::enable_shared_from_this<Impl> {
 
   bus::Clock& clock_;
   GatewayBusOptions options_;
-  std::string cluster_, user_;
+  std::string cluster_, user_, release_;
   std::optional<bus::Subjects> subjects_;  // from the first connection on
   std::map<uint32_t, Subscriber> subscribers_;
   std::map<uint32_t, StateHandler> watchers_;
@@ -292,6 +294,9 @@ const std::string& GatewayBus::cluster() const {
 }
 const std::string& GatewayBus::user() const {
   return impl_->user();
+}
+const std::string& GatewayBus::release() const {
+  return impl_->release();
 }
 
 std::unique_ptr<stream::StreamDialer> GatewayBus::dialer() {

@@ -31,6 +31,8 @@ class GatewayBus final : public bus::Bus {
   // As the gateway reports them. They are needed to build subjects, and set once connected.
   const std::string& cluster() const;
   const std::string& user() const;
+  // The version of the gateway's program; "" for 0.1.0.
+  const std::string& release() const;
   // Opens the streams of tickets that came over this bus. Must not outlive it.
   std::unique_ptr<stream::StreamDialer> dialer();
 

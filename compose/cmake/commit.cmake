@@ -1,0 +1,21 @@
+# Writes the commit of the source tree SOURCE to the file OUTPUT as a C++ string, unless that has it already. The commit is
+# $KUBUS_COMMIT, else that of the checkout, else the one that `git archive` has filled in below, else "unknown".
+set(archived [[$Format:%H$]])
+set(commit "$ENV{KUBUS_COMMIT}")
+# Without a .git of its own, git would find a repository around the tree.
+if(NOT commit AND EXISTS ${SOURCE}/.git)
+  set(git git --no-optional-locks -C ${SOURCE})
+  execute_process(COMMAND ${git} rev-parse --verify --quiet HEAD OUTPUT_VARIABLE commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+  execute_process(COMMAND ${git} status --porcelain --untracked-files=no OUTPUT_VARIABLE changes ERROR_QUIET)
+  if(commit AND changes)
+    string(APPEND commit -dirty)
+  endif()
+endif()
+if(NOT commit AND archived MATCHES "^[0-9a-f]+$")
+  set(commit ${archived})
+elseif(NOT commit)
+  set(commit unknown)
+elseif(NOT commit MATCHES "^[0-9A-Za-z.+-]+$")
+  message(FATAL_ERROR "KUBUS_COMMIT takes letters, digits, dots, plus signs and hyphens, not \"${commit}\"")
+endif()
+file(CONFIGURE OUTPUT ${OUTPUT} CONTENT "\"${commit}\"\n")
