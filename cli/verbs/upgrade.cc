@@ -101,6 +101,12 @@ Result<std::vector<Machine>> select_machines(const std::vector<Machine>& all,
 
 Status upgrade_first(Session& session, const std::vector<Machine>& others, bool dry_run) {
   constexpr const char* kName = "control plane";
+  // An upgrade that stopped halfway must not be continued from a member that it hasn't reached.
+  for (const Machine& m : others) {
+    if (!m.member || !token::is_later_release(m.release, version())) continue;
+    return Error(Code::kConflict, "nothing was changed, because " + m.name + " runs Kubus " +
+                                      m.release + " already; run `kubus upgrade` there");
+  }
   if (runs_own_installation(session.layout())) {
     show(kName, "up to date");
     return {};

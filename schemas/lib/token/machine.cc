@@ -23,6 +23,11 @@ std::optional<std::pair<unsigned, unsigned>> parse_release(std::string_view text
 
 }  // namespace
 
+bool is_later_release(std::string_view one, std::string_view other) {
+  auto first = parse_release(one), second = parse_release(other);
+  return first && second && *first > *second;
+}
+
 std::string check_release(std::string_view node, std::string_view control_plane) {
   auto own = parse_release(node), cluster = parse_release(control_plane);
   if (!own || !cluster)

@@ -18,5 +18,7 @@ inline constexpr const char* kAuthorityNamespace = "kube-public";
 // Returns why a node of one version, such as "0.1.2", can't work with a control plane of another;
 // "" if it can. Versions that differ only in their last number are the same release.
 std::string check_release(std::string_view node, std::string_view control_plane);
+// Whether both are versions, and the first is of a later release.
+bool is_later_release(std::string_view one, std::string_view other);
 
 }  // namespace kubus::token

@@ -15,6 +15,13 @@ TEST(CheckRelease, AcceptsNodesUpToTwoReleasesBehind) {
   EXPECT_THAT(check_release("0.12.0", "0.11.1"), HasSubstr("newer"));
 }
 
+TEST(IsLaterRelease, ComparesTheFirstTwoNumbers) {
+  EXPECT_TRUE(is_later_release("0.10.0", "0.9.3"));
+  EXPECT_TRUE(is_later_release("1.0.0", "0.9.0"));
+  for (const char* one : {"0.1.9", "0.2.0", "0.2.1", ""})
+    EXPECT_FALSE(is_later_release(one, "0.2.0")) << one;
+}
+
 TEST(CheckRelease, RejectsMalformedVersions) {
   for (const char* node : {"", "1", "0.1", "v0.1.0", "0.-1.0", "0.99999999999.0"})
     EXPECT_THAT(check_release(node, "0.1.0"), HasSubstr("isn't a version"));

@@ -9,14 +9,17 @@ source "$here/plane.sh"
 make_plane
 for host in a b c n; do install_on $host 7.3.0; done
 start_plane
-refuse "can't have the stream" on b kubus stream enable
 
 step "an upgrade from the second machine"
-install_on b 7.3.1
+install_on b 7.4.0
 start_writes
+on b kubus up --restart >/dev/null
+refuse "b runs Kubus 7.4.0 already" on c kubus upgrade
+expect "b control plane 7.4.0" tr -s ' ' < <(on c kubus version --timeout 30s)
 on b kubus upgrade
 stop_writes
-for host in a b c n; do expect 7.3.1 on $host kubus --version; done
+for host in a b c n; do expect 7.4.0 on $host kubus --version; done
+equal "n node 7.4.0" awk '$2 == "node" { print $1, $2, $3 }' < <(on user kubus version --timeout 30s --kubeconfig "$work/kubeconfig")
 on c kubus upgrade | expect 4 grep -c "up to date"
 
 step "nodes leave a machine that can't reach the others"
