@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# A control plane of release 310903b or later on three machines, with a node, is upgraded machine by machine while its containers serve requests and a user
+# A control plane of release 310903b or later on three machines, with a node, is upgraded from a follower while its containers serve requests and a user
 # writes. Then its export and its backup are opened.
 # usage: KUBUS_BIN=… released_members.sh DIR     where tests/release/released/build has built that release
+#   KUBUS_INSTALLATION: a folder with bin/ and images/, such as an unpacked archive, to upgrade to instead of the programs of a build
+[[ -z ${KUBUS_INSTALLATION:-} ]] || KUBUS_BIN=$(realpath "$KUBUS_INSTALLATION")/bin
 old=$(realpath "${1:?"usage: $0 DIR"}")/build
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
@@ -11,6 +13,9 @@ lamps='{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, met
   scope: Cluster, names: {kind: Lamp, plural: lamps}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}'
 # objects [OPTION…]: what the release has stored, as the programs of machine a show it.
 objects() { on a kubus get configmaps,deployments,replicasets,services,pods -o json "$@" | jq -S '.items[] | del(.metadata.managedFields)'; }
+containers() { on a kubus get pods -A -o json | jq -c '.items[] | [.metadata.uid, (.status.containerStatuses[] | .containerID, .restartCount)]'; }
+# versions HOST: the version of each machine, as shown there.
+versions() { on "$1" kubus version --timeout 30s | awk 'NR > 4 { print $1, $NF }' | sort | paste -sd ' '; }
 
 make_plane
 for host in a b c n; do bin=$old/bin install_on $host; done
@@ -41,15 +46,29 @@ on a kubus export "$work/export.kubus" >/dev/null
 on a kubus replay --file "$work/export.kubus" -A --speed max >"$work/replayed"
 expect deployments.apps/default/shop cat "$work/replayed"
 
-step "the upgrade"
-install_on a
+follower=$(other a "$(leader a)")
+step "the upgrade, from the follower $follower"
+containers >"$work/containers"
+equal 4 grep -c containerd:// "$work/containers"
+if [[ -n ${KUBUS_INSTALLATION:-} ]]; then
+  cp -a --remove-destination "$KUBUS_INSTALLATION/." "$work/$follower.kubus"
+else
+  install_on "$follower"
+fi
+equal "a 0.1.0 b 0.1.0 c 0.1.0 n 0.1.0" versions "$follower"
 start_load user http://10.77.0.4:30080/
 start_writes
-on a kubus upgrade
+expect follower grep "^$follower " <(on "$follower" kubus member list)
+on "$follower" kubus upgrade
 stop_writes
 stop_load
 expect ", 0 failed" echo "$verdict"
 diff <(echo "$before") <(web_servers a b c n)
+diff "$work/containers" <(containers)
+new=$(kubus --version | cut -d ' ' -f 2)
+for host in a b c; do equal "a $new b $new c $new n $new" versions $host; done
+equal "n $new" versions n
+on a kubus upgrade | expect 4 grep -c "up to date"
 check_writes b
 expect created on b kubus apply -f - <<<"$lamps"
 eventually 10 created on c kubus apply -f - <<<'{apiVersion: example.com/v1, kind: Lamp, metadata: {name: desk}}'
