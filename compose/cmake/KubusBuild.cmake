@@ -18,6 +18,10 @@ if(KUBUS_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+# On arm64, char is unsigned and gcc fuses multiplications with additions. Members of one store must compute the same on every machine.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  add_compile_options(-fsigned-char -ffp-contract=off -Wno-psabi)
+endif()
 # gcc collects its garbage less often, for about 100 MB more.
 add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=524288>)
 

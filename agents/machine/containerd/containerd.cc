@@ -226,6 +226,10 @@ Status prepare_containerd(const std::string& dir, bool network, int mtu) {
     fs::create_directories(dir + sub, code);
     if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
   }
+  // containerd starts no sandbox without this file, which a minimal system may lack.
+  if (!exists("/etc/hosts")) {
+    if (Status s = write_file("/etc/hosts", "127.0.0.1 localhost\n::1 localhost\n"); !s) return s;
+  }
   std::string path = path_of(dir);
   auto drop_ins = read_drop_ins(dir + "/config.d");
   if (!drop_ins) return drop_ins.error();

@@ -27,16 +27,6 @@ in_root() {
   # A real root, not a chroot: containers can't be started below a chroot.
   own_network=$own_network unshare "${options[@]}" bash -ec '
     root=$0
-    mount --bind "$root" "$root"
-    cd "$root"
-    mount -t proc proc proc
-    mount --rbind /sys sys
-    mount --rbind /dev dev
-    mount -t tmpfs tmpfs run
-    pivot_root . mnt
-    umount -l /mnt
-    export HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
-    cd /
     if [[ -n $own_network ]]; then
       ip link set lo up
       ip link add outside type veth peer name beyond
@@ -45,5 +35,15 @@ in_root() {
       ip link set outside up
       ip route add default via 192.0.2.1
     fi
+    mount --bind "$root" "$root"
+    cd "$root"
+    mount -t proc proc proc
+    mount --rbind /sys sys
+    mount --rbind /dev dev
+    mount -t tmpfs tmpfs run
+    pivot_root . mnt
+    export HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8
+    umount -l /mnt
+    cd /
     "$@"' "$root" "$@"
 }

@@ -1,0 +1,17 @@
+# Builds for Debian's architecture KUBUS_TRIPLET, such as aarch64-linux-gnu, with the libraries in KUBUS_SYSROOT. qemu-user runs what was built.
+list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES KUBUS_TRIPLET KUBUS_SYSROOT)
+string(REGEX MATCH "^[^-]+" CMAKE_SYSTEM_PROCESSOR ${KUBUS_TRIPLET})
+set(CMAKE_SYSTEM_NAME Linux)
+set(CMAKE_SYSROOT ${KUBUS_SYSROOT})
+set(CMAKE_LIBRARY_ARCHITECTURE ${KUBUS_TRIPLET})
+set(CMAKE_C_COMPILER ${KUBUS_TRIPLET}-gcc)
+set(CMAKE_CXX_COMPILER ${KUBUS_TRIPLET}-g++)
+# With the prefix, gcc finds mold although it isn't named for this architecture.
+set(CMAKE_EXE_LINKER_FLAGS_INIT -B/usr/libexec/mold)
+set(CMAKE_CROSSCOMPILING_EMULATOR qemu-${CMAKE_SYSTEM_PROCESSOR}-static -L ${KUBUS_SYSROOT})
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+foreach(kind LIBRARY INCLUDE PACKAGE)
+  set(CMAKE_FIND_ROOT_PATH_MODE_${kind} ONLY)
+endforeach()
+set(ENV{PKG_CONFIG_SYSROOT_DIR} ${KUBUS_SYSROOT})
+set(ENV{PKG_CONFIG_LIBDIR} ${KUBUS_SYSROOT}/usr/lib/${KUBUS_TRIPLET}/pkgconfig:${KUBUS_SYSROOT}/usr/share/pkgconfig)

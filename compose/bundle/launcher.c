@@ -1,0 +1,77 @@
+// Starts a program of the bundle with the bundle's own glibc, wherever the bundle lies. A copy of
+// this static program in bin/, bin/kubus-bundle/helpers or bin/kubus-bundle/fallback starts the
+// program of the same name in bin/kubus-bundle/programs.
+//
+// The kernel finds a program's loader only by an absolute path. So these programs name
+// /proc/self/fd/KUBUS_LOADER_FD as their loader, and the launcher opens it there. Running the
+// loader as a command instead would change /proc/PID/exe and the command line, which Kubus relies
+// on.
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char kSystemPath[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+static _Noreturn void fail(const char* verb, const char* path) {
+  fprintf(stderr, "kubus: cannot %s %s: %s\n", verb, path, strerror(errno));
+  exit(127);
+}
+
+static char* joined(const char* first, const char* second) {
+  char* out = NULL;
+  if (asprintf(&out, "%s%s", first, second) < 0) fail("name", second);
+  return out;
+}
+
+// The bundle's helpers come before the system's programs, and its fallbacks after them.
+static void set_path(const char* bundle) {
+  const char *helpers = joined(bundle, "/helpers:"), *given = getenv("PATH");
+  if (given == NULL || *given == '\0') given = kSystemPath;
+  if (strncmp(given, helpers, strlen(helpers)) == 0) return;
+  char* path = NULL;
+  if (asprintf(&path, "%s%s:%s:%s/fallback", helpers, given, kSystemPath, bundle) >= 0)
+    setenv("PATH", path, 1);
+}
+
+// OpenSSL knows only Debian's place. The system's list comes first, because administrators add to
+// it.
+static void set_certificates(const char* bundle) {
+  const char* lists[] = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                         "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
+                         joined(bundle, "/share/ca-certificates.crt")};
+  if (getenv("SSL_CERT_DIR") != NULL) return;
+  for (size_t i = 0; i < sizeof lists / sizeof *lists; ++i) {
+    if (access(lists[i], R_OK) == 0) setenv("SSL_CERT_FILE", lists[i], 0);
+  }
+}
+
+int main(int argc, char** argv) {
+  (void)argc;
+  static char folder[PATH_MAX];
+  if (readlink("/proc/self/exe", folder, sizeof folder - 1) < 0) fail("read", "/proc/self/exe");
+  char* name = strrchr(folder, '/');
+  *name++ = '\0';
+  const char* bundle = joined(folder, "/kubus-bundle");
+  if (strncmp(name, "kubus", strlen("kubus")) == 0) {
+    set_path(bundle);
+    set_certificates(bundle);
+    if (access("/usr/share/zoneinfo/Europe", F_OK) != 0)
+      setenv("TZDIR", joined(bundle, "/share/zoneinfo"), 0);
+  } else {
+    bundle = joined(folder, "/..");
+    setenv("XTABLES_LIBDIR", joined(bundle, "/lib/xtables"), 1);
+  }
+
+  // It stays open after exec: an emulator reads the loader only then.
+  const char* loader = joined(bundle, "/lib/ld.so");
+  int fd = open(loader, O_RDONLY | O_CLOEXEC);
+  if (fd < 0 || dup2(fd, KUBUS_LOADER_FD) < 0) fail("open", loader);
+  const char* program = joined(joined(bundle, "/programs/"), name);
+  execv(program, argv);
+  fail("start", program);
+}
