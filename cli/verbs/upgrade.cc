@@ -11,6 +11,7 @@
 #include "bus/kit/informer.h"
 #include "cli/command/session.h"
 #include "cli/objects/conditions.h"
+#include "schemas/lib/base/architecture.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/net/http/http.h"
@@ -201,12 +202,27 @@ Status upgrade_joined(Session& session, const Machine& machine, const UpgradeOrd
   return (machine.member ? await_member : await_report)(session, name, order.digest, deadline);
 }
 
+// Returns "" if it is this program's, or unknown.
+std::string other_architecture(Session& session, const Machine& machine) {
+  auto node = session.get(node_key(machine.name));
+  auto label = node ? node->label("kubernetes.io/arch") : std::nullopt;
+  return label && *label != kArchitecture ? std::string(*label) : "";
+}
+
 Status upgrade_others(Session& session, const Invocation& call, const std::string& address,
                       const std::vector<Machine>& machines) {
   auto digest = digest_of_programs(own_installation());
   if (!digest) return digest.error();
   std::unique_ptr<http::HttpServer> server;
+  std::string left_out;
   for (const Machine& m : machines) {
+    if (std::string other = other_architecture(session, m); !other.empty()) {
+      bool current = m.release == version();
+      show(m.name, current ? "has this release for " + other
+                           : "needs the archive for " + other + "; it has " + m.release);
+      if (!current) left_out += " " + m.name;
+      continue;
+    }
     if (m.digest == *digest || call.options.flag("dry-run")) {
       show(m.name, m.digest == *digest ? "up to date" : "would be upgraded from " + m.release);
       continue;
@@ -222,7 +238,10 @@ Status upgrade_others(Session& session, const Invocation& call, const std::strin
       return Error(s.error().code, "stopped at node " + m.name + ": " + s.error().message);
     show(m.name, "upgraded from " + m.release);
   }
-  return {};
+  if (left_out.empty() || call.options.flag("dry-run")) return {};
+  return Error(
+      Code::kUnavailable,
+      "these programs don't run on another architecture; install the archive on:" + left_out);
 }
 
 Status run(const Invocation& call) {

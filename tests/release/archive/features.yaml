@@ -1,4 +1,9 @@
-# What needs a part of the bundle: haproxy, the time zones, the plugin portmap with iptables, and a current nats-server and containerd.
+# What needs a part of the bundle: haproxy, the time zones, the plugin portmap with iptables, and a current nats-server.
+apiVersion: kubus.io/v1
+kind: Queue
+metadata: {name: orders}
+spec: {maxBytes: 1Mi}
+---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: shop}

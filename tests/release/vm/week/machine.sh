@@ -3,7 +3,7 @@
 here=$(cd "$(dirname "$0")" && pwd)
 tree=${here%/tests/release/vm/week}
 cache=$tree/build/vm/week
-source "$tree/tests/release/package/root.sh"
+source "$tree/compose/debian-root.sh"
 root=$cache/root
 
 # Installs Debian 13 in $root, unless it is there with the same packages.
