@@ -42,11 +42,11 @@ const std::vector<ActorInfo>& actors() {
       {.name = "cli", .place = kOnDemand, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},
       {"replay", kControlPlane, Role::kReplay},
-      // Configures the bus servers, and runs what Queues, Subscriptions and NFS volumes need.
+      // Configures the bus servers, and runs the components that objects need.
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}},
+                 {kKubus, "subscriptions"}, kServices},
        .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,

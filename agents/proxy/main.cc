@@ -17,6 +17,7 @@
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/os/haproxy_user.h"
 
@@ -49,6 +50,19 @@ proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
     out.ports.insert(static_cast<uint16_t>(std::strtoul(port.c_str(), nullptr, 10)));
   out.ports.erase(0);
   return out;
+}
+
+proxy::MachinePorts machine_ports(const OptionValues& given, proxy::Mode mode) {
+  auto numbers = [&](const char* option) {
+    std::set<int> out;
+    for (const std::string& port : given.list(option))
+      out.insert(parse_integer<uint16_t>(port).value_or(0));
+    return out;
+  };
+  return {.listeners = proxy::own_listeners,
+          .of_kubus = numbers("own-port"),
+          .of_ingress = numbers("ingress-port"),
+          .restricts_clients = mode != proxy::Mode::kIpvs};
 }
 
 void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
@@ -100,7 +114,8 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
                         const proxy::HealthCheck& check) { warn(health.set(service, check)); },
           .end_flows =
               [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
-          .restore = restore});
+          .restore = restore,
+          .machine = machine_ports(given, mode)});
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),
@@ -175,6 +190,8 @@ int main(int argc, char** argv) {
   program.options.text("tunnel", "NAME", "VXLAN interface that leads to the other nodes", "");
   program.options.list("open-port", "PORT",
                        "TCP port of this node that its firewall opens for the node's Pods");
+  program.options.list("own-port", "PORT", "TCP port of Kubus, which no load balancer gets");
+  program.options.list("ingress-port", "PORT", "The same for the Ingress");
   program.options.text("firewalls", "CLUSTER",
                        "List the chains that can drop this cluster's packets, then exit");
   program.options.text("remove", "CLUSTER", "Remove the rules of this cluster, then exit");

@@ -15,6 +15,8 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
              .field_selector = "metadata.name=" + options_.node,
              .node = options_.node}),
       here_{options_.node, "", options_.dual_stack},
+      free_ports_(ports, client_, options_.node, options_.machine,
+                  [this](const std::string& service) { mark(service); }),
       clock_(ports.clock),
       writer_(ports, dataplane,
               {.what = "the rules of Services",
@@ -26,6 +28,9 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
   services_.on_change([this](const std::string& service) { mark(service); });
   services_.on_synced([this] { writer_.arm(); });
   node_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
+  node_.on_synced([this] {
+    if (!free_ports_.idle()) writer_.arm();
+  });
   services_.start();
   node_.start();
 }
@@ -40,6 +45,7 @@ void Proxy::mark(const std::string& service) {
 // Without the Node object, Services are served without regard to zones.
 void Proxy::on_node(const kit::Informer::Change& change) {
   if (!change.before && !change.now) return;  // a notice
+  free_ports_.set_addresses(balancing::addresses_of(change.now));
   std::string zone(change.now ? change.now.label("topology.kubernetes.io/zone").value_or("") : "");
   if (zone == here_.zone) return;
   here_.zone = std::move(zone);
@@ -51,13 +57,16 @@ void Proxy::on_node(const kit::Informer::Change& change) {
 std::string Proxy::next_commands(bool whole) {
   if (!services_.synced()) return "";
   for (const std::string& service : std::exchange(dirty_, {})) update(service);
+  // Rules without the node's addresses would interrupt their load balancers after a restart.
+  if (!free_ports_.idle() && !node_.synced()) return "";
   return whole ? rules_.whole() : rules_.changes();
 }
 
 void Proxy::update(const std::string& key) {
   Object service = services_.find(key);
   ServiceRules rules;
-  if (service) rules = rules_of(service, services_.slices_of(key), here_);
+  std::vector<std::string> own = free_ports_.update(key, service);
+  if (service) rules = rules_of(service, services_.slices_of(key), here_, own);
   rules_.set(key, rules.frontends);
   if (options_.health) update_health(key, rules.health);
   if (options_.end_flows) update_flows(key, std::move(rules.frontends));

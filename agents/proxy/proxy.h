@@ -10,6 +10,7 @@
 
 #include "agents/proxy/conntrack/stale.h"
 #include "agents/proxy/dataplane.h"
+#include "agents/proxy/free_ports.h"
 #include "agents/proxy/rule_writer.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
@@ -37,6 +38,7 @@ struct ProxyOptions {
   // Called to write the kept rules if the kernel loses them before the Services are known. May be
   // empty.
   std::function<void()> restore = {};
+  MachinePorts machine = {};
 };
 
 class Proxy {
@@ -66,6 +68,7 @@ class Proxy {
   agents::ServiceWatch services_;
   kit::Informer node_;  // this node's object
   Place here_;
+  FreePorts free_ports_;
   std::set<std::string> dirty_;
   std::map<std::string, HealthCheck> health_;         // by Service
   std::map<std::string, std::vector<Frontend>> udp_;  // by Service

@@ -9,6 +9,7 @@
 #include "agents/proxy/nft/table.h"
 #include "agents/proxy/ranges.h"
 #include "agents/proxy/testing/random_frontend.h"
+#include "bus/kit/reports.h"
 #include "bus/kit/testing/cluster.h"
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
@@ -91,9 +92,9 @@ struct ProxyTest : ::testing::Test {
         ports, *table, kernel,
         ProxyOptions{.client = c.client_options("proxy:n1"),
                      .node = "n1",
-                     .health = [this](const std::string& service, const HealthCheck& check) {
-                       health[service] = check;
-                     }});
+                     .health = [this](const std::string& service,
+                                      const HealthCheck& check) { health[service] = check; },
+                     .machine = machine});
     c.world.settle();
   }
   void service(const std::string& name, const std::string& spec) {
@@ -139,6 +140,7 @@ struct ProxyTest : ::testing::Test {
   FakeKernel kernel{ports.clock};
   std::unique_ptr<Table> table;
   std::map<std::string, HealthCheck> health;
+  MachinePorts machine;
   std::unique_ptr<Proxy> proxy;
 };
 
@@ -492,6 +494,120 @@ TEST_F(ProxyTest, LastingFailuresAreReportedUntilATransactionSucceeds) {
   EXPECT_EQ(failing.Value(), 1);
   c.world.run_for(seconds(60));
   EXPECT_EQ(failing.Value(), 0);
+}
+
+struct NodeAddressTest : ProxyTest {
+  NodeAddressTest() {
+    machine.listeners = [this] { return listeners; };
+    c.put(
+        "nodes", "",
+        R"({"metadata":{"name":"n1"},"status":{"addresses":[{"type":"InternalIP","address":"10.77.0.1"}]}})");
+    slice("web", {"10.0.0.1"});
+    balancer();
+  }
+  // The status grants port 80 on this node and another one.
+  void balancer(const std::string& members = "", bool marked = true) {
+    std::string entry = R"(","ipMode":"Proxy","ports":[{"port":80,"protocol":"TCP"}]})";
+    service("web",
+            R"({"clusterIP":"10.96.0.9","type":"LoadBalancer",)" + members +
+                R"("ports":[{"name":"http","port":80},{"name":"new","port":81}]},"status":{)" +
+                (marked ? R"("conditions":[{"type":"kubus.io/NodeAddresses"}],)" : "") +
+                R"("loadBalancer":{"ingress":[{"ip":"10.77.0.1)" + entry + R"(,{"ip":"10.77.0.2)" +
+                entry + "]}}");
+  }
+  void listen(const char* address, const char* protocol = "TCP") {
+    listeners.push_back({ip::parse_address(address).value_or(ip::Address()), {80, protocol}});
+  }
+  bool served_after(int wait) {
+    c.world.run_for(seconds(wait));
+    return has("cluster_ports", "10.77.0.1 . tcp . 80") != "none";
+  }
+
+  std::vector<Listener> listeners;
+  std::string reported = "nothing";
+  std::unique_ptr<bus::Subscription> reports = c.host("cloud").ports().bus.subscribe(
+      bus::Subjects(c.client_options("").cluster).heartbeats("balancer"),
+      [this](const bus::Message& m) {
+        auto report = kit::decode_report(kit::Report::kBalancerHeartbeat, m.payload.view());
+        reported = report.value().at("obstacles").as_object().begin()->value().as_string();
+      });
+};
+
+TEST_F(NodeAddressTest, ServesOnlyGrantedPortsOnItsOwnAddress) {
+  start();
+  EXPECT_TRUE(served_after(1));
+  EXPECT_EQ(kernel.transactions, 1);      // a restart leaves no gap
+  EXPECT_EQ(count("cluster_ports"), 2U);  // with the ClusterIP
+  EXPECT_EQ(has("cluster_empty", "10.77.0.1 . tcp . 81"), "none");
+  EXPECT_EQ(reported, "");
+  balancer("", false);  // as from a provider
+  EXPECT_FALSE(served_after(1));
+}
+
+TEST_F(NodeAddressTest, GivesWayToAProgramAndWaitsForItsRestart) {
+  listen("127.0.0.1");
+  listen("0.0.0.0", "UDP");
+  start();
+  ASSERT_TRUE(served_after(2));
+  listen("10.77.0.1");
+  EXPECT_FALSE(served_after(2));
+  EXPECT_EQ(reported, "a program of the machine has port 80/TCP");
+  listeners.clear();
+  EXPECT_FALSE(served_after(25));
+  EXPECT_TRUE(served_after(10));
+}
+
+TEST_F(NodeAddressTest, GivesWayToAHostPort) {
+  start();
+  ASSERT_TRUE(served_after(1));
+  c.put(
+      "pods", "d",
+      R"({"metadata":{"name":"p"},"spec":{"nodeName":"n1","containers":[{"name":"c","ports":[{"containerPort":1,"hostPort":80}]}]}})");
+  EXPECT_FALSE(served_after(1));
+  EXPECT_EQ(reported, "a Pod has the hostPort 80/TCP");
+  c.erase("pods", "d", "p");
+  EXPECT_TRUE(served_after(1));
+}
+
+TEST_F(NodeAddressTest, LeavesThePortsOfKubusWhileNothingListens) {
+  for (std::set<int>* reserved : {&machine.of_ingress, &machine.of_kubus}) {
+    *reserved = {80};
+    start();
+    EXPECT_FALSE(served_after(1));
+    reserved->clear();
+  }
+  EXPECT_EQ(reported, "Kubus has port 80/TCP");
+}
+
+TEST_F(NodeAddressTest, RestrictsClientsOrDoesNotServe) {
+  balancer(R"("loadBalancerSourceRanges":["192.0.2.0/24"],)");
+  start();
+  EXPECT_TRUE(served_after(1));
+  EXPECT_EQ(has("guarded", "10.77.0.1 . tcp . 80"), "");
+  machine.restricts_clients = false;
+  start();
+  EXPECT_FALSE(served_after(1));
+  EXPECT_EQ(reported, "the proxy mode doesn't support loadBalancerSourceRanges");
+}
+
+TEST(Listeners, AreTheSocketsThatWaitForClients) {
+  auto read = [](const std::string& protocol, const std::string& lines) {
+    std::istringstream table("  sl  local_address rem_address   st\n" + lines);
+    std::string out;
+    for (const Listener& l : parse_listeners(table, protocol))
+      out += ip::text_of(l.address) + " " + l.port.text() + ";";
+    return out;
+  };
+  EXPECT_EQ(read("TCP",
+                 "0: 0100007F:0016 00000000:0000 0A\n"
+                 "1: 0000000000000000FFFF000001004D0A:0050 0:0000 0A\n"
+                 "2: 000077FD000000000000000001000000:0051 0:0000 0A\n"
+                 "3: 0100007F:9000 0100007F:0016 01\n"),
+            "127.0.0.1 22/TCP;10.77.0.1 80/TCP;fd77::1 81/TCP;");
+  EXPECT_EQ(read("UDP",
+                 "0: 0100007F:9000 0100007F:0035 01\n1: 7F:0036 0:0 07\n"
+                 "2: 00000000:0035 00000000:0000 07\n"),
+            "0.0.0.0 53/UDP;");
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/endpoints.h"
+#include "services/common/kinds/balancing/node_addresses.h"
 
 namespace kubus::proxy {
 namespace {
@@ -63,11 +64,14 @@ std::vector<Endpoint> sorted(const std::set<Endpoint>& from) {
 
 class Writer {
  public:
-  Writer(const Object& service, const std::vector<Object>& slices, const Place& here)
-      : spec_(service.as<core::v1::Service>()->spec()),
+  Writer(const Object& service, const std::vector<Object>& slices, const Place& here,
+         const std::vector<std::string>& own)
+      : service_(service),
+        spec_(service.as<core::v1::Service>()->spec()),
         status_(service.as<core::v1::Service>()->status()),
         slices_(slices),
-        here_(here) {}
+        here_(here),
+        own_(own) {}
 
   ServiceRules run() {
     if (!spec_ || !spec_->ports() || text_of(spec_->type()) == "ExternalName") return {};
@@ -102,7 +106,7 @@ class Writer {
     inside.address = cluster_ip_;
     bool local = text_of(spec_->internal_traffic_policy()) == "Local";
     inside.endpoints = sorted(local ? found.local : found.all);
-    for (const auto& [address, restricted] : outside_addresses()) {
+    for (const auto& [address, restricted] : outside_addresses({common.port, protocol})) {
       if (address == inside.address) continue;
       common.sources = restricted ? ranges_of_clients() : std::vector<std::string>();
       add_outside(common, address, found);
@@ -144,7 +148,7 @@ class Writer {
   }
 
   // Addresses, and whether loadBalancerSourceRanges apply to them.
-  std::map<std::string, bool> outside_addresses() const {
+  std::map<std::string, bool> outside_addresses(const balancing::Port& port) const {
     std::map<std::string, bool> out;
     auto add = [&](std::string_view s, bool restricted) {
       std::string address = ip::canonical(s, family_);
@@ -158,6 +162,9 @@ class Writer {
         if (text_of(i->ip_mode()) != "Proxy") add(text_of(i->ip()), true);
       }
     }
+    for (const std::string& address : own_) {
+      if (balancing::is_granted(service_, port, address)) add(address, true);
+    }
     return out;
   }
 
@@ -169,10 +176,12 @@ class Writer {
     return given.empty() ? given : disjoint_ranges(given, family_);
   }
 
+  const Object& service_;
   const core::v1::ServiceSpec* spec_;
   const core::v1::ServiceStatus* status_;
   const std::vector<Object>& slices_;
   const Place& here_;
+  const std::vector<std::string>& own_;
   // Of the family that is being written:
   ip::Family family_ = ip::Family::kV4;
   std::string cluster_ip_;
@@ -182,13 +191,14 @@ class Writer {
 
 }  // namespace
 
-ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here) {
+ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here,
+                      const std::vector<std::string>& own) {
   if (service.label("service.kubernetes.io/service-proxy-name")) return {};  // another proxy's
   std::vector<Object> proxied = slices;
   std::erase_if(proxied, [](const Object& slice) {
     return slice.label("service.kubernetes.io/headless").has_value();
   });
-  return Writer(service, proxied, here).run();
+  return Writer(service, proxied, here, own).run();
 }
 
 uint64_t stable_hash(std::string_view text, uint64_t seed) {

@@ -54,8 +54,10 @@ struct Place {
   bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
 };
 
-// `slices`: all slices of the Service.
-ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here);
+// `slices`: all slices of the Service. `own`: addresses of this node, on which it gets the ports
+// that its status grants there.
+ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here,
+                      const std::vector<std::string>& own = {});
 
 // A hash that is the same in all versions and on all machines.
 uint64_t stable_hash(std::string_view text, uint64_t seed = 14695981039346656037ull);

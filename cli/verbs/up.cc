@@ -232,6 +232,8 @@ Status create(const Invocation& call, const Layout& layout) {
       config->subscription_source = unique_source(config->name);
     // A restored cluster isn't new, and old changes would lock out the release that saved it.
     if (!has_history && !config->keep_changes_days) config->keep_changes_days = kNewKeepChangesDays;
+    if (!has_history && !call.options.given("load-balancer-on-nodes"))
+      config->load_balancer_on_nodes = config->cloud_provider.empty();
     Status s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());

@@ -55,6 +55,9 @@ Cloud::Cloud(bus::Ports ports, Options options)
       nfs_(ports.workers) {
   if (!options.ranges.empty()) own_ = std::make_unique<Own>(shared_, options);
   if (!options.provider.empty()) outside_ = std::make_unique<Outside>(shared_, options);
+  std::optional<BalancerClass> on_nodes;
+  if (options.on_nodes && !own_) on_nodes = {std::string(kOwnClass), !outside_};
+  on_nodes_ = std::make_unique<OnNodes>(shared_, on_nodes);
   Volumes::Provisioners provisioners{{std::string(storage::kNfsProvisioner), &nfs_}};
   if (outside_)
     provisioners.emplace(std::string(kClassPrefix) + options.provider, &outside_->volumes);
@@ -62,7 +65,7 @@ Cloud::Cloud(bus::Ports ports, Options options)
   if (options.queues.server) queues_ = std::make_unique<Queues>(shared_, options.queues);
   set_fence(std::nullopt);
   services_.start();
-  if (own_ || outside_) nodes_.start();
+  if (own_ || outside_ || on_nodes) nodes_.start();
   election_ = std::make_unique<kit::Election>(
       ports, client_,
       kit::ElectionOptions{.lease = std::string(kLease),
@@ -83,6 +86,7 @@ void Cloud::set_fence(const std::optional<kit::Fence>& fence) {
     outside_->nodes.set_fence(fence);
     outside_->routes.restart();
   }
+  on_nodes_->set_fence(fence);
   volumes_->set_fence(fence);
   if (queues_) queues_->set_fence(fence);
 }

@@ -11,6 +11,7 @@
 #include "services/cloud/nfs/volumes.h"
 #include "services/cloud/nodes/nodes.h"
 #include "services/cloud/nodes/routes.h"
+#include "services/cloud/on_nodes/on_nodes.h"
 #include "services/cloud/pool/placement.h"
 #include "services/cloud/pool/pool.h"
 #include "services/cloud/provider/balancers.h"
@@ -27,6 +28,7 @@ struct Options {
   std::vector<ip::Range> ranges;  // of load balancers that this cluster has itself
   std::string provider;           // name of an outside provider; "" : none
   std::string node;               // the control plane's; "" : none
+  bool on_nodes = false;          // without ranges, load balancers get the nodes' addresses
   QueueOptions queues = {};
   bus::Duration lease_ttl = std::chrono::seconds(15);
 };
@@ -67,6 +69,7 @@ class Cloud {
   Shared shared_;
   std::unique_ptr<Own> own_;
   std::unique_ptr<Outside> outside_;
+  std::unique_ptr<OnNodes> on_nodes_;
   NfsVolumes nfs_;
   std::unique_ptr<Volumes> volumes_;
   std::unique_ptr<Queues> queues_;

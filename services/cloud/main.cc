@@ -15,6 +15,8 @@ void declare(Options* options) {
   options->text("load-balancer-range", "RANGES",
                 "Addresses for load balancers that the nodes announce in their network: "
                 "FIRST-LAST or a CIDR; several are separated by commas");
+  options->flag("load-balancer-on-nodes",
+                "Without a range, give load balancers the nodes' addresses");
   options->text("provider", "NAME", "Name of an outside provider on the bus");
   options->text("node", "NAME", "Name of the control plane's node");
   options->text("queues", "DIR", "Directory of the server of Queues");
@@ -67,7 +69,8 @@ int main(int argc, char** argv) {
       .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
       .ranges = *std::move(ranges),
       .provider = given.text("provider"),
-      .node = given.text("node")};
+      .node = given.text("node"),
+      .on_nodes = given.flag("load-balancer-on-nodes")};
   std::unique_ptr<bus::NatsBus> queues;
   if (std::string file = given.text("queues-credentials"); !file.empty()) {
     auto admin = bus::read_credentials(file);

@@ -1,9 +1,11 @@
-// What the proxy reads from the machine: the output of iptables-save and nft, and the CNI library's
-// files. Commands that close a firewall must name the cluster's own chains only.
+// What the proxy reads from the machine: the output of iptables-save and nft, the CNI library's
+// files, and the tables of sockets. Commands that close a firewall must name the cluster's own
+// chains only.
 #include <sstream>
 
 #include "agents/proxy/firewall/placement.h"
 #include "agents/proxy/firewall/pod_nat.h"
+#include "agents/proxy/listeners.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -22,5 +24,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(line == "*filter" || line == "COMMIT" || line.find("KUBUS-") != std::string::npos);
   for (const proxy::HostPort& port : proxy::parse_host_ports(text))
     KUBUS_CHECK(port.port != 0 && port.pod_port != 0 && port.protocol.size() <= 4);
+  for (const char* protocol : {"TCP", "UDP"}) {
+    std::istringstream table(text);
+    for (const proxy::Listener& listener : proxy::parse_listeners(table, protocol))
+      KUBUS_CHECK(listener.port.number >= 0 && listener.port.number <= UINT16_MAX);
+  }
   return 0;
 }

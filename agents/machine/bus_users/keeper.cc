@@ -5,6 +5,7 @@
 #include "schemas/access/v1/access_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/balancing/node_addresses.h"
 #include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::machine {
@@ -58,7 +59,13 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
       volumes_(ports, client,
                {.kind = &schema::builtin_kind("", "persistentvolumes"),
                 .label_selector = std::string(storage::kCloudVolume)}),
-      subscriptions_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "subscriptions")}) {
+      subscriptions_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "subscriptions")}),
+      services_(ports, client, {.kind = &schema::builtin_kind("", "services")}) {
+  services_.on_change([this](const kit::Informer::Change& c) {
+    if (balancing::is_relevant(c.before) || balancing::is_relevant(c.now)) on_progress();
+  });
+  services_.on_synced([this] { on_progress(); });
+  services_.start();
   for (kit::Informer* informer :
        {&users_, &nodes_, &queues_, &classes_, &volumes_, &subscriptions_}) {
     informer->on_progress([this] { on_progress(); });
@@ -82,6 +89,12 @@ Result<bool> UserKeeper::update_needs() {
   Needs before = read_needs(layout_);
   needs.subscriptions =
       subscriptions_.synced() ? !subscriptions_.all().empty() : before.subscriptions;
+  needs.balancers = !services_.synced() && before.balancers;
+  needs.node_addresses = !services_.synced() && before.node_addresses;
+  for (const auto& [key, service] : services_.all()) {
+    needs.balancers |= balancing::is_balancer(service);
+    needs.node_addresses |= balancing::has_condition(service);
+  }
   if (needs == before) return false;
   Status s = write_needs(layout_, needs, disk_);
   return s ? Result<bool>(true) : s.error();

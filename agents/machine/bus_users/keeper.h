@@ -1,5 +1,6 @@
 // Writes the cluster's Users and NodeCredentials to files, from which the bus servers are
-// configured, and what its Queues, volumes and Subscriptions need. Loop thread only.
+// configured, and what its Queues, volumes, Subscriptions and load balancers need. Loop thread
+// only.
 #pragma once
 
 #include <functional>
@@ -26,7 +27,7 @@ class UserKeeper {
   Disk& disk_;
   Layout layout_;
   std::function<void()> on_written_;
-  kit::Informer users_, nodes_, queues_, classes_, volumes_, subscriptions_;
+  kit::Informer users_, nodes_, queues_, classes_, volumes_, subscriptions_, services_;
   std::unique_ptr<bus::Timer> soon_;
   bool started_ = false;
 };

@@ -253,7 +253,7 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   }
   Needs needs = read_needs(layout);
   // In advance if the server has routes, which a reload can disturb.
-  if (config.uses_cloud() || needs.any() || is_replicated(layout))
+  if (config.uses_cloud() || config.load_balancer_on_nodes || needs.any() || is_replicated(layout))
     users.push_back(bus::user_of(*bus::find_actor("cloud")));
   if (needs.queues) {
     auto password =

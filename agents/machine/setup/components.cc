@@ -147,6 +147,20 @@ std::vector<uint16_t> ports_for_pods(const ClusterConfig& c) {
   return out;
 }
 
+// The ports that load balancers leave to Kubus, also while their programs don't run.
+std::vector<std::string> reserved_port_args(const ClusterConfig& c) {
+  std::vector<std::string> out;
+  auto add = [&](const char* option, std::initializer_list<uint16_t> ports) {
+    for (uint16_t port : ports) {
+      if (port != 0) out.insert(out.end(), {option, std::to_string(port)});
+    }
+  };
+  add("--own-port", {c.stream_port});
+  if (!c.joined()) add("--own-port", {c.api_port, c.bus_port, c.nodes_port});
+  if (c.ingress) add("--ingress-port", {c.ingress_http_port, c.ingress_https_port});
+  return out;
+}
+
 void add_kubelet_args(const ClusterConfig& c, std::vector<std::string>* words) {
   for (const std::string& arg : c.kubelet_args) {
     size_t equals = arg.find('=');
@@ -193,6 +207,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->back().argv.insert(out->back().argv.end(), {"--tunnel", layout.vxlan_interface()});
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
+  std::ranges::copy(reserved_port_args(c), std::back_inserter(out->back().argv));
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
   if (connects_machines(c)) {
@@ -214,7 +229,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
 // Also the server of Queues, if there are any and it can run.
 void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   Needs needs = read_needs(layout);
-  if (!c.uses_cloud() && !needs.any()) return;
+  bool on_nodes = c.load_balancer_on_nodes && c.load_balancer_range.empty();
+  if (!c.uses_cloud() && !needs.any() && !(on_nodes && needs.balancers)) return;
   // The messages of Queues are on one disk: that of the oldest machine.
   if (auto plane = plane_of(layout); plane && needs.queues) {
     std::vector<PlaneMachine> all = machines_of(layout).machines;
@@ -226,6 +242,7 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
                                 c.cloud_provider,
                                 "--node",
                                 c.node};
+  if (on_nodes) more.emplace_back("--load-balancer-on-nodes");
   if (needs.queues) {
     std::string problem = queue_server_problem(c);
     if (problem.empty()) {

@@ -62,9 +62,10 @@ struct ClusterConfig {
   std::string server;
   std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
   std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
-  std::string subscription_addresses;  // that Subscriptions may use although they are local
-  bool subscription_proxy = false;     // whether Subscriptions use HTTPS_PROXY and HTTP_PROXY
-  std::string subscription_source;     // of their CloudEvents; "": "/kubus/NAME"
+  bool load_balancer_on_nodes = false;  // without a range, these Services get the nodes' addresses
+  std::string subscription_addresses;   // that Subscriptions may use although they are local
+  bool subscription_proxy = false;      // whether Subscriptions use HTTPS_PROXY and HTTP_PROXY
+  std::string subscription_source;      // of their CloudEvents; "": "/kubus/NAME"
   std::string dashboard_url;  // of the gateway in links; "": the API's address; "off": no links
   // Limits of the history. One that isn't set has the store's default.
   std::optional<int64_t> keep_hours, keep_revisions, keep_mib;

@@ -9,10 +9,12 @@
 namespace kubus::machine {
 
 struct Needs {
-  bool queues = false;                            // kubus-cloud and the server of Queues
-  bool volumes = false;                           // kubus-cloud
-  bool subscriptions = false;                     // kubus-subscriptions
-  bool any() const { return queues || volumes; }  // of kubus-cloud
+  bool queues = false;          // kubus-cloud and the server of Queues
+  bool volumes = false;         // kubus-cloud
+  bool subscriptions = false;   // kubus-subscriptions
+  bool balancers = false;       // kubus-cloud, if load balancers get the nodes' addresses
+  bool node_addresses = false;  // kubus-cloud, also to withdraw these addresses
+  bool any() const { return queues || volumes || node_addresses; }  // of kubus-cloud
   friend bool operator==(const Needs&, const Needs&) = default;
 };
 

@@ -302,6 +302,10 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "RANGE",
    "Addresses of the local network for Services of type LoadBalancer, as FIRST-LAST or a CIDR; "
    "several are separated by commas. off: none", 0, 0, {}, accept_range<&C::load_balancer_range>},
+  {"load-balancer-on-nodes", "loadBalancerOnNodes", field<&C::load_balancer_on_nodes>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether Services of type LoadBalancer get the addresses of the nodes if there is no range "
+   "(default: on for a new cluster without a provider)", 0, 0, {"on", "off"}},
   {"cloud-provider", "cloudProvider", field<&C::cloud_provider>(), kCluster, kWithRestart, "NAME",
    "Name of the program on the bus that knows the machines of this cluster and creates load "
    "balancers and volumes. off: none", 0, 0, {}, accept_provider},

@@ -5,10 +5,9 @@
 #include <tuple>
 #include <utility>
 
-#include "schemas/core/v1/service_generated.h"
-#include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/cloud/pool/address.h"
+#include "services/cloud/shared/endpoints.h"
 
 namespace kubus::cloud {
 namespace {
@@ -20,23 +19,6 @@ constexpr std::chrono::milliseconds kMaxTick{500};
 constexpr std::chrono::milliseconds kGatherHeartbeats{300};
 // For that time the control plane's node gets no new address while other nodes are unheard.
 constexpr std::chrono::seconds kAwaitOthers{5};
-constexpr std::string_view kServiceName = "kubernetes.io/service-name";
-
-std::set<std::string> ready_nodes(const Object& slice) {
-  std::set<std::string> out;
-  const auto* endpoints = slice.as<discovery::v1::EndpointSlice>()->endpoints();
-  if (!endpoints) return out;
-  for (const auto* e : *endpoints) {
-    bool ready = !e->conditions() || e->conditions()->ready().value_or(true);
-    if (ready && e->node_name()) out.insert(e->node_name()->str());
-  }
-  return out;
-}
-
-bool is_local(const Object& service) {
-  const auto* spec = service.as<core::v1::Service>()->spec();
-  return spec && text_of(spec->external_traffic_policy()) == "Local";
-}
 
 }  // namespace
 
@@ -81,9 +63,8 @@ Placement::Placement(Shared& shared, kit::Informer& addresses, std::string own_n
 
 void Placement::on_slice(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
-  auto name = any ? any.label(kServiceName) : std::nullopt;
-  if (!name) return;
-  std::string service = std::string(any.ns()) + "/" + std::string(*name);
+  std::string service = service_of_slice(any);
+  if (service.empty()) return;
   std::set<std::string> ready = change.now ? ready_nodes(change.now) : std::set<std::string>();
   auto& slices = ready_[service];
   std::set<std::string>& known = slices[std::string(any.name())];

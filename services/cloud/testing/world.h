@@ -28,6 +28,7 @@ class World {
     start();
   }
   void start() { cloud_ = std::make_unique<Cloud>(c.host("cloud").ports(), options_); }
+  Options& options() { return options_; }  // of the next start
   // Ends the process without a shutdown.
   void crash() {
     c.host("cloud").set_connected(false);

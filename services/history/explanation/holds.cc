@@ -1,5 +1,6 @@
 // States that may be intended. They are no problems, but whoever asks about the object gets them.
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/balancing/node_addresses.h"
 #include "services/common/kinds/policy/policy.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/operators.h"
@@ -157,7 +158,14 @@ std::optional<Repair> describe_balancer(Reader& reader, const Object& service, E
   out->evidence = "No provider has given it an address.";
   auto failures = events_matching(reader, out->subject.ns,
                                   fmt::format("type=Warning,involvedObject.uid={}", service.uid()));
-  if (!failures.empty()) {
+  json::object status = section_of(service, "status");
+  const json::array& conditions = array_in(status, "conditions");
+  const auto* on_nodes = std::ranges::find(conditions, balancing::kCondition,
+                                           [](const json::value& c) { return text_in(c, "type"); });
+  if (on_nodes != conditions.end()) {
+    out->evidence = "No node serves it on its own address.";
+    out->message = string_in(*on_nodes, "message");
+  } else if (!failures.empty()) {
     out->message = string_in(json_of(failures.back()), "message");
   } else if (spec.contains("loadBalancerClass")) {
     out->message = fmt::format("it waits for the provider of the class {}",
@@ -172,7 +180,9 @@ std::optional<Repair> describe_balancer(Reader& reader, const Object& service, E
         repair = convict(change, Certainty::kInferred, "This change set what it waits for.", out);
     }
   }
-  repair.by_hand = "check that a provider serves its class, and has a free address";
+  repair.by_hand = on_nodes != conditions.end()
+                       ? "remove that obstacle, or give the cluster a --load-balancer-range"
+                       : "check that a provider serves its class, and has a free address";
   return repair;
 }
 

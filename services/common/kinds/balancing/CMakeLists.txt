@@ -1,0 +1,1 @@
+component(balancing DEPS kubus_object kubus_schema_api)
