@@ -6,7 +6,7 @@ set(CMAKE_SYSROOT ${KUBUS_SYSROOT})
 set(CMAKE_LIBRARY_ARCHITECTURE ${KUBUS_TRIPLET})
 set(CMAKE_C_COMPILER ${KUBUS_TRIPLET}-gcc)
 set(CMAKE_CXX_COMPILER ${KUBUS_TRIPLET}-g++)
-# With the prefix, gcc finds mold although it isn't named for this architecture.
+# A cross compiler doesn't find mold by -fuse-ld.
 set(CMAKE_EXE_LINKER_FLAGS_INIT -B/usr/libexec/mold)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-${CMAKE_SYSTEM_PROCESSOR}-static -L ${KUBUS_SYSROOT})
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

@@ -47,7 +47,7 @@ if(KUBUS_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 find_program(KUBUS_MOLD mold)
-if(KUBUS_MOLD)
+if(KUBUS_MOLD AND NOT CMAKE_CROSSCOMPILING) # see compose/bundle/cross.cmake
   add_link_options(-fuse-ld=mold)
 endif()
 

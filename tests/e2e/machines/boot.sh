@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Boots the machine b of a lab with a systemd that has processes, cgroups, /etc, /run and /root of its own, and only the units in
-# $work/units. Source it after lab.sh.
+# $work/units and those that it installs. Source it after lab.sh.
 trap 'end_lab power_off' EXIT
 
 # Prints the mount point of each cgroup hierarchy, and b's directory in it, below this process's.
@@ -32,12 +32,13 @@ for dir in /etc /usr /var; do
   mkdir -p "/run/upper$dir" "/run/work$dir"
   mount -t overlay overlay -o "lowerdir=$dir,upperdir=/run/upper$dir,workdir=/run/work$dir" $dir
 done
+mount -t tmpfs units /etc/systemd/system
 mount --bind home /root
 mount --bind /dev/null /dev/console
 for dir in /proc/sys/fs /proc/sys/kernel /proc/sys/vm; do mount --bind -o ro $dir $dir; done
 ln -sf "$1/b.kubus/bin/kubus" /usr/bin/kubus
 exec unshare --cgroup setpriv --bounding-set -sys_time,-sys_module,-sys_boot env -i container=lab \
-  SYSTEMD_UNIT_PATH="$1/units:/run/systemd/transient:/run/systemd/system" SYSTEMD_GENERATOR_PATH=/nonexistent /lib/systemd/systemd --unit=multi-user.target
+  SYSTEMD_UNIT_PATH="/etc/systemd/system:$1/units:/run/systemd/transient:/run/systemd/system" SYSTEMD_GENERATOR_PATH=/nonexistent /lib/systemd/systemd --unit=multi-user.target
 SH
 power_on() {
   on b unshare --mount --pid --ipc --fork --mount-proc sh "$work/boot" "$work" &
