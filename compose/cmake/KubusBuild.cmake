@@ -37,6 +37,10 @@ endif()
 # Tests are large files that run for a moment, so they are compiled without optimization.
 set(KUBUS_TEST_OPTIONS -O0)
 set(KUBUS_TEST_BATCH_SIZE 8)
+set(KUBUS_UNIT_TEST_SECONDS 120)
+if(CMAKE_CROSSCOMPILING)
+  set(KUBUS_UNIT_TEST_SECONDS 1800) # in an emulator
+endif()
 
 find_program(KUBUS_CCACHE ccache)
 if(KUBUS_CCACHE)
