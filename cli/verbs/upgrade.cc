@@ -215,12 +215,15 @@ Status upgrade_others(Session& session, const Invocation& call, const std::strin
   if (!digest) return digest.error();
   std::unique_ptr<http::HttpServer> server;
   std::string left_out;
+  bool waits_for_member = false;
   for (const Machine& m : machines) {
+    if (waits_for_member && !m.member) break;  // no node may be ahead of the control plane
     if (std::string other = other_architecture(session, m); !other.empty()) {
       bool current = m.release == version();
       show(m.name, current ? "has this release for " + other
                            : "needs the archive for " + other + "; it has " + m.release);
       if (!current) left_out += " " + m.name;
+      waits_for_member |= !current && m.member && !call.options.flag("dry-run");
       continue;
     }
     if (m.digest == *digest || call.options.flag("dry-run")) {
@@ -239,9 +242,9 @@ Status upgrade_others(Session& session, const Invocation& call, const std::strin
     show(m.name, "upgraded from " + m.release);
   }
   if (left_out.empty() || call.options.flag("dry-run")) return {};
-  return Error(
-      Code::kUnavailable,
-      "these programs don't run on another architecture; install the archive on:" + left_out);
+  return Error(Code::kUnavailable,
+               "these programs don't run on another architecture; install the archive on:" +
+                   left_out + "; then run this again");
 }
 
 Status run(const Invocation& call) {

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Under systemd, a cluster switches from the package to the archive, boots with it, is upgraded, and is removed.
-# usage: KUBUS_BIN=… service.sh ARCHIVE
+# usage: KUBUS_BIN=… service.sh ARCHIVE PACKAGE
 [[ $EUID == 0 && -x /lib/systemd/systemd ]] || exit 77
-archive=$(realpath "${1:?"usage: $0 ARCHIVE"}")
+archive=$(realpath "$1") package=$(realpath "${2:?"usage: $0 ARCHIVE PACKAGE"}")
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../../e2e/lib.sh"
 source "$here/../../e2e/machines/lab.sh"
@@ -20,10 +20,11 @@ check_switched() {
 cp "$here/../../../compose/debian/kubus.service" "$work/units"
 printf '[Unit]\nDefaultDependencies=no\n' >"$work/units/shutdown.target"
 make_lan b user
-install_on b
-cp "$archive" "$bin/../images/web.tar" "$here/../../../compose/examples/shop.yaml" "$work/home"
+cp "$archive" "$package" "$bin/../images/web.tar" "$here/../../../compose/examples/shop.yaml" "$work/home"
 power_on
-in_b sh -ec "mount -t tmpfs opt /opt; cp -a $work/b.kubus /usr/lib/kubus; ln -sf /usr/lib/kubus/bin/kubus /usr/bin/kubus; systemctl -q enable kubus"
+in_b mount -t tmpfs opt /opt
+in_b rm /usr/bin/kubus
+in_b dpkg --install --no-triggers "/root/${package##*/}" >/dev/null
 expect kubus.service in_b kubus up --address 10.77.0.1
 in_b kubus image import /root/web.tar >/dev/null
 in_b kubus apply -f /root/shop.yaml >/dev/null
@@ -35,7 +36,9 @@ say "the installation switches the package's cluster"
 in_b sh "/root/${archive##*/}"
 check_switched
 equal /etc/systemd/system/kubus.service in_b readlink /etc/systemd/system/multi-user.target.wants/kubus.service
-in_b rm -r /usr/lib/kubus /usr/bin/kubus
+in_b dpkg --remove --no-triggers kubus >/dev/null
+check_switched
+equal enabled in_b systemctl is-enabled kubus
 
 say "the same command upgrades"
 supervisor=$(in_b systemctl show -p MainPID --value kubus)
