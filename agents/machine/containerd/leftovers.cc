@@ -189,7 +189,15 @@ std::string undo_rules(const std::string& saved, const std::string& network) {
 std::set<pid_t> shims_of(const std::string& dir) {
   std::set<pid_t> out = all_processes();
   std::string socket = containerd_socket(dir);
-  std::erase_if(out, [&](pid_t pid) { return !is_our_shim(pid, socket); });
+  std::error_code code;
+  std::string resolved = fs::weakly_canonical(dir, code);
+  // A cluster in a container of this machine can have the same path for another directory.
+  auto has_other_directory = [&](pid_t pid) {
+    std::string theirs = "/proc/" + std::to_string(pid) + "/root" + resolved;
+    return exists(theirs) && !fs::equivalent(theirs, resolved, code);
+  };
+  std::erase_if(out,
+                [&](pid_t pid) { return !is_our_shim(pid, socket) || has_other_directory(pid); });
   return out;
 }
 
