@@ -208,7 +208,7 @@ extern const Verb kVerb{
     .group = VerbGroup::kContainers,
     .summary = "Import images from archives, for all nodes of the cluster",
     .usage = {"image import FILE…", "image list", "image remove NAME… [--force]"},
-    .examples = {{"kubus image import build/release/images/web.tar"},
+    .examples = {{"kubus image import /opt/kubus/images/web.tar"},
                  {"kubus image remove kubus.local/web:1"}},
     .declare = declare,
     .run = run,

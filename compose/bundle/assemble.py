@@ -3,6 +3,7 @@
 import argparse
 import hashlib
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -25,6 +26,15 @@ def run(*words: object) -> str:
     return subprocess.run([str(word) for word in words], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
+def without_dead_links(page: Path, top: Path) -> str:
+    """Returns the page's text. A link to a file that the archive lacks names that file instead."""
+    def replace(link: re.Match[str]) -> str:
+        target = (page.parent / link[2]).resolve()
+        return link[0] if target.exists() else f"{link[1]} (`{target.relative_to(top.resolve())}` in the sources)"
+
+    return re.sub(r"\[([^][]+)\]\(([^():#]+)[^():]*\)", replace, page.read_text())
+
+
 class Bundle:
     """Fills the tree, and tells `origins` where each file is from."""
 
@@ -38,7 +48,7 @@ class Bundle:
     def copy(self, source: Path, target: Path, part: str) -> None:
         target.parent.mkdir(parents=True, exist_ok=True)
         if source.is_dir():
-            shutil.copytree(source, target, symlinks=True, ignore=shutil.ignore_patterns("__pycache__", "localtime", "posix", "right"))
+            shutil.copytree(source, target, symlinks=True, ignore=shutil.ignore_patterns("__pycache__", "node_modules", "localtime", "posix", "right"))
         else:
             shutil.copy(source, target)
         self.origins.note(target, part)
@@ -119,15 +129,15 @@ class Bundle:
         self.write(share / "ca-certificates.crt", "\n".join(file.read_text() for file in sorted(authorities.iterdir())), self.origins.debian_part(authorities))
         unit = (SOURCE / "compose/debian/kubus.service").read_text()
         self.write(share / "kubus.service", unit.replace("/usr/bin/kubus", "/opt/kubus/bin/kubus").replace("man:kubus(1)", "file:/opt/kubus/docs"), "kubus")
-        for name in ("README.md", "SECURITY.md", "LICENSE", "docs"):
+        for name in ("README.md", "SECURITY.md", "LICENSE", "docs", "compose/examples"):
             self.copy(SOURCE / name, share / name, "kubus")
-        for example in (SOURCE / "compose/examples").glob("*.yaml"):
-            self.copy(example, share / "examples" / example.name, "kubus")
         for schema in (SOURCE / "schemas").rglob("*.fbs"):
             if "lib" not in schema.relative_to(SOURCE).parts:
                 self.copy(schema, share / schema.relative_to(SOURCE), "kubus")
-        for name in ("README.md", "LICENSE", "PARTS.md", "licenses", "docs", "examples", "schemas"):
-            (self.tree / name).symlink_to((share / name).relative_to(self.tree))
+        for name in ("README.md", "SECURITY.md", "LICENSE", "PARTS.md", "licenses", "docs", "compose", "compose/examples", "schemas"):
+            (self.tree / Path(name).name).symlink_to((share / name).relative_to(self.tree))
+        for page in share.rglob("*.md"):
+            page.write_text(without_dead_links(page, share))
 
     def write(self, target: Path, text: str, part: str) -> None:
         target.write_text(text)

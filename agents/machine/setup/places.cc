@@ -286,7 +286,8 @@ Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterCon
     for (const std::string& claim : taken) claims->drop(claim);
     if (wanted || port.requested) return s.error();
     return "port " + std::to_string(config->*port.value) + " of " + config->address +
-           " is in use, so Ingresses aren't served";
+           (::geteuid() == 0 ? " is in use" : " is in use or needs root") +
+           ", so Ingresses aren't served";
   }
   config->ingress = true;
   return std::string();
