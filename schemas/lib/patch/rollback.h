@@ -8,6 +8,8 @@ namespace kubus::patch {
 
 // The field manager of `kubus undo`, whose writes are rollbacks too.
 inline constexpr std::string_view kUndoManager = "kubus-undo";
+// The field manager of `kubus import`. Like an undo, it writes fields for their former managers.
+inline constexpr std::string_view kImportManager = "kubus-import";
 
 // Whether a JSON patch replaces the whole Pod template, as `kubectl rollout undo` and `kubus
 // rollout undo` do.

@@ -6,7 +6,7 @@
 #include "services/store/operation/input.h"
 #include "services/store/operation/kind_context.h"
 #include "services/store/verbs/disruption.h"
-#include "services/store/verbs/undo_managers.h"
+#include "services/store/verbs/given_managers.h"
 #include "services/store/verbs/verbs.h"
 #include "services/store/write/write.h"
 
@@ -117,7 +117,7 @@ Step run_create(Scope& s) {
   draft.kind = s.kind;
   draft.ns = s.ns;
   draft.now = *std::move(value);
-  keep_managers_of_undo(s, &draft);
+  keep_given_managers(s, &draft);
   return write_proposed(s, &draft);
 }
 

@@ -10,7 +10,7 @@
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/operation/input.h"
-#include "services/store/verbs/undo_managers.h"
+#include "services/store/verbs/given_managers.h"
 #include "services/store/verbs/verbs.h"
 #include "services/store/write/write.h"
 
@@ -117,9 +117,9 @@ Step run_patch(Scope& s) {
   if (s.op.patch_type() == wire::PatchType::Json && patch::is_rollback(*patch)) {
     draft.rollback = true;
     patch::update_last_applied(*s.kind, draft.old, &draft.now);
-  } else if (text_of(s.op.field_manager()) == patch::kUndoManager) {
-    draft.rollback = true;
-    if (owners) keep_managers_of_undo(s, &draft);
+  } else {
+    draft.rollback = text_of(s.op.field_manager()) == patch::kUndoManager;
+    if (owners) keep_given_managers(s, &draft);
   }
   return write_proposed(s, &draft);
 }
