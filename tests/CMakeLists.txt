@@ -57,6 +57,7 @@ e2e_test(e2e_cluster_controllers ${CMAKE_CURRENT_SOURCE_DIR}/e2e/cluster_control
 e2e_test(e2e_foreground ${CMAKE_CURRENT_SOURCE_DIR}/e2e/foreground.sh)
 e2e_test(e2e_manifests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/manifests.sh)
 e2e_test(e2e_export_manifests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/export_manifests.sh)
+e2e_test(e2e_import ${CMAKE_CURRENT_SOURCE_DIR}/e2e/import.sh SKIP)
 e2e_test(e2e_kubectl ${CMAKE_CURRENT_SOURCE_DIR}/e2e/kubectl.sh SKIP)
 e2e_test(e2e_events ${CMAKE_CURRENT_SOURCE_DIR}/e2e/events.sh)
 e2e_test(e2e_for_people ${CMAKE_CURRENT_SOURCE_DIR}/e2e/for_people.sh)

@@ -82,6 +82,20 @@ class Reader {
          std::function<const schema::Registry&()> more_kinds)
       : ns_(std::move(ns)), names_(names), kinds_(kinds), more_kinds_(std::move(more_kinds)) {}
 
+  // Its manifests have no keys.
+  Reader() : Reader("", Names::kRequired, schema::builtin_registry(), {}) { interprets_ = false; }
+
+  Result<std::vector<Manifest>> read_all(const std::vector<std::string>& paths) {
+    if (paths.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
+    for (const std::string& path : paths) {
+      auto files = files_of(path);
+      if (!files) return files.error();
+      for (const std::string& file : *files) read(file);
+    }
+    return take();
+  }
+
+ private:
   void read(const std::string& file) {
     std::string shown = file == "-" ? "standard input" : file;
     auto content = content_of(file);
@@ -102,7 +116,6 @@ class Reader {
     return Error(Code::kBadRequest, count + " problems, nothing was sent:", std::move(problems_));
   }
 
- private:
   void problem(const std::string& where, const std::string& what) {
     problems_.push_back({"", printable(where.empty() ? what : where + ": " + what), ""});
   }
@@ -115,6 +128,7 @@ class Reader {
     const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
     bool is_list = !info && kind.ends_with(kList) && value.as_object().contains("items");
     if (is_list) return add_items(std::move(value.as_object()), where);
+    if (!interprets_) return manifests_.push_back({where, {}, std::move(value)});
     if (!info || info->type->body != 0) info = custom_kind(api_version, kind);
     if (!info || !info->served())
       return problem(where, unknown_kind(api_version, kind, more_kinds_ ? more_kinds_() : kinds_));
@@ -185,6 +199,7 @@ class Reader {
 
   std::string ns_;
   Names names_;
+  bool interprets_ = true;
   const schema::Registry& kinds_;
   std::function<const schema::Registry&()> more_kinds_;
   std::vector<const schema::KindInfo*> defined_;
@@ -197,14 +212,15 @@ class Reader {
 Result<std::vector<Manifest>> read_manifests(
     const std::vector<std::string>& paths, const std::string& default_ns, Names names,
     const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds) {
-  if (paths.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
-  Reader reader(default_ns, names, kinds, more_kinds);
-  for (const std::string& path : paths) {
-    auto files = files_of(path);
-    if (!files) return files.error();
-    for (const std::string& file : *files) reader.read(file);
-  }
-  return reader.take();
+  return Reader(default_ns, names, kinds, more_kinds).read_all(paths);
+}
+
+Result<std::vector<json::value>> read_documents(const std::vector<std::string>& paths) {
+  auto manifests = Reader().read_all(paths);
+  if (!manifests) return manifests.error();
+  std::vector<json::value> out;
+  for (Manifest& manifest : *manifests) out.push_back(std::move(manifest.value));
+  return out;
 }
 
 void add_manifest_options(Options* options) {

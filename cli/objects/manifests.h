@@ -32,6 +32,9 @@ Result<std::vector<Manifest>> read_manifests(
     const std::vector<std::string>& paths, const std::string& default_ns, Names names,
     const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds = {});
 
+// Reads the same paths without interpreting the objects, whose kinds may be unknown.
+Result<std::vector<boost::json::value>> read_documents(const std::vector<std::string>& paths);
+
 // -f, and -n for manifests without a namespace.
 void add_manifest_options(Options* options);
 // Reads the manifests that -f and the words name. kNotFound "no objects passed to VERB" if there is

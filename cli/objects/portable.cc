@@ -4,23 +4,21 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 #include <cctype>
 #include <filesystem>
 #include <map>
 #include <set>
 
+#include "cli/objects/cleaning.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
-#include "schemas/lib/schema/custom_info.h"
-#include "schemas/lib/token/account.h"
 #include "services/common/host/os/files.h"
-#include "services/common/kinds/storage/kept.h"
-#include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/undo/step.h"
 
@@ -30,7 +28,6 @@ namespace {
 
 namespace fs = std::filesystem;
 namespace json = boost::json;
-using inquiry::erase_members;
 
 // `kubectl apply` copies the object into an annotation, and annotations have this limit.
 constexpr size_t kMaxAnnotationBytes = size_t{256} * 1024;
@@ -48,63 +45,6 @@ struct Plan {
   // Objects, as in "storageclasses/local": those that manifests refer to, and the exported ones.
   std::set<std::string> needed, exported;
 };
-
-bool among(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::find(words, word) != words.end();
-}
-
-bool is_kubus_name(std::string_view name) {
-  return name.starts_with("kubus.io/") || name.find(".kubus.io") != std::string_view::npos;
-}
-
-// Returns whether the kind only describes the state or the machines of this cluster.
-bool describes_cluster(const schema::KindInfo& kind) {
-  std::string_view resource = kind.builtin_resource();
-  return is_record(resource) || kind.group == "metrics.k8s.io" ||
-         among(resource, {"nodes", "csinodes", "componentstatuses", "certificatesigningrequests",
-                          "ipaddresses", "servicecidrs", "volumeattachments", "resourceslices",
-                          "csistoragecapacities", "nodecredentials"});
-}
-
-bool is_created_by_cluster(const Object& object, const json::value& value) {
-  std::string_view resource = object.kind().builtin_resource();
-  std::string path = fmt::format("{}/{}", object.ns(), object.name());
-  // Settings that people added to these two must move.
-  const json::value& meta = value_in(value, "metadata");
-  size_t marks = object_in(meta, "labels").size() + object_in(meta, "annotations").size();
-  if (resource == "namespaces") {
-    return marks <= 1 &&
-           among(object.name(), {"default", "kube-system", "kube-public", "kube-node-lease"});
-  }
-  if (resource == "serviceaccounts" && object.name() == "default") {
-    return marks == 0 && array_in(value, "imagePullSecrets").empty() &&
-           value_in(value, "automountServiceAccountToken").is_null();
-  }
-  if (among(resource, {"services", "endpoints", "endpointslices"}))
-    return among(path, {"default/kubernetes", "kube-system/kube-dns", "kube-system/queues"});
-  if (resource == "configmaps") {
-    return comes_with_namespace(object.key()) ||
-           among(path, {"kube-public/cluster-info", "kube-system/kubus-purges",
-                        "kube-system/extension-apiserver-authentication"});
-  }
-  if (resource == "secrets")
-    return among(text_in(value, "type"), {token::kSecretType, "bootstrap.kubernetes.io/token"});
-  if (resource == "priorityclasses") return object.name().starts_with("system-");
-  return object.label("kubernetes.io/bootstrapping") ||
-         object.label("kube-aggregator.kubernetes.io/automanaged");
-}
-
-bool needs_kubus(const Object& object, const json::value& value) {
-  const json::value& spec = value_in(value, "spec");
-  std::string_view resource = object.kind().builtin_resource();
-  if (resource == "storageclasses") return is_kubus_name(text_in(value, "provisioner"));
-  if (resource == "ingressclasses") return is_kubus_name(text_in(spec, "controller"));
-  if (resource == "gatewayclasses") return is_kubus_name(text_in(spec, "controllerName"));
-  if (resource == "persistentvolumes")
-    return is_kubus_name(object.annotation(storage::kProvisionedBy).value_or(""));
-  if (resource == "secrets") return object.label("kubus.io/control-plane").has_value();
-  return object.kind().group == "kubus.io";
-}
 
 // Returns "" for an object that is exported. `selecting`: the Services that have a selector.
 std::string_view reason_to_omit(const Object& object, const json::value& value,
@@ -124,93 +64,11 @@ std::string_view reason_to_omit(const Object& object, const json::value& value,
   return object.terminating() || released ? "terminating or released" : "";
 }
 
-// Returns the array at `path`, or an empty one.
-json::array& items_at(json::value* in, std::string_view path) {
-  static json::array none;
-  boost::system::error_code error;
-  json::value* found = in->find_pointer(path, error);
-  return found != nullptr && found->is_array() ? found->get_array() : none;
-}
-
-template <class F>
-void erase_items(json::array& items, const F& matches) {
-  items.erase(std::remove_if(items.begin(), items.end(), matches), items.end());
-}
-
-// Removes what admission adds to a Pod.
-void clean_pod(json::value* pod) {
-  auto is_token = [](const json::value& v) {
-    return text_in(v, "name").starts_with("kube-api-access-");
-  };
-  erase_members(pod, {"spec"}, {"priority", "preemptionPolicy", "overhead"});
-  erase_items(items_at(pod, "/spec/volumes"), is_token);
-  for (const char* path : {"/spec/containers", "/spec/initContainers"}) {
-    for (json::value& container : items_at(pod, path))
-      erase_items(items_at(&container, "/volumeMounts"), is_token);
-  }
-}
-
-json::value manifest_of(const Object& object, const json::value& value) {
-  const schema::KindInfo& kind = object.kind();
-  std::string_view resource = kind.builtin_resource();
-  json::value out = recreated(value, kind);
-  erase_members(&out, {"metadata"}, {"generateName"});
-  erase_members(
-      &out, {"metadata", "annotations"},
-      {"kubectl.kubernetes.io/last-applied-configuration", "deployment.kubernetes.io/revision",
-       "deprecated.daemonset.template.generation", "volume.kubernetes.io/storage-provisioner",
-       "volume.beta.kubernetes.io/storage-provisioner", storage::kBindCompleted,
-       storage::kBoundByController, storage::kSelectedNode, storage::kRestoresClaim});
-  erase_items(items_at(&out, "/metadata/finalizers"), [](const json::value& finalizer) {
-    std::string_view name = finalizer.as_string();
-    return is_kubus_name(name) || name.find("kubernetes.io/") != std::string_view::npos;
-  });
-  const json::value& spec = value_in(value, "spec");
-  if (resource == "pods") clean_pod(&out);
-  if (resource == "namespaces") erase_members(&out, {}, {"spec"});
-  if (resource == "services" && text_in(spec, "clusterIP") != "None")
-    erase_members(&out, {"spec"}, {"clusterIP", "clusterIPs", "ipFamilies"});
-  if (resource == "clusterroles" && !value_in(value, "aggregationRule").is_null())
-    erase_members(&out, {}, {"rules"});
-  if (resource == "statefulsets") {
-    for (json::value& claim : items_at(&out, "/spec/volumeClaimTemplates"))
-      erase_members(&claim, {}, {"status"});
-  }
-  // An exported volume stays reserved for its claim's name.
-  if (resource == "persistentvolumeclaims" && object.annotation(storage::kBoundByController))
-    erase_members(&out, {"spec"}, {"volumeName"});
-  if (resource == "persistentvolumes") {
-    erase_members(&out, {"spec", "claimRef"}, {"uid", "resourceVersion"});
-    // The other cluster must not delete files that this one still uses.
-    make_object(out.as_object(), "spec")["persistentVolumeReclaimPolicy"] = "Retain";
-  }
-  for (std::string_view field : {"annotations", "finalizers"}) {
-    const json::value& meta = value_in(out, "metadata");
-    if (object_in(meta, field).empty() && array_in(meta, field).empty())
-      erase_members(&out, {"metadata"}, {field});
-  }
-  // Without its webhook, an object can only be shown in the version in which it was written.
-  bool converts = kind.custom && kind.custom->conversion;
-  json::object typed{{"apiVersion", converts ? object.api_version() : kind.api_version()},
-                     {"kind", kind.kind}};
-  for (auto& field : out.as_object()) typed.emplace(field.key(), std::move(field.value()));
-  return typed;
-}
-
-// kubectl reads folders in alphabetical order. What can reject other objects comes last, because
-// its server doesn't run yet.
-std::string_view stage_of(const schema::KindInfo& kind) {
-  std::string_view resource = kind.builtin_resource();
-  if (resource == "customresourcedefinitions") return "1-definitions";
-  if (resource == "namespaces") return "2-namespaces";
-  if (kind.number >= schema::kFirstCustomNumber) return "6-custom";
-  if (kind.group == "admissionregistration.k8s.io" ||
-      among(resource, {"apiservices", "resourcequotas"}))
-    return "7-admission";
-  if (!kind.namespaced) return "3-cluster";
-  bool runs =
-      among(kind.group, {"apps", "batch"}) || among(resource, {"pods", "replicationcontrollers"});
-  return runs ? "5-workloads" : "4-configuration";
+// kubectl reads folders in alphabetical order.
+const char* folder_of(Stage stage) {
+  constexpr std::array kFolders{"1-definitions", "2-namespaces", "3-cluster",  "4-configuration",
+                                "5-workloads",   "6-custom",     "7-admission"};
+  return kFolders.at(static_cast<size_t>(stage));
 }
 
 // Returns a harmless file name. The names of roles, for example, may be any text of any length.
@@ -259,7 +117,7 @@ void add(const Object& object, const json::value& value, Plan* plan) {
   const schema::KindInfo& kind = object.kind();
   json::value manifest = manifest_of(object, value);
   note_requirements(object, manifest, plan);
-  fs::path path = fs::path(stage_of(kind)) / file_name(object.ns()) /
+  fs::path path = fs::path(folder_of(stage_of(kind))) / file_name(object.ns()) /
                   file_name(kind.qualified_resource()) / (file_name(object.name()) + ".yaml");
   plan->files[path.string()] = {codec::to_yaml(manifest), kind.builtin_resource() == "secrets"};
   plan->exported.insert(fmt::format("{}/{}", kind.resource, object.name()));

@@ -3,6 +3,7 @@
 #include "agents/machine/join/plane_token.h"
 #include "agents/machine/members/changes.h"
 #include "agents/machine/members/health.h"
+#include "cli/command/session.h"
 
 namespace kubus::cli::verb_member {
 namespace {

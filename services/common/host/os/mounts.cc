@@ -51,6 +51,10 @@ std::string mount_point_in(const std::string& line) {
   return unescaped_path(place);
 }
 
+std::string mount_root_in(const std::string& line) {
+  return mount_point_in("- " + line);  // the field before
+}
+
 std::vector<std::string> mounts_below(const std::string& dir) {
   std::vector<std::string> out;
   for (const std::string& line : read_lines("/proc/self/mountinfo")) {

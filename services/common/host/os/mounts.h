@@ -10,6 +10,8 @@ namespace kubus {
 
 // Returns the mount point in a line of /proc/self/mountinfo.
 std::string mount_point_in(const std::string& line);
+// Returns the mounted folder in such a line, as a path within its file system.
+std::string mount_root_in(const std::string& line);
 // Returns the mount points at and below `dir`, oldest first. `dir` has no symbolic links.
 std::vector<std::string> mounts_below(const std::string& dir);
 // Whether something is mounted at `path`, also from the same file system. Asks no file server.

@@ -1,0 +1,246 @@
+#include "cli/import/old_cluster.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <cctype>
+#include <filesystem>
+
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/options/program.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/net/http/download.h"
+#include "services/common/net/remote/frames.h"
+#include "services/common/net/remote/kubeconfig.h"
+
+namespace kubus::cli::moving {
+namespace {
+
+constexpr size_t kMaxPageBytes = size_t{512} << 20;
+constexpr int kPageItems = 200;
+
+// Returns the status of the plugin's ExecCredential.
+Result<json::value> run_plugin(const remote::Context::Entry& user) {
+  const json::value& exec = value_in(user.fields, "exec");
+  json::value info{{"apiVersion", text_in(exec, "apiVersion")},
+                   {"kind", "ExecCredential"},
+                   {"spec", json::object{{"interactive", false}}}};
+  std::vector<std::string> argv{"env", "--", "KUBERNETES_EXEC_INFO=" + json::serialize(info)};
+  for (const json::value& entry : array_in(exec, "env"))
+    argv.push_back(fmt::format("{}={}", text_in(entry, "name"), text_in(entry, "value")));
+  std::string command = string_in(exec, "command");
+  if (command.find('/') != std::string::npos)
+    command = std::filesystem::absolute(user.file).parent_path() / command;
+  argv.push_back(command);
+  for (const json::value& word : array_in(exec, "args"))
+    argv.push_back(word.is_string() ? std::string(word.get_string()) : json::serialize(word));
+  auto ended = run_program(argv, Capture::kStdout, "");
+  if (!ended) return ended.error();
+  auto answer = codec::parse_json(ended->output, nullptr);
+  if (ended->succeeded() && answer && !object_in(*answer, "status").empty())
+    return value_in(*answer, "status");
+  return Error(Code::kUnauthorized,
+               printable(fmt::format("{}: the plugin {} gave no credentials", user.file, command)));
+}
+
+Result<http::WebSocketTarget> credentials_of(remote::Context context) {
+  if (object_in(context.user.fields, "exec").empty()) return remote::target_of(context);
+  auto given = run_plugin(context.user);
+  if (!given) return given.error();
+  json::object& fields = context.user.fields.as_object();
+  fields.erase("exec");
+  fields["token"] = text_in(*given, "token");
+  auto target = remote::target_of(context);
+  if (target && !text_in(*given, "clientCertificateData").empty()) {
+    target->certificate_pem = text_in(*given, "clientCertificateData");
+    target->key_pem = text_in(*given, "clientKeyData");
+  }
+  return target;
+}
+
+std::string query_escaped(std::string_view text) {
+  std::string out;
+  for (unsigned char c : text)
+    out += std::isalnum(c) != 0 ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
+  return out;
+}
+
+struct Collection {
+  std::string group, version, resource, kind;
+
+  std::string api_version() const { return group.empty() ? version : group + "/" + version; }
+  std::string name() const { return group.empty() ? resource : resource + "." + group; }
+  std::string root() const { return (group.empty() ? "/api/" : "/apis/") + api_version(); }
+};
+
+class ClusterReader {
+ public:
+  ClusterReader(Session& session, http::WebSocketTarget target,
+                std::unique_ptr<http::Downloader> client)
+      : session_(session), target_(std::move(target)), client_(std::move(client)) {}
+
+  Status read_builtin(std::initializer_list<std::string_view> resources) {
+    for (std::string_view resource : resources) {
+      const schema::KindInfo& kind = *schema::builtin_registry().by_user_word(resource);
+      if (Status s = list({kind.group, kind.version, kind.resource, kind.kind}); !s) return s;
+    }
+    return {};
+  }
+
+  Status read_everything() {
+    if (Status s = read_builtin({"customresourcedefinitions", "apiservices", "nodes"}); !s)
+      return s;
+    std::set<std::string> aggregated;
+    for (const json::value& document : std::vector(documents_)) {
+      const json::value& spec = value_in(document, "spec");
+      if (!object_in(spec, "service").empty()) aggregated.insert(string_in(spec, "group"));
+      // The stored version needs no conversion webhook in either cluster.
+      for (const json::value& version : array_in(spec, "versions")) {
+        if (!flag_in(version, "storage") || !flag_in(version, "served")) continue;
+        const json::value& names = value_in(spec, "names");
+        Status s = list({string_in(spec, "group"), string_in(version, "name"),
+                         string_in(names, "plural"), string_in(names, "kind")});
+        if (!s) return s;
+      }
+    }
+    if (Status s = read_group("", "v1"); !s) return s;
+    auto groups = get("/apis");
+    if (!groups) return groups.error();
+    for (const json::value& group : array_in(*groups, "groups")) {
+      std::string name = string_in(group, "name");
+      if (aggregated.contains(name) && !name.ends_with("metrics.k8s.io"))
+        refused_["the objects of " + name] = "an aggregated API server stores them";
+      if (aggregated.contains(name)) continue;
+      for (const json::value& version : array_in(group, "versions")) {
+        if (Status s = read_group(name, string_in(version, "version")); !s) return s;
+      }
+    }
+    return {};
+  }
+
+  Inventory take() {
+    Inventory out = inventory_of(std::move(documents_), session_.kinds());
+    out.refused.merge(refused_);
+    out.forbidden = std::move(forbidden_);
+    return out;
+  }
+
+ private:
+  Result<json::value> get(const std::string& path) {
+    if (printable(path) != path || path.find(' ') != std::string::npos)
+      return Error(Code::kInternal, "its API names the invalid path " + path);
+    bool is_ipv6 = target_.host.find(':') != std::string::npos;
+    http::ClientRequest request{
+        .host = target_.server_name.empty() ? target_.host : target_.server_name,
+        .port = target_.port,
+        .message = {"GET", target_.path + path, target_.headers},
+        .via_host = target_.host,
+        .repeats_headers = true};
+    request.message.headers.insert(
+        request.message.headers.end(),
+        {{"Host", (is_ipv6 ? "[" + target_.host + "]" : target_.host) + ":" + target_.port},
+         {"Accept", "application/json"},
+         {"User-Agent", fmt::format("kubus/{}", version())}});
+    auto answer = session_.await<http::ClientAnswer>(
+        [&](auto done) { client_->fetch(std::move(request), kMaxPageBytes, std::move(done)); });
+    if (!answer) return answer.error();
+    auto body = codec::parse_json(answer->body, nullptr);
+    if (answer->status == 200 && body && body->is_object()) return body;
+    if (answer->status == 401)
+      return Error(Code::kUnauthorized, "the credentials are invalid, expired or revoked");
+    std::string why = body ? string_in(*body, "message") : "it isn't the Kubernetes API";
+    return Error(answer->status == 403 ? Code::kForbidden : Code::kUnavailable,
+                 fmt::format("GET {} answers {}: {}", path, answer->status, why));
+  }
+
+  // Reads each resource once, in the first version that it is called with.
+  Status list(const Collection& what) {
+    if (!seen_.insert(what.name()).second) return {};
+    std::string next;
+    for (bool more = true; more; more = !next.empty()) {
+      auto page = get(fmt::format("{}/{}?limit={}{}{}", what.root(), what.resource, kPageItems,
+                                  next.empty() ? "" : "&continue=", query_escaped(next)));
+      if (!page && page.error().code != Code::kForbidden) return page.error();
+      if (!page) {
+        forbidden_.insert(what.name());
+        break;
+      }
+      // An answer without a list must not count as an empty one.
+      if (!page->as_object().contains("items"))
+        return Error(Code::kUnavailable, fmt::format("its answer for {} is no list", what.name()));
+      for (json::value& item : portable::items_at(&*page, "/items")) {
+        make_path(&item, {})["apiVersion"] = what.api_version();
+        item.as_object()["kind"] = what.kind;
+        documents_.push_back(std::move(item));
+      }
+      next = string_in(value_in(*page, "metadata"), "continue");
+    }
+    return {};
+  }
+
+  Status read_group(const std::string& group, const std::string& version) {
+    Collection what{group, version, "", ""};
+    auto found = get(what.root());
+    if (!found) return found.error();
+    for (const json::value& resource : array_in(*found, "resources")) {
+      what.resource = text_in(resource, "name");
+      what.kind = text_in(resource, "kind");
+      const json::array& verbs = array_in(resource, "verbs");
+      const auto* known = schema::builtin_registry().by_path(group, version, what.resource);
+      if (std::find(verbs.begin(), verbs.end(), json::value("list")) == verbs.end() ||
+          what.resource.find('/') != std::string::npos ||
+          (known != nullptr && portable::describes_cluster(*known)))
+        continue;
+      if (Status s = list(what); !s) return s;
+    }
+    return {};
+  }
+
+  Session& session_;
+  http::WebSocketTarget target_;
+  std::unique_ptr<http::Downloader> client_;
+  std::vector<json::value> documents_;
+  std::set<std::string> seen_, forbidden_;
+  std::map<std::string, std::string> refused_;
+};
+
+}  // namespace
+
+Result<Inventory> read_old_cluster(Session& session, OldCluster* old, Extent extent) {
+  auto context = remote::read_context({old->kubeconfig}, old->context);
+  if (!context) return context.error();
+  old->context = context->name;
+  auto failed = [&](const Error& error) {
+    return Error(error.code, printable(fmt::format("can't read the old cluster at {}: {}",
+                                                   context->server, error.message)));
+  };
+  auto target = credentials_of(*context);
+  if (!target) return target.error();
+  target->path.resize(target->path.size() - std::string_view(remote::kPath).size());
+  using Authority = http::DownloadOptions::Authority;
+  http::DownloadOptions options;
+  options.max_silence = std::chrono::minutes(1);
+  options.authority = target->authority_pem.empty() ? Authority::kSystem : Authority::kGiven;
+  if (!target->verifies) options.authority = Authority::kAny;
+  options.rereads_files = false;
+  options.keeps_connection = true;
+  options.max_header_bytes = 256 << 10;
+  options.ca_pem = target->authority_pem;
+  options.certificate_pem = target->certificate_pem;
+  options.key_pem = target->key_pem;
+  auto client = http::Downloader::create(session.host().loop(), std::move(options));
+  if (!client) return failed(client.error());
+  ClusterReader reader(session, *std::move(target), *std::move(client));
+  // Pods come last, so that those which a workload has just created are among them.
+  Status read =
+      extent == Extent::kEverything
+          ? reader.read_everything()
+          : reader.read_builtin({"namespaces", "persistentvolumeclaims", "persistentvolumes",
+                                 "cronjobs", "deployments", "jobs", "statefulsets", "daemonsets",
+                                 "replicasets", "replicationcontrollers", "pods"});
+  if (!read) return failed(read.error());
+  return reader.take();
+}
+
+}  // namespace kubus::cli::moving
