@@ -24,6 +24,9 @@ using balancing::Port;
 
 constexpr int kFirstNodePort = 30'000, kLastNodePort = 32'767;
 constexpr size_t kMaxObstacleBytes = 200;
+// The message of this condition lists the ports that a Service holds, separated by spaces. Unlike
+// the list of addresses, it lasts while no node serves the Service.
+constexpr std::string_view kHeldPorts = "kubus.io/NodeAddressPorts";
 
 json::value section_of(const Object& object, const char* part) {
   return codec::part_to_value(object.kind(), object.bytes(), part);
@@ -54,10 +57,21 @@ std::vector<std::string> addresses_for(const Object& service, const Object& node
   return out;
 }
 
+bool holds(const Object& service, const Port& port) {
+  const auto* status = service.as<core::v1::Service>()->status();
+  if (status == nullptr || status->conditions() == nullptr) return false;
+  for (const auto* condition : *status->conditions()) {
+    if (text_of(condition->type()) != kHeldPorts) continue;
+    return (" " + string_of(condition->message()) + " ").find(" " + port.text() + " ") !=
+           std::string::npos;
+  }
+  return false;
+}
+
 // Lower is better: the Service that has the port keeps it, and otherwise the oldest gets it.
 auto claim_rank(const Object& service, const Port& port) {
-  return std::tuple(!balancing::is_granted(service, port),
-                    service.meta().creation_timestamp().value_or(0), key_of(service));
+  return std::tuple(!holds(service, port), service.meta().creation_timestamp().value_or(0),
+                    key_of(service));
 }
 
 json::object entry_of(const Object& service, const std::string& address) {
@@ -76,9 +90,9 @@ bool has_other_address(const Object& service, const json::array& ingress) {
 }
 
 // Removes the condition from the list, and returns it; empty if there is none.
-json::object take_condition(json::array* conditions) {
-  auto* at = std::ranges::find(*conditions, balancing::kCondition,
-                               [](const json::value& c) { return text_in(c, "type"); });
+json::object take_condition(json::array* conditions, std::string_view type) {
+  auto* at =
+      std::ranges::find(*conditions, type, [](const json::value& c) { return text_in(c, "type"); });
   if (at == conditions->end()) return {};
   json::object out = at->as_object();
   conditions->erase(at);
@@ -241,6 +255,17 @@ OnNodes::Outcome OnNodes::outcome_of(const Object& service) {
           .pending = true};
 }
 
+// A Service gets its ports when a node serves it, and holds each until it leaves the spec. Only a
+// port's owner holds it, so writing the result never changes an owner.
+std::string OnNodes::held_ports(const Object& service, bool served) {
+  std::string out;
+  for (const Port& port : balancing::ports_of(service)) {
+    if ((served || holds(service, port)) && index().owners.at(port).uid() == service.uid())
+      out += (out.empty() ? "" : " ") + port.text();
+  }
+  return out;
+}
+
 // Returns whether the Service still has addresses of a range that the cluster had before.
 bool OnNodes::release_from_range(kit::Pass& pass, const Object& service) {
   std::optional<wire::RequestT> request;
@@ -261,25 +286,33 @@ void OnNodes::reconcile(kit::Pass& pass) {
   json::value status = section_of(service, "status");
   const json::array& ingress = array_in(object_in(status, "loadBalancer"), "ingress");
   json::array conditions = array_in(status, "conditions");
-  json::object before = take_condition(&conditions);
+  json::object before = take_condition(&conditions, balancing::kCondition);
+  json::object held_before = take_condition(&conditions, kHeldPorts);
   // A control plane without nodes, as for tests of operators, leaves the status to its users.
-  if (!is_own(service) || shared_.nodes.all().empty()) {
-    if (before.empty()) return;
+  if (!is_own(service) || (shared_.nodes.all().empty() && held_before.empty())) {
+    if (before.empty() && held_before.empty()) return;
     return write_status(pass, service,
                         has_other_address(service, ingress) ? ingress : json::array(), conditions);
   }
   Outcome now = outcome_of(service);
   bool served = !now.ingress.empty(), same_obstacle = text_in(before, "message") == now.obstacle;
-  if (!before.empty() && same_obstacle && now.ingress == ingress) return;
-  const char* state = served ? "True" : "False";
-  std::string since = text_in(before, "status") == state
-                          ? string_in(before, "lastTransitionTime")
-                          : codec::format_time(shared_.ports.clock.wall_seconds());
-  conditions.push_back(json::object{{"type", balancing::kCondition},
-                                    {"status", state},
-                                    {"reason", served ? "Served" : "Waiting"},
-                                    {"message", now.obstacle},
-                                    {"lastTransitionTime", since}});
+  std::string held = held_ports(service, served);
+  bool same_ports = text_in(held_before, "message") == held;
+  if (!before.empty() && same_obstacle && same_ports && now.ingress == ingress) return;
+  auto add = [&](std::string_view type, const json::object& last, bool is_true, const char* reason,
+                 const std::string& message) {
+    const char* state = is_true ? "True" : "False";
+    std::string since = text_in(last, "status") == state
+                            ? string_in(last, "lastTransitionTime")
+                            : codec::format_time(shared_.ports.clock.wall_seconds());
+    conditions.push_back(json::object{{"type", type},
+                                      {"status", state},
+                                      {"reason", reason},
+                                      {"message", message},
+                                      {"lastTransitionTime", since}});
+  };
+  add(balancing::kCondition, before, served, served ? "Served" : "Waiting", now.obstacle);
+  if (!held.empty()) add(kHeldPorts, held_before, true, "Held", held);
   write_status(pass, service, now.ingress, conditions);
   if (!same_obstacle && !now.obstacle.empty() && !now.pending)
     shared_.recorder.warning(service, "NodeAddressUnavailable", now.obstacle, "", pass.cause());

@@ -47,6 +47,7 @@ class OnNodes {
   std::string obstacle_of(const Object& service);
   std::optional<std::string> obstacle_at(const Object& service, const Object& node);
   Outcome outcome_of(const Object& service);
+  std::string held_ports(const Object& service, bool served);
   bool release_from_range(kit::Pass& pass, const Object& service);
   void reconcile(kit::Pass& pass);
 

@@ -114,6 +114,42 @@ TEST_F(OnNodesTest, APortStaysWithItsServiceAndThenGoesToTheNext) {
   EXPECT_TRUE(status("web", "conditions").is_null());
 }
 
+TEST_F(OnNodesTest, APortStaysWithAServiceThatHasNoAddressForAWhile) {
+  service("early", R"(,"ports":[{"port":81}])");
+  service("web", R"(,"externalTrafficPolicy":"Local")");
+  w.endpoint("web", "a");
+  settle();
+  service("early", R"(,"ports":[{"port":80}])");
+  settle();
+  auto expect_waiting = [&](const char* when) {
+    SCOPED_TRACE(when);
+    settle();
+    EXPECT_EQ(w.ingress("web") + w.ingress("early"), "");
+    EXPECT_EQ(message("early"), "port 80/TCP belongs to Service d/web");
+    json::array before{w.get("web"), w.get("early")};
+    restart("", true);
+    settle();
+    EXPECT_EQ((json::array{w.get("web"), w.get("early")}), before);
+  };
+  w.node("a", "10.77.0.1", false);
+  expect_waiting("no ready node has an endpoint");
+  w.node("b", "10.77.0.2", false);
+  expect_waiting("no node is ready");
+  for (const char* node : {"a", "b"}) w.c.erase("nodes", "", node);
+  w.run();
+  w.node("a", "10.77.0.1");
+  settle();
+  EXPECT_EQ(w.ingress("web"), "10.77.0.1");
+
+  // A port that has left the spec is given up, also without an address.
+  w.node("a", "10.77.0.1", false);
+  service("web", R"(,"ports":[{"port":8080}])");
+  w.run();
+  service("web", R"(,"ports":[{"port":80}])");
+  w.run();
+  EXPECT_EQ(message("web"), "port 80/TCP belongs to Service d/early");
+}
+
 TEST_F(OnNodesTest, TheOlderOfTwoWaitingServicesGetsThePort) {
   service("old");
   w.run();
