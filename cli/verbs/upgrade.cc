@@ -4,6 +4,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/session/waiting.h"
+#include "agents/machine/state/usual_ports.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
 #include "agents/machine/upgrade/programs.h"
@@ -19,8 +20,6 @@
 namespace kubus::cli::verb_upgrade {
 namespace {
 
-constexpr uint16_t kProgramsPort = 4225;
-
 struct Machine {
   std::string name, release, digest;
   bool member = false;  // of the control plane
@@ -30,7 +29,7 @@ void declare(Options* options) {
   options->flag("dry-run", "Only show which machines run other programs");
   options
       ->number("port", "PORT", "Port from which the other machines fetch the programs",
-               kProgramsPort)
+               machine::kUsualProgramsPort)
       .range(0, UINT16_MAX);
   add_timeout_option(options, "5m");
 }

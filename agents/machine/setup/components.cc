@@ -13,6 +13,7 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
+#include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
@@ -148,7 +149,7 @@ std::vector<uint16_t> ports_for_pods(const ClusterConfig& c) {
 }
 
 // The ports that load balancers leave to Kubus, also while their programs don't run.
-std::vector<std::string> reserved_port_args(const ClusterConfig& c) {
+std::vector<std::string> reserved_port_args(const ClusterConfig& c, const Layout& layout) {
   std::vector<std::string> out;
   auto add = [&](const char* option, std::initializer_list<uint16_t> ports) {
     for (uint16_t port : ports) {
@@ -156,7 +157,11 @@ std::vector<std::string> reserved_port_args(const ClusterConfig& c) {
     }
   };
   add("--own-port", {c.stream_port});
-  if (!c.joined()) add("--own-port", {c.api_port, c.bus_port, c.nodes_port});
+  if (!c.joined()) {
+    std::optional<ControlPlane> plane = plane_of(layout);
+    add("--own-port", {c.api_port, c.bus_port, c.nodes_port, c.queues_port, kUsualProgramsPort,
+                       plane ? plane->route_port : kUsualRoutePort});
+  }
   if (c.ingress) add("--ingress-port", {c.ingress_http_port, c.ingress_https_port});
   return out;
 }
@@ -207,7 +212,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->back().argv.insert(out->back().argv.end(), {"--tunnel", layout.vxlan_interface()});
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
-  std::ranges::copy(reserved_port_args(c), std::back_inserter(out->back().argv));
+  std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
   if (connects_machines(c)) {

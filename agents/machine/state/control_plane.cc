@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "agents/machine/state/usual_ports.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 
@@ -106,8 +107,7 @@ PlaneMachine own_machine(const ClusterConfig& config, const ControlPlane& plane)
 }
 
 uint16_t choose_route_port(const std::string& address) {
-  constexpr uint16_t kUsual = 4226;
-  return free_port(address, kUsual);
+  return free_port(address, kUsualRoutePort);
 }
 
 Status check_not_removed(const Layout& layout) {

@@ -1,0 +1,11 @@
+// Ports that Kubus starts to use long after `kubus up`, and that load balancers must leave free.
+#pragma once
+
+#include <cstdint>
+
+namespace kubus::machine {
+
+inline constexpr uint16_t kUsualProgramsPort = 4225;  // during `kubus upgrade`
+inline constexpr uint16_t kUsualRoutePort = 4226;     // of a replicated control plane
+
+}  // namespace kubus::machine
