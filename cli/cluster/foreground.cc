@@ -41,6 +41,9 @@ class Foreground {
   explicit Foreground(Layout layout) : layout_(std::move(layout)) {
     ::sigemptyset(&signals_);
     for (int number : {SIGCHLD, SIGTERM, SIGINT}) ::sigaddset(&signals_, number);
+    struct sigaction hangup {};
+    ::sigaction(SIGHUP, nullptr, &hangup);
+    if (hangup.sa_handler != SIG_IGN) ::sigaddset(&signals_, SIGHUP);  // nohup ignores it
     ::sigprocmask(SIG_BLOCK, &signals_, nullptr);
     ::signal(SIGCHLD, SIG_DFL);
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -81,8 +84,10 @@ class Foreground {
   // Returns the exit code of `kubus down`.
   int stop() {
     if (!exists(layout_.config())) return 0;
+    ::signal(SIGPIPE, SIG_IGN);  // a closed terminal also ends a reader such as `tee`
     std::printf("stopping; Ctrl-C kills the Pods at once\n");
-    ::sigdelset(&signals_, SIGTERM);  // stays blocked: programs such as `timeout` send it twice
+    // These stay blocked: programs such as `timeout`, and closed terminals, send them twice.
+    for (int number : {SIGTERM, SIGHUP}) ::sigdelset(&signals_, number);
     for (bool force = false;; force = true) {
       if (fork_step() == 0) {
         std::vector<std::string> down{program_, "down", "--state", layout_.dir};
@@ -104,7 +109,7 @@ class Foreground {
       step_ = 0;
       step_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
     }
-    return number == SIGTERM || number == SIGINT;
+    return number == SIGTERM || number == SIGINT || number == SIGHUP;
   }
 
   Layout layout_;
@@ -129,9 +134,10 @@ void announce(const Layout& layout) {
 }  // namespace
 
 void declare_foreground_option(Options* options) {
-  options->flag("foreground",
-                "Stay until SIGTERM or SIGINT, then stop as `kubus down` does; for containers and "
-                "scripts. Fails if the supervisor dies");
+  options->flag(
+      "foreground",
+      "Stay until SIGTERM, SIGINT or SIGHUP, then stop as `kubus down` does; for containers and "
+      "scripts. Fails if the supervisor dies");
 }
 
 Status start_and_stay(const Invocation& call, Status (*start)(const Invocation&)) {

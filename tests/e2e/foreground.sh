@@ -2,10 +2,10 @@
 # `kubus up --foreground` stays, outlasts a restart, and ends with its cluster. tests/release/image runs it as process 1.
 source "$(dirname "$0")/lib.sh"
 
-# launch [OPTION…]: sets `pid`.
+# launch [OPTION…]: sets `pid`. `wrapper` may name a program that runs the command.
 launch() {
   : >"$work/out"
-  "$bin/kubus" up --foreground --no-node --api-port 0 --bus-port 0 "$@" >"$work/out" 2>&1 &
+  "${wrapper:-env}" "$bin/kubus" up --foreground --no-node --api-port 0 --bus-port 0 "$@" >"$work/out" 2>&1 &
   pid=$!
 }
 start() {
@@ -43,6 +43,19 @@ start
 expect kept kubus get namespaces
 kill -INT "$pid"
 ends 0 "stopped; \`kubus up\` starts it again"
+
+say "SIGHUP"
+start
+kill -HUP "$pid"
+ends 0 "stopped; \`kubus up\` starts it again"
+
+say "SIGHUP under nohup"
+wrapper="nohup" start
+kill -HUP "$pid"
+kubus up --restart >/dev/null
+lacks stopping cat "$work/out"
+kill -TERM "$pid"
+ends 0 stopping
 
 say "SIGTERM during the start"
 launch
