@@ -99,6 +99,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   streams_ = std::make_unique<StreamService>(
       ports_, runtime_, *streams, client_.subjects(), identity_of(options_),
       [this](const std::string& uid) { return find_pod(uid); },
+      [this] { return pods_.synced() && workers_.has_listed(); },
       [this](std::unique_ptr<stream::Stream> opened) { web_pages_->serve(std::move(opened)); },
       &keeper_);
 }

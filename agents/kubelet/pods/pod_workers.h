@@ -73,6 +73,8 @@ class PodWorkers {
   void drop_references();
   // A volume of the Pod may be available or gone now, or fails for another reason.
   void retry_volumes(const std::string& uid);
+  // Returns whether the first complete list of the runtime has arrived.
+  bool has_listed() const { return runtime_view_.synced(); }
   std::string list_failure() const { return runtime_view_.list_failure(); }
   // The Node may have changed: Pods that wait for admission are checked again.
   void retry_admissions();

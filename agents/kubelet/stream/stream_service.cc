@@ -11,6 +11,9 @@ namespace {
 constexpr uint16_t kVersion = 1;
 // From a command's arrival. Its expires_ms refers to the store's clock, which may differ from ours.
 constexpr bus::Duration kTicketTime = std::chrono::seconds(30);
+// How long a stream waits for the first lists; less than clients wait for it to open.
+constexpr bus::Duration kListsTime = std::chrono::seconds(20);
+constexpr bus::Duration kListsCheck = std::chrono::milliseconds(50);
 
 const wire::StreamCommand* verified(ByteView bytes) {
   flatbuffers::Verifier verifier(bytes.data(), bytes.size());
@@ -52,12 +55,13 @@ bool is_proxyable(const std::string& text) {
 
 StreamService::StreamService(bus::Ports ports, Runtime& runtime, stream::StreamHost& host,
                              const bus::Subjects& subjects, Identity identity, FindPod find,
-                             ServePages pages, Keeper* keeper)
+                             HasListed has_listed, ServePages pages, Keeper* keeper)
     : ports_(ports),
       runtime_(runtime),
       host_(host),
       identity_(std::move(identity)),
       find_(std::move(find)),
+      has_listed_(std::move(has_listed)),
       pages_(std::move(pages)),
       keeper_(keeper) {
   commands_ = ports_.bus.subscribe(subjects.node_commands(NodeName(identity_.node)),
@@ -82,6 +86,8 @@ void StreamService::serve(const Command& command, Opened opened) {
   if (command->operation == "kubelet" && pages_) return pages_(std::move(opened));
   if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage))
     return serve_kept(command, std::move(opened));
+  if (!has_listed_())
+    return await_lists(command, hold(std::move(opened)), ports_.clock.now() + kListsTime);
   auto view = find_(command->uid);
   if (!view) {
     return opened->end({Error(Code::kNotFound, "pod \"" + command->name + "\" is not on node \"" +
@@ -93,6 +99,22 @@ void StreamService::serve(const Command& command, Opened opened) {
   if (command->operation == "exec" || command->operation == "attach")
     return serve_process(command, *view, std::move(opened));
   opened->end({Error(Code::kMethodNotAllowed, "this kubelet doesn't serve " + command->operation)});
+}
+
+void StreamService::await_lists(const Command& c, const std::shared_ptr<Waiting>& waiting,
+                                bus::Instant deadline) {
+  if (waiting->gone) return;
+  if (has_listed_()) return serve(c, std::move(waiting->client));
+  if (ports_.clock.now() >= deadline) {
+    return waiting->client->end(
+        {Error(Code::kUnavailable, "the kubelet of node \"" + identity_.node +
+                                       "\" hasn't listed its Pods and containers yet")});
+  }
+  auto at = retries_.emplace(retries_.end());
+  *at = ports_.clock.after(kListsCheck, [this, at, c, waiting, deadline] {
+    await_lists(c, waiting, deadline);
+    retries_.erase(at);
+  });
 }
 
 // ---- processes and ports ----

@@ -27,12 +27,14 @@ class StreamService {
  public:
   // Returns the Pod with that uid; nullopt: it isn't on this node.
   using FindPod = std::function<std::optional<PodWorkers::View>(const std::string& uid)>;
+  // Returns whether FindPod is right: after a start, the Pods and containers must be listed first.
+  using HasListed = std::function<bool()>;
   // Serves a stream of nodes/proxy.
   using ServePages = std::function<void(std::unique_ptr<stream::Stream>)>;
 
   StreamService(bus::Ports ports, Runtime& runtime, stream::StreamHost& host,
                 const bus::Subjects& subjects, Identity identity, FindPod find,
-                ServePages pages = {}, Keeper* keeper = nullptr);
+                HasListed has_listed, ServePages pages = {}, Keeper* keeper = nullptr);
   ~StreamService();
   StreamService(const StreamService&) = delete;
 
@@ -54,6 +56,9 @@ class StreamService {
     Opened client;
     bool gone = false;
   };
+  // Serves the stream once has_listed_() is true, and ends it with kUnavailable at the deadline.
+  void await_lists(const Command& c, const std::shared_ptr<Waiting>& waiting,
+                   bus::Instant deadline);
   void serve_kept(const Command& c, Opened opened);
   void serve_kept_log(const Command& c, int64_t until, const std::shared_ptr<Waiting>& waiting);
   using OnRuntimeStream = Runtime::Done<Opened>;
@@ -72,10 +77,12 @@ class StreamService {
   stream::StreamHost& host_;
   Identity identity_;
   FindPod find_;
+  HasListed has_listed_;
   ServePages pages_;
   Keeper* keeper_;  // null: past logs and usage aren't served
   std::list<std::unique_ptr<LogStream>> logs_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;
+  std::list<std::unique_ptr<bus::Timer>> retries_;  // of await_lists()
   std::unique_ptr<bus::Subscription> commands_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -51,7 +51,8 @@ class StreamServiceTest : public testing::Test {
         [this](const std::string& uid) -> std::optional<PodWorkers::View> {
           if (uid != "u") return std::nullopt;
           return view_;
-        });
+        },
+        [this] { return listed_; });
     store_.ports();
     world_.settle();
   }
@@ -124,7 +125,7 @@ class StreamServiceTest : public testing::Test {
   std::unique_ptr<stream::Stream> client_;
   std::string out_, err_;
   std::optional<stream::End> end_;
-  bool opened_ = false;
+  bool opened_ = false, listed_ = true;
 };
 
 TEST_F(StreamServiceTest, AProxyReachesOnlyTheAddressesOfItsPod) {
@@ -267,6 +268,28 @@ TEST_F(StreamServiceTest, ExecNeedsARunningContainer) {
   ASSERT_TRUE(end_.has_value());
   EXPECT_EQ(end_->status.error().code, Code::kBadRequest);
   EXPECT_TRUE(runtime_.streams().empty());
+}
+
+TEST_F(StreamServiceTest, ExecAfterAStartWaitsForTheListOfContainers) {
+  listed_ = false;
+  view_.observed.containers.clear();
+  command("exec", {});
+  connect();
+  EXPECT_FALSE(end_.has_value());
+  listed_ = true;
+  run(0, ContainerState::kRunning);
+  world_.run_for(seconds(1));
+  EXPECT_TRUE(opened_);
+  EXPECT_EQ(runtime_.streams().size(), 1u);
+}
+
+TEST_F(StreamServiceTest, AStreamEndsIfTheListsDoNotArrive) {
+  listed_ = false;
+  command("log", {}, "not listed yet");
+  connect();
+  world_.run_for(seconds(25));
+  ASSERT_TRUE(end_.has_value());
+  EXPECT_EQ(end_.value_or(stream::End()).status.error().code, Code::kUnavailable);
 }
 
 TEST_F(StreamServiceTest, MalformedCommandsAreIgnored) {
