@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <fstream>
@@ -163,6 +164,29 @@ TEST(Lmdb, a_full_map_is_an_error_and_stays_readable) {
   EXPECT_NE(full.error().message.find("full"), std::string::npos) << full.error().message;
   EXPECT_EQ(text(*engine->snapshot().value(), Keyspace::kObjects, "a"), "1");
   EXPECT_TRUE(engine->write({{erased(Keyspace::kObjects, "a")}}).ok());
+}
+
+TEST(Lmdb, tables_and_their_copy_fit_into_39_address_bits) {
+  constexpr uint64_t kSpace = uint64_t{1} << 39, kProgram = 1 << 30;
+  uint64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages;
+  // Sanitizers reserve terabytes before the test begins.
+  const uint64_t used = pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  rlimit before{};
+  ASSERT_EQ(getrlimit(RLIMIT_AS, &before), 0);
+  const rlimit small{used + kSpace - kProgram, before.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_AS, &small), 0);
+  TempDir dir;
+  auto tables = open_lmdb({dir.path() + "/tables"}), copy = open_lmdb({dir.path() + "/copy"});
+  ASSERT_EQ(setrlimit(RLIMIT_AS, &before), 0);
+  ASSERT_TRUE(tables.ok() && copy.ok());
+  EXPECT_EQ((*tables)->usage().size, kSpace / 2);
+  EXPECT_EQ((*copy)->usage().size, kSpace / 4);
+  EXPECT_TRUE((*copy)->write({{set(Keyspace::kObjects, "a", "1")}}).ok());
+  // The copy becomes the member's tables, with their full size.
+  copy->reset();
+  tables->reset();
+  EXPECT_EQ(open_lmdb({dir.path() + "/copy"}).value()->usage().size, kSpace / 2);
 }
 
 TEST(Lmdb, trimming_frees_the_disk_except_for_what_snapshots_read) {

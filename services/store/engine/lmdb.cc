@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -442,6 +443,19 @@ int check_length(MDB_env* env) {
   return status == 0 ? 0 : kTruncated;
 }
 
+// Halves the size until such a map fits. A kernel with 39 address bits gives a process 512 GiB, and
+// copying tables takes two maps.
+uint64_t fitting_map_size(uint64_t bytes) {
+  constexpr uint64_t kMinBytes = uint64_t{1} << 30;
+  for (; bytes >= 2 * kMinBytes; bytes /= 2) {
+    void* map = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (map == MAP_FAILED) continue;
+    munmap(map, bytes);
+    break;
+  }
+  return bytes;
+}
+
 int open_environment(const LmdbOptions& options, const std::string& path, unsigned flags,
                      Environment* e) {
   // LMDB would take an empty file for a new one. It begins with two pages of its own.
@@ -450,7 +464,7 @@ int open_environment(const LmdbOptions& options, const std::string& path, unsign
   if (stat((path + "/data.mdb").c_str(), &file) == 0 && file.st_size < 2 * kMinPageBytes)
     return kTruncated;
   if (int rc = mdb_env_create(&e->env); rc != 0) return rc;
-  if (int rc = mdb_env_set_mapsize(e->env, options.map_size); rc != 0) return rc;
+  if (int rc = mdb_env_set_mapsize(e->env, fitting_map_size(options.map_size)); rc != 0) return rc;
   if (int rc = mdb_env_set_maxdbs(e->env, kKeyspaces); rc != 0) return rc;
   if (int rc = mdb_env_set_maxreaders(e->env, options.readers); rc != 0) return rc;
   // Snapshots aren't bound to threads: the loop creates them, workers may release them.

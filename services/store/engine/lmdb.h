@@ -10,8 +10,9 @@
 namespace kubus::store {
 
 struct LmdbOptions {
-  std::string directory;             // created if it doesn't exist
-  uint64_t map_size = 256ull << 30;  // address space, reserved once; the file grows as needed
+  std::string directory;  // created if it doesn't exist
+  // Address space, reserved once, and halved until it fits. The file grows as needed.
+  uint64_t map_size = 256ull << 30;
   unsigned readers = 1024;
   // No syncs: for tables that are still being built.
   bool bulk = false;
