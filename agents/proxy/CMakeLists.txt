@@ -11,8 +11,8 @@ component(proxy_policy
   DEPS kubus_bus_kit kubus_object kubus_pods kubus_policy kubus_proxy_rules kubus_schema_api fmt::fmt
   TEST_DEPS kubus_bus_kit_testing)
 add_subdirectory(balancer)
-component(proxy_firewall SRCS firewall/filter.cc firewall/openings.cc firewall/placement.cc firewall/pod_nat.cc
-  DEPS kubus_proxy_rules fmt::fmt)
+component(proxy_firewall SRCS firewall/filter.cc firewall/firewalld.cc firewall/openings.cc firewall/placement.cc firewall/pod_nat.cc
+  DEPS kubus_os kubus_proxy_rules fmt::fmt)
 component(proxy
   SRCS host.cc kept.cc mode.cc health/server.cc iptables/iptables.cc ipvs/draining.cc ipvs/ipvs.cc ipvs/messages.cc conntrack/flows.cc nft/localnet.cc nft/monitor.cc nft/nftables.cc policy/policies.cc
     firewall/kernel.cc firewall/upkeep.cc

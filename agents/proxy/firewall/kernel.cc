@@ -17,6 +17,7 @@
 #include <functional>
 #include <memory>
 
+#include "agents/proxy/firewall/firewalld.h"
 #include "agents/proxy/firewall/placement.h"
 #include "agents/proxy/iptables/iptables.h"
 #include "agents/proxy/nft/nftables.h"
@@ -110,13 +111,18 @@ std::optional<ip::Address> address_attribute(nlmsghdr* message, int header_size,
 }  // namespace
 
 Status open_firewalls(const std::string& name, const ClusterTraffic& traffic) {
-  return for_each_filter(
-      [&](const Filter& f) { return change_filter(f, opening_commands(f, name, traffic)); });
+  return for_each_filter([&](const Filter& f) {
+    if (has_policies(f, name)) return open_firewalld(f, name, traffic);
+    Status changed = change_filter(f, opening_commands(f, name, traffic));
+    return changed || !is_firewalld(f) ? changed : open_firewalld(f, name, traffic);
+  });
 }
 
 Status close_firewalls(const std::string& name) {
-  return for_each_filter(
-      [&](const Filter& f) { return change_filter(f, closing_commands(f, name)); });
+  Status policies = close_firewalld(name);
+  Status chains =
+      for_each_filter([&](const Filter& f) { return change_filter(f, closing_commands(f, name)); });
+  return policies ? chains : policies;
 }
 
 Result<std::string> describe_firewalls(const std::string& name) {

@@ -11,29 +11,38 @@ constexpr int kVxlanPort = 8472, kDnsPort = 53;
 
 struct Condition {
   std::string iptables, nftables;
+  PlainMatch plain = {.complete = false};
   Condition operator+(const Condition& other) const {
-    return {iptables + other.iptables, nftables + other.nftables};
+    const PlainMatch &a = plain, &b = other.plain;
+    return {iptables + other.iptables,
+            nftables + other.nftables,
+            {a.source + b.source, a.destination + b.destination, a.protocol + b.protocol,
+             a.ports + b.ports, a.complete && b.complete}};
   }
 };
 
 Condition from(const std::string& range) {
   return {fmt::format("-s {} ", range),
-          fmt::format("{} saddr {} ", nft_family(ip::family_of(range)), range)};
+          fmt::format("{} saddr {} ", nft_family(ip::family_of(range)), range),
+          {.source = range}};
 }
 
 Condition to(const std::string& range) {
   return {fmt::format("-d {} ", range),
-          fmt::format("{} daddr {} ", nft_family(ip::family_of(range)), range)};
+          fmt::format("{} daddr {} ", nft_family(ip::family_of(range)), range),
+          {.destination = range}};
 }
 
 Condition to_ports(const char* protocol, int first, int last) {
   return {fmt::format("-p {} --dport {}:{} ", protocol, first, last),
-          fmt::format("{} dport {}-{} ", protocol, first, last)};
+          fmt::format("{} dport {}-{} ", protocol, first, last),
+          {.protocol = protocol, .ports = fmt::format("{}-{}", first, last)}};
 }
 
 Condition to_port(const char* protocol, int port) {
   return {fmt::format("-p {} --dport {} ", protocol, port),
-          fmt::format("{} dport {} ", protocol, port)};
+          fmt::format("{} dport {} ", protocol, port),
+          {.protocol = protocol, .ports = std::to_string(port)}};
 }
 
 std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::Range& pod_range,
@@ -44,9 +53,10 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
   const Condition translated{"-m conntrack --ctstate DNAT ", "ct status dnat "};
   // The rules of Services mark what they masquerade: its endpoint may be on a node's own network.
   const Condition marked{"-m mark --mark 0x4000/0x4000 ", "meta mark and 0x4000 != 0 "};
-  Condition bridge;
+  // It only narrows the source address, which is enough for a plain match.
+  Condition bridge{"", "", {}};
   if (!t.bridge.empty())
-    bridge = {fmt::format("-i {} ", t.bridge), fmt::format("iifname \"{}\" ", t.bridge)};
+    bridge = {fmt::format("-i {} ", t.bridge), fmt::format("iifname \"{}\" ", t.bridge), {}};
   const Condition own_pods = bridge + from(pods);
   std::vector<Condition> out{from(pods) + known, translated + marked};
   if (hook == Hook::kForward) {
@@ -86,7 +96,7 @@ std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook) {
   std::vector<Opening> out;
   auto add = [&](const ip::Range& pods, const ip::Range& services) {
     for (const Condition& c : conditions(traffic, hook, pods, services))
-      out.push_back({pods.family(), c.iptables, c.nftables});
+      out.push_back({pods.family(), c.iptables, c.nftables, c.plain});
   };
   add(traffic.pods.v4, traffic.services.v4);
   if (traffic.pods.v6 && traffic.services.v6) add(*traffic.pods.v6, *traffic.services.v6);

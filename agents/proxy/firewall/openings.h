@@ -20,10 +20,17 @@ struct ClusterTraffic {
   std::set<ip::Address> peers = {};  // the other nodes
 };
 
-// One rule's conditions, in both languages.
+// Conditions for a firewall that matches neither connections nor interfaces; "": any.
+struct PlainMatch {
+  std::string source = {}, destination = {}, protocol = {}, ports = {};
+  bool complete = true;  // false: without its other conditions, the rule would accept too much
+};
+
+// One rule's conditions, in each language.
 struct Opening {
   ip::Family family;
   std::string iptables, nftables;
+  PlainMatch plain;
 };
 
 std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "agents/proxy/firewall/firewalld.h"
 #include "agents/proxy/iptables/frame.h"
 
 namespace kubus::proxy {
@@ -185,7 +186,8 @@ std::string describe_obstacles(const Filter& filter, const std::string& name) {
           return drops(filter, r, false);
         }))
       continue;
-    bool closed = by_default && !jumps_to(chain, own_chain(name, *chain.hook));
+    bool closed =
+        by_default && !jumps_to(chain, own_chain(name, *chain.hook)) && !has_policies(filter, name);
     out += fmt::format(
         "{} {} {} {}\n", filter.family, *chain.hook == Hook::kInput ? "input" : "forward",
         closed ? "closed" : "rules",
