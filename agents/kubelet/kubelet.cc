@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agents/kubelet/csi/csi_volumes.h"
+#include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/ownership.h"
@@ -306,8 +307,11 @@ void Kubelet::find_pause_image() {
 
 void Kubelet::on_pause_image(Result<std::optional<Image>> found) {
   if (!found) return try_again(found.error());
-  if (*found) return node_.set_prepared({});
-  import_pause_image();
+  if (!*found) return import_pause_image();
+  if (!options_.tries_runtime) return node_.set_prepared({});
+  trial_ = std::make_unique<RuntimeTrial>(
+      ports_, runtime_, kernel_checks(options_.node.cni_conf_dir.empty()),
+      [this](Status result) { node_.set_prepared(std::move(result)); });
 }
 
 void Kubelet::import_pause_image() {

@@ -26,6 +26,7 @@
 namespace kubus::kubelet {
 
 class CsiPlugins;
+class RuntimeTrial;
 
 struct KubeletOptions {
   kit::ClientOptions client;
@@ -34,6 +35,7 @@ struct KubeletOptions {
   bus::Duration list_every = std::chrono::seconds(1);  // interval of listing the runtime
   ClusterDns dns = {};
   std::string pause_image, pause_archive;  // empty: no import
+  bool tries_runtime = false;              // see RuntimeTrial; only with `pause_image`
   std::string runtime_socket;              // of containerd, for imports and image volumes
   std::shared_ptr<Gauges> gauges;          // null: no image is removed and no Pod evicted
   ReclaimOptions reclaim = {};
@@ -115,6 +117,7 @@ class Kubelet {
   std::unique_ptr<WebAccess> web_access_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
+  std::unique_ptr<RuntimeTrial> trial_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -146,6 +146,9 @@ void declare_options(kubus::Options* options) {
   options->text("pause-archive", "FILE",
                 "Archive of the sandbox image, imported if containerd lacks it; \"\": never import",
                 default_archive());
+  options->flag(
+      "own-runtime",
+      "The runtime is Kubus' containerd: the node is Ready only after a sandbox has started");
   options->text("key-file", "FILE",
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
                 "(default: kubelet.key beside the credentials)",
@@ -208,6 +211,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   if (!archive.empty()) {
     out.kubelet.pause_image = kPauseImage;
     out.kubelet.pause_archive = archive;
+    out.kubelet.tries_runtime = given.flag("own-runtime");
   }
   return out;
 }

@@ -109,20 +109,25 @@ class Readiness {
 
   Status wait_for(const ObjectKey& key, const std::function<bool(const Object&)>& good) {
     auto over = [this] { return failure_ || clock_.now() >= deadline_; };
+    std::string reason;
     while (!over()) {
       // Outlives this call if the request does.
       auto answer = std::make_shared<std::optional<Result<Object>>>();
       session_.client().get(key, [answer](Result<Object> r) { answer->emplace(std::move(r)); });
       if (!session_.run_until([&] { return answer->has_value() || over(); }))
         return Error(Code::kTimeout, "interrupted");
-      if (answer->has_value() && answer->value() && good(*answer->value())) return {};
+      if (answer->has_value() && answer->value()) {
+        if (good(*answer->value())) return {};
+        reason = string_in(ready_condition_of(*answer->value()), "message");
+      }
       bool passed = false;
       auto timer = clock_.after(kRetry, [&] { passed = true; });
       if (!session_.run_until([&] { return passed; })) return Error(Code::kTimeout, "interrupted");
     }
     if (failure_) return *failure_;
-    return Error(Code::kTimeout, key.str() + " is not ready in time; see `kubus status` and " +
-                                     session_.layout().logs() +
+    return Error(Code::kTimeout, key.str() + " is not ready in time" +
+                                     (reason.empty() ? ";" : ": " + reason + "\n ") +
+                                     " see `kubus status` and " + session_.layout().logs() +
                                      describe_failures(session_.layout()));
   }
 

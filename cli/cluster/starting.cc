@@ -7,6 +7,7 @@
 #include "agents/machine/setup/container.h"
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/preflight.h"
+#include "agents/machine/setup/system_checks.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/systemd.h"
 #include "cli/cluster/readiness.h"
@@ -36,6 +37,15 @@ Status start_in_background(const ClusterConfig& config, const Layout& layout) {
   return start_supervisor(layout);
 }
 
+void print_warnings(const ClusterConfig& config) {
+  SystemFindings found = check_system(config);
+  for (const auto* findings : {&found.obstacles, &found.warnings}) {
+    for (const Finding& f : *findings)
+      std::printf("  warning    %s\n             remedy: %s\n", f.what.c_str(), f.remedy.c_str());
+  }
+  std::fflush(stdout);
+}
+
 }  // namespace
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
@@ -52,6 +62,7 @@ Status check_ready(const ClusterConfig& config, const Layout& layout) {
 }
 
 Status start_prepared(const ClusterConfig& config, const Layout& layout, int seconds) {
+  if (controlled_service().empty()) print_warnings(config);
   // A controller that was switched off left its haproxy running.
   if (!config.ingress) {
     if (Status s = stop_haproxy(layout); !s) return s;

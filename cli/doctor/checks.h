@@ -12,12 +12,13 @@ namespace kubus::cli {
 struct Check {
   std::string subject;  // "disk"
   std::vector<Finding> problems = {};
-  std::string summary = {};      // shown if there is no problem
-  bool store_is_silent = false;  // requests for objects would only time out
+  std::string summary = {};            // shown if there is no problem
+  bool store_is_silent = false;        // requests for objects would only time out
+  std::vector<Finding> warnings = {};  // don't change the exit code
 };
 
-// Checks processes, disk, certificates, and backups or the connection of a machine that has joined.
-// Needs no running cluster.
+// Checks processes, system, disk, certificates, and backups or the connection of a machine that has
+// joined. Needs no running cluster.
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config,
                                    int64_t now_unix_seconds);
 // Checks the control plane by its objects, and reports the problems that `kubus why` lists.

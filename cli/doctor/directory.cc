@@ -6,6 +6,7 @@
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/system_checks.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
@@ -14,6 +15,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::cli {
 namespace {
@@ -61,6 +63,16 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
                             "read " + layout.logs() + "/supervisor.log"});
   }
   return out;
+}
+
+// The supervisor may have a mount namespace of its own.
+Check check_own_system(const Layout& layout, const ClusterConfig& config) {
+  std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
+  SystemFindings found = check_system(config, exists(root + "/sys") ? root : "");
+  return {.subject = "system",
+          .problems = std::move(found.obstacles),
+          .summary = os_release_value("PRETTY_NAME"),
+          .warnings = std::move(found.warnings)};
 }
 
 // The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
@@ -164,8 +176,8 @@ bool is_stopped(pid_t pid) {
 }
 
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
-  std::vector<Check> out{check_processes(layout, config), check_disk(layout, config),
-                         check_certificates(layout, config, now)};
+  std::vector<Check> out{check_processes(layout, config), check_own_system(layout, config),
+                         check_disk(layout, config), check_certificates(layout, config, now)};
   out.push_back(config.joined() ? check_connection(layout, config, now)
                                 : check_backups(layout, now));
   return out;

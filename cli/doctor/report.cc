@@ -30,7 +30,11 @@ void add_to_report(const Check& check, DoctorReport* report) {
     report->text += fmt::format("{:<8} {:<14} {}\n", verdict, subject, text);
   };
   size_t count = check.problems.size();
-  if (count == 0) line("ok", check.subject, check.summary);
+  if (count == 0 && check.warnings.empty()) line("ok", check.subject, check.summary);
+  for (const Finding& warning : check.warnings) {
+    line("warning", check.subject, warning.what);
+    line("", "", "remedy: " + warning.remedy);
+  }
   for (size_t i = 0; i < std::min(count, kMaxShown); ++i) {
     line("PROBLEM", check.subject, check.problems[i].what);
     line("", "", "remedy: " + check.problems[i].remedy);

@@ -25,11 +25,12 @@ extern const Verb kVerb{
     .summary = "Check the cluster, and name a remedy for each problem",
     .usage = {"doctor"},
     .details =
-        "Checks this machine's processes and their answers, disk, volumes and certificates, and "
+        "Checks this machine's processes and their answers, kernel, disk, volumes and "
+        "certificates, and "
         "connects from its Pods to other Pods, Services, DNS and the API. On the control plane it "
         "also checks backups, the control plane and writes without end, and reports the problems "
         "that `kubus why` explains. Changes "
-        "nothing. The exit code is 1 if there is a problem.",
+        "nothing. The exit code is 1 if there is a problem; warnings don't count.",
     .examples = {{"kubus doctor"}},
     .run = run,
 };

@@ -9,6 +9,7 @@
 #include "agents/kubelet/cri/unified.h"
 #include "cri.grpc.pb.h"
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -46,6 +47,25 @@ void fill_sandbox(const SandboxConfig& from, bool systemd, pb::PodSandboxConfig*
   if (!systemd) return;
   (*to->mutable_annotations())[kInSlice] = kSlice;
   to->mutable_linux()->set_cgroup_parent(std::string("/") + kSlice);
+}
+
+// Without the controller, runc refuses a container that has a memory limit.
+void drop_unenforceable(pb::LinuxContainerResources* resources) {
+  if (find_controllers().lacks_memory()) resources->clear_memory_limit_in_bytes();
+}
+
+// Without the controller, the runtime reports no memory, as it does for containers that have ended.
+std::vector<Usage> with_memory(std::vector<Usage> containers) {
+  const Cgroups cgroups = find_controllers();
+  if (!cgroups.lacks_memory()) return containers;
+  std::set<std::string> ids;
+  for (const Usage& u : containers) ids.insert(u.container_id);
+  const auto paths = find_containers(cgroups.hierarchy(), ids);
+  for (Usage& u : containers) {
+    if (auto path = paths.find(u.container_id); path != paths.end())
+      u.memory_bytes = resident_memory(cgroups.hierarchy() + path->second).bytes;
+  }
+  return containers;
 }
 
 class CriRuntime final : public Runtime {
@@ -143,8 +163,9 @@ class CriRuntime final : public Runtime {
       pb::CreateContainerRequest request;
       request.set_pod_sandbox_id(sandbox_id);
       cri::fill(config, request.mutable_config());
-      cri::fill(cri::unified_settings(),
-                request.mutable_config()->mutable_linux()->mutable_resources()->mutable_unified());
+      auto* resources = request.mutable_config()->mutable_linux()->mutable_resources();
+      cri::fill(cri::unified_settings(), resources->mutable_unified());
+      drop_unenforceable(resources);
       fill_sandbox(sandbox, status->annotations.contains(kInSlice),
                    request.mutable_sandbox_config());
       unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container", done,
@@ -201,6 +222,7 @@ class CriRuntime final : public Runtime {
                         Done<void> done) override {
     auto request = named<pb::UpdateContainerResourcesRequest>(id);
     cri::fill(resources, request.mutable_linux());
+    drop_unenforceable(request.mutable_linux());
     nothing(&RuntimeStub::PrepareAsyncUpdateContainerResources, request, kUsual, "update resources",
             std::move(done));
   }
@@ -252,7 +274,7 @@ class CriRuntime final : public Runtime {
     pb::ListContainerStatsRequest request;
     cri::fill(labels, request.mutable_filter()->mutable_label_selector());
     unary(&RuntimeStub::PrepareAsyncListContainerStats, request, kUsual, "usage", std::move(done),
-          [](const pb::ListContainerStatsResponse& r) { return all(r.stats()); });
+          [](const pb::ListContainerStatsResponse& r) { return with_memory(all(r.stats())); });
   }
 
   // ---- images ----

@@ -2,6 +2,8 @@
 
 #include <filesystem>
 
+#include "services/common/host/system/cgroups.h"
+
 namespace kubus::kubelet::cri {
 namespace {
 
@@ -20,8 +22,8 @@ bool accounts_for_swap(const std::string& root) {
 }  // namespace
 
 Labels unified_settings(const std::string& root) {
-  std::error_code code;
-  if (!std::filesystem::exists(root + "/cgroup.controllers", code)) return {};
+  const Cgroups cgroups = find_controllers(root);
+  if (!cgroups.unified || !cgroups.controllers.contains("memory")) return {};
   Labels out{{"memory.oom.group", "1"}};
   if (accounts_for_swap(root)) out.emplace("memory.swap.max", "0");
   return out;

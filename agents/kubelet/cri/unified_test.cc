@@ -18,6 +18,8 @@ TEST(UnifiedSettings, DependOnTheKernel) {
   EXPECT_EQ(unified_settings(root), Labels({{"memory.oom.group", "1"}}));
   std::ofstream(root + "/init.scope/memory.swap.max") << "max";
   EXPECT_EQ(unified_settings(root), Labels({{"memory.oom.group", "1"}, {"memory.swap.max", "0"}}));
+  std::ofstream(root + "/cgroup.controllers") << "cpu pids";
+  EXPECT_EQ(unified_settings(root), Labels());
   std::filesystem::remove_all(root);
 }
 

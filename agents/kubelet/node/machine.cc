@@ -10,6 +10,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -27,18 +28,6 @@ std::string architecture_of(const std::string& machine) {
 }
 
 }  // namespace
-
-std::string os_release_value(const std::string& text, const std::string& key) {
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    if (line.compare(0, key.size() + 1, key + "=") != 0) continue;
-    std::string value = line.substr(key.size() + 1);
-    if (value.size() >= 2 && (value[0] == '"' || value[0] == '\'') && value.back() == value[0])
-      value = value.substr(1, value.size() - 2);
-    return value;
-  }
-  return "";
-}
 
 int64_t allocatable_cpu_milli(const Machine& machine) {
   return int64_t{machine.cpus} * 950;
@@ -59,7 +48,7 @@ Machine read_machine(const std::string& state_dir) {
     out.kernel = system.release;
     out.architecture = architecture_of(system.machine);
   }
-  out.os_image = os_release_value(read_or_empty("/etc/os-release"), "PRETTY_NAME");
+  out.os_image = os_release_value("PRETTY_NAME");
   out.machine_id = read_word("/etc/machine-id");
   out.boot_id = read_word("/proc/sys/kernel/random/boot_id");
   out.system_uuid = read_word("/sys/class/dmi/id/product_uuid");

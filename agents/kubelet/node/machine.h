@@ -28,7 +28,4 @@ int64_t allocatable_memory_bytes(const Machine& machine);
 // Fields that can't be read stay empty or 0.
 Machine read_machine(const std::string& state_dir);
 
-// Returns the value of a key of an os-release text without its quotes; "" if it has none.
-std::string os_release_value(const std::string& text, const std::string& key);
-
 }  // namespace kubus::kubelet

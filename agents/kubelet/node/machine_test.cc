@@ -5,16 +5,6 @@
 namespace kubus::kubelet {
 namespace {
 
-TEST(Machine, OsReleaseValuesLoseTheirQuotes) {
-  const std::string text = "NAME=\"Some OS\"\nID=some\nEMPTY=\nSINGLE='a b'\nXID=other\n";
-  EXPECT_EQ(os_release_value(text, "NAME"), "Some OS");
-  EXPECT_EQ(os_release_value(text, "ID"), "some");
-  EXPECT_EQ(os_release_value(text, "EMPTY"), "");
-  EXPECT_EQ(os_release_value(text, "SINGLE"), "a b");
-  EXPECT_EQ(os_release_value(text, "NONE"), "");
-  EXPECT_EQ(os_release_value("", "ID"), "");
-}
-
 TEST(Machine, ThisMachineHasASize) {
   Machine m = read_machine("/");
   EXPECT_GE(m.cpus, 1);

@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "services/common/host/os/files.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::kubelet {
 
@@ -19,8 +20,9 @@ Status check_apparmor(const std::string& type, const std::string& profile, const
         "appArmorProfile: AppArmor isn't enabled in this node's kernel; remove the profile "
         "or set it to Unconfined");
   if (::access(parser.c_str(), X_OK) != 0)
-    return Error(Code::kInvalid, "appArmorProfile: this node has no " + parser +
-                                     "; run `apt-get install apparmor`, then `kubus up --restart`");
+    return Error(Code::kInvalid, "appArmorProfile: this node has no " + parser + "; " +
+                                     how_to_install("apparmor") +
+                                     ", then run `kubus up --restart`");
   if (type != "Localhost") return {};
   // Each line is "NAME (MODE)".
   for (const std::string& line : read_lines(sys + "/kernel/security/apparmor/profiles")) {

@@ -13,11 +13,6 @@ namespace fs = std::filesystem;
 
 constexpr const char* kParent = "/kubus";
 
-bool is_unified(const std::string& root) {
-  std::error_code code;
-  return fs::exists(root + "/cgroup.controllers", code);
-}
-
 Status write(const std::string& path, const std::string& value) {
   return write_in_place(path, value)
              ? Status()
@@ -36,10 +31,12 @@ int64_t weight_of(int64_t shares) {
   return 1 + (shares - 2) * 9999 / 262142;
 }
 
-Status limit_unified(const std::string& root, const std::string& path, const Resources& r) {
+Status limit_unified(const std::string& root, const std::string& path, const Resources& r,
+                     bool with_memory) {
+  const char* controllers = with_memory ? "+cpu +memory" : "+cpu";
   for (const std::string& above : {root, root + kParent}) {
     if (Status s = make(above); !s) return s;
-    if (Status s = write(above + "/cgroup.subtree_control", "+cpu +memory"); !s) return s;
+    if (Status s = write(above + "/cgroup.subtree_control", controllers); !s) return s;
   }
   std::string at = root + path;
   if (Status s = make(at); !s) return s;
@@ -48,21 +45,22 @@ Status limit_unified(const std::string& root, const std::string& path, const Res
     std::string most = std::to_string(r.cpu_quota_us) + " " + std::to_string(r.cpu_period_us);
     if (Status s = write(at + "/cpu.max", most); !s) return s;
   }
-  if (r.memory_limit_bytes <= 0) return {};
+  if (!with_memory || r.memory_limit_bytes <= 0) return {};
   return write(at + "/memory.max", std::to_string(r.memory_limit_bytes));
 }
 
-Status limit_by_controller(const std::string& root, const std::string& path, const Resources& r) {
+Status limit_by_controller(const std::string& root, const std::string& path, const Resources& r,
+                           bool with_memory) {
   std::string cpu = root + "/cpu" + path, memory = root + "/memory" + path;
   if (Status s = make(cpu); !s) return s;
-  if (Status s = make(memory); !s) return s;
   if (Status s = write(cpu + "/cpu.shares", std::to_string(r.cpu_shares)); !s) return s;
   if (r.cpu_quota_us > 0) {
     Status s = write(cpu + "/cpu.cfs_period_us", std::to_string(r.cpu_period_us));
     if (s) s = write(cpu + "/cpu.cfs_quota_us", std::to_string(r.cpu_quota_us));
     if (!s) return s;
   }
-  if (r.memory_limit_bytes <= 0) return {};
+  if (!with_memory) return {};
+  if (Status s = make(memory); !s || r.memory_limit_bytes <= 0) return s;
   return write(memory + "/memory.limit_in_bytes", std::to_string(r.memory_limit_bytes));
 }
 
@@ -73,8 +71,9 @@ std::string pod_cgroup(const std::string& uid) {
 }
 
 Status create_pod_cgroup(const std::string& uid, const Resources& limits, const std::string& root) {
-  return is_unified(root) ? limit_unified(root, pod_cgroup(uid), limits)
-                          : limit_by_controller(root, pod_cgroup(uid), limits);
+  const Cgroups cgroups = find_controllers(root);
+  auto* limit = cgroups.unified ? limit_unified : limit_by_controller;
+  return limit(root, pod_cgroup(uid), limits, !cgroups.lacks_memory());
 }
 
 void remove_pod_cgroup(const std::string& uid, const std::string& root) {
@@ -82,7 +81,7 @@ void remove_pod_cgroup(const std::string& uid, const std::string& root) {
   auto remove = [&](const std::string& in) {
     if (::rmdir((in + pod_cgroup(uid)).c_str()) == 0) ::rmdir((in + kParent).c_str());
   };
-  if (is_unified(root)) return remove(root);
+  if (find_controllers(root).unified) return remove(root);
   std::error_code code;
   for (const auto& controller : fs::directory_iterator(root, code)) {
     if (!controller.is_symlink(code)) remove(controller.path().string());

@@ -6,10 +6,9 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "schemas/lib/base/result.h"
+#include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
-
-constexpr const char* kCgroups = "/sys/fs/cgroup";
 
 std::string pod_cgroup(const std::string& uid);
 // Creates it with these limits. `root`: where the kernel's cgroups are mounted.

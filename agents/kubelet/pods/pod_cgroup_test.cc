@@ -49,5 +49,13 @@ TEST_F(PodCgroup, WithTheUnifiedHierarchy) {
   EXPECT_EQ(read("/kubus/u/memory.max"), "1048576");
 }
 
+TEST_F(PodCgroup, WithoutTheMemoryController) {
+  std::ofstream(root_ + "/cgroup.controllers") << "cpu pids";
+  ASSERT_TRUE(create_pod_cgroup("u", half_, root_));
+  EXPECT_EQ(read("/kubus/cgroup.subtree_control"), "+cpu");
+  EXPECT_EQ(read("/kubus/u/cpu.max"), "50000 100000");
+  EXPECT_FALSE(fs::exists(root_ + "/kubus/u/memory.max"));
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

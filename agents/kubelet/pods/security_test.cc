@@ -10,6 +10,7 @@
 #include "agents/kubelet/pods/apparmor.h"
 #include "agents/kubelet/testing.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -124,7 +125,7 @@ TEST(Refusal, AppArmorProfilesNeedTheKernelAndMustBeLoaded) {
   std::ofstream(sys + "/module/apparmor/parameters/enabled") << "Y\n";
   std::ofstream(sys + "/kernel/security/apparmor/profiles") << "my (web) (enforce)\n";
   EXPECT_THAT(check_apparmor("RuntimeDefault", "", sys, sys + "/none").error().message,
-              HasSubstr("apt-get install apparmor"));
+              HasSubstr(how_to_install("apparmor")));
   std::string parser = "/bin/sh";  // any program
   EXPECT_TRUE(check_apparmor("RuntimeDefault", "", sys, parser));
   EXPECT_TRUE(check_apparmor("Localhost", "my (web)", sys, parser));

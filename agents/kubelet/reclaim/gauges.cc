@@ -12,13 +12,12 @@
 
 #include "agents/kubelet/volumes/disk_use.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr size_t kIdLength = 64;  // of containers, in hexadecimal digits
 
 int64_t number_in(const char* path) {
   std::ifstream in(path);
@@ -108,20 +107,6 @@ Gauge read_memory() {
     if (name == "MemAvailable:") out.available = kib * 1024;
   }
   return out;
-}
-
-std::string container_id_in(const std::string& cgroups) {
-  size_t length = 0;
-  for (size_t i = 0; i <= cgroups.size(); ++i) {
-    if (i < cgroups.size() && std::isxdigit(static_cast<unsigned char>(cgroups[i]))) {
-      ++length;
-    } else if (length == kIdLength) {
-      return cgroups.substr(i - length, length);
-    } else {
-      length = 0;
-    }
-  }
-  return "";
 }
 
 }  // namespace kubus::kubelet

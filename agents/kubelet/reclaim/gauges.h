@@ -53,7 +53,5 @@ class Gauges {
 std::unique_ptr<Gauges> make_gauges(const std::string& state_dir);
 
 Gauge read_memory();
-// Returns the container id in the text of a process's cgroup file; "" : it has none.
-std::string container_id_in(const std::string& cgroups);
 
 }  // namespace kubus::kubelet

@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "services/common/host/system/cgroups.h"
+
 namespace kubus::kubelet {
 namespace {
 

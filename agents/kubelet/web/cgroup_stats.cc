@@ -1,12 +1,11 @@
 #include "agents/kubelet/web/cgroup_stats.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <fstream>
 #include <sstream>
 
-#include "agents/kubelet/reclaim/gauges.h"
 #include "schemas/lib/base/numbers.h"
+#include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -81,7 +80,6 @@ void read_unified(const std::string& dir, CgroupStats* out) {
   out->limit_hits = events["max"];
   out->oom_kills = events["oom_kill"];
   out->threads = read_count(dir + "/pids.current");
-  read_processes(dir, out);
   read_unified_disks(dir + "/io.stat", out);
 }
 
@@ -124,41 +122,27 @@ void read_by_controller(const std::string& root, CgroupStats* out) {
   out->limit_hits = read_count(file("memory", "failcnt"));
   out->oom_kills = read_counts(file("memory", "oom_control"))["oom_kill"];
   out->threads = read_count(file("pids", "current"));
-  read_processes(root + "/memory" + out->path, out);
   read_blkio(file("blkio", "throttle.io_service_bytes"), "bytes", out);
   read_blkio(file("blkio", "throttle.io_serviced"), "ios", out);
-}
-
-// Cgroups come and go meanwhile, so an error ends only the search of one directory.
-void find_cgroups(const std::string& top, const std::string& path, const std::set<std::string>& ids,
-                  std::map<std::string, CgroupStats>* out) {
-  constexpr int kMaxDepth = 8;
-  std::error_code code, ignored;
-  for (std::filesystem::directory_iterator at(top + path, code), end; !code && at != end;
-       at.increment(code)) {
-    if (!at->is_directory(ignored)) continue;
-    std::string name = at->path().filename().string(), id = container_id_in(name);
-    if (name.starts_with("crio-conmon-")) continue;  // the monitor of the container with that id
-    std::string below = path;
-    below.append("/").append(name);
-    if (ids.contains(id)) {
-      (*out)[id].path = below;
-    } else if (std::ranges::count(below, '/') < kMaxDepth) {
-      find_cgroups(top, below, ids, out);
-    }
-  }
 }
 
 }  // namespace
 
 std::map<std::string, CgroupStats> read_cgroups(const std::string& root,
                                                 const std::set<std::string>& ids) {
-  std::error_code code;
-  bool unified = std::filesystem::exists(root + "/cgroup.controllers", code);
+  const Cgroups cgroups = find_controllers(root);
+  const std::string top = cgroups.hierarchy(root);
   std::map<std::string, CgroupStats> out;
-  if (!ids.empty()) find_cgroups(unified ? root : root + "/memory", "", ids, &out);
-  for (auto& [id, stats] : out)
-    unified ? read_unified(root + stats.path, &stats) : read_by_controller(root, &stats);
+  for (const auto& [id, path] : find_containers(top, ids)) {
+    CgroupStats& stats = out[id];
+    stats.path = path;
+    cgroups.unified ? read_unified(top + path, &stats) : read_by_controller(root, &stats);
+    read_processes(top + path, &stats);
+    if (!cgroups.lacks_memory()) continue;
+    ResidentMemory resident = resident_memory(top + path);
+    stats.memory = stats.working_set = resident.bytes;
+    stats.rss = resident.anonymous_bytes;
+  }
   // The container has ended meanwhile.
   std::erase_if(out, [](const auto& entry) { return entry.second.cpu_ns == 0; });
   return out;

@@ -33,7 +33,7 @@ class CgroupFiles : public testing::Test {
 };
 
 TEST_F(CgroupFiles, OfVersion2AreFoundBesideTheMonitorOfCrio) {
-  put("", {{"cgroup.controllers", "cpu"}});
+  put("", {{"cgroup.controllers", "cpu memory"}});
   put("/pods.slice/crio-conmon-" + id_ + ".scope", {{"cpu.stat", "usage_usec 1\n"}});
   put("/pods.slice/crio-" + id_ + ".scope",
       {{"cpu.stat", "usage_usec 1500\nnr_throttled 3\n"},

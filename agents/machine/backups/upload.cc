@@ -12,6 +12,7 @@
 #include "services/common/host/os/child_process.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::machine {
 namespace {
@@ -64,7 +65,7 @@ Result<std::string> upload_backup(Session& session, const std::string& destinati
   std::string scratch = session.layout().run() + "/backup-" + ports.random.uuid();
   Rclone rclone{session, find_program("rclone"), scratch + "/rclone.log"};
   if (rclone.program.empty())
-    return Error(Code::kUnavailable, "rclone is not installed; run `apt-get install rclone`");
+    return Error(Code::kUnavailable, "rclone is not installed; " + how_to_install("rclone"));
   auto cluster = unique_cluster_name(session);
   if (!cluster) return cluster.error();
   auto directory = TemporaryDirectory::create(scratch);

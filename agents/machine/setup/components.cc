@@ -193,6 +193,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   kubelet.insert(kubelet.end(), {"--cert", layout.pki("node.crt"), "--key", layout.pki("node.key"),
                                  "--client-ca", layout.pki("ca.crt")});
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
+  if (c.runtime_endpoint.empty()) kubelet.emplace_back("--own-runtime");
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
   for (const std::string& mirror : c.registry_mirrors)

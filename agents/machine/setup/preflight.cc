@@ -7,9 +7,11 @@
 #include <fstream>
 
 #include "agents/machine/containerd/containerd.h"
+#include "agents/machine/setup/system_checks.h"
 #include "agents/machine/state/ranges.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/host/system/distribution.h"
 
 namespace kubus::machine {
 namespace {
@@ -44,8 +46,7 @@ void check_room(const Layout& layout, std::vector<Finding>* out) {
 
 void need_program(const char* name, const char* package, std::vector<Finding>* out) {
   if (!find_program(name).empty()) return;
-  out->push_back(
-      {std::string(name) + " is not installed", std::string("apt-get install ") + package});
+  out->push_back({std::string(name) + " is not installed", how_to_install(package)});
 }
 
 bool kernel_has_filesystem(const std::string& name) {
@@ -69,12 +70,12 @@ void check_node(std::vector<Finding>* out) {
     if (!exists(agents::cni_plugins_folder() + "/" + plugin)) {
       out->push_back(
           {std::string("the CNI plugin ") + plugin + " is not in " + agents::cni_plugins_folder(),
-           "apt-get install containernetworking-plugins"});
+           how_to_install("containernetworking-plugins")});
       break;
     }
   }
   if (!kernel_has_filesystem("overlay")) {
-    out->push_back({"the kernel has no overlay file system", "modprobe overlay"});
+    out->push_back({"the kernel has no overlay file system", how_to_load_module("overlay")});
   }
 }
 
@@ -118,11 +119,15 @@ std::vector<Finding> check_machine(const ClusterConfig& config, const Layout& la
   if (!config.node.empty() && config.runtime_endpoint.empty()) check_node(&out);
   if (!config.node.empty() && config.proxy_mode == "ipvs" && !exists("/proc/net/ip_vs")) {
     out.push_back({"--proxy-mode ipvs needs the kernel module ip_vs, which isn't loaded",
-                   "modprobe ip_vs, or use --proxy-mode nftables"});
+                   "use --proxy-mode nftables, or " + how_to_load_module("ip_vs")});
   }
   if (!config.node.empty() && is_dual_stack(config.pod_cidr)) check_dual_stack(config, &out);
   if (config.ingress) need_program("haproxy", "haproxy", &out);
   check_room(layout, &out);
+  // An existing cluster starts all the same: its control plane may serve other nodes.
+  if (!exists(layout.config())) {
+    for (Finding& obstacle : check_kernel(config).obstacles) out.push_back(std::move(obstacle));
+  }
   return out;
 }
 

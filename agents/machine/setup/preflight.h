@@ -10,7 +10,7 @@ namespace kubus::machine {
 
 struct Finding {
   std::string what;    // "containerd is not installed"
-  std::string remedy;  // "apt-get install containerd"
+  std::string remedy;  // "run `apt-get install containerd`"
 };
 
 // Loads the kernel modules that the node needs and that the kernel doesn't load on demand. Failures

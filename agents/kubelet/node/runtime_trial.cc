@@ -1,0 +1,84 @@
+#include "agents/kubelet/node/runtime_trial.h"
+
+#include <algorithm>
+
+#include "services/common/host/system/kernel.h"
+
+namespace kubus::kubelet {
+namespace {
+
+// No Pod has this uid. Without the kubelet's labels, its other parts don't see the sandbox.
+constexpr const char* kTrialUid = "kubus-trial";
+constexpr std::chrono::seconds kTrialRetry{5};
+
+Status first_obstacle(const std::vector<KernelLack>& lacks) {
+  auto lack = std::ranges::find_if(lacks, &KernelLack::stops_pods);
+  if (lack == lacks.end()) return {};
+  return Error(Code::kUnavailable, lack->what + "; remedy: " + lack->remedy);
+}
+
+}  // namespace
+
+KernelChecks kernel_checks(bool bridge) {
+  return {[bridge] { return first_obstacle(check_network({.bridge = bridge})); },
+          [] { return first_obstacle(check_cgroups()); }};
+}
+
+RuntimeTrial::RuntimeTrial(bus::Ports ports, Runtime& runtime, KernelChecks checks,
+                           std::function<void(Status)> report)
+    : ports_(ports), runtime_(runtime), checks_(std::move(checks)), report_(std::move(report)) {
+  attempt();
+}
+
+template <class Next>
+auto RuntimeTrial::step(Next next) {
+  return [this, next, alive = std::weak_ptr(alive_)](const auto& result) {
+    if (!alive.expired()) result ? next(result) : fail(result.error());
+  };
+}
+
+void RuntimeTrial::attempt() {
+  runtime_.list_sandboxes({}, step([this](const auto& all) { on_sandboxes(*all); }));
+}
+
+void RuntimeTrial::on_sandboxes(const std::vector<SandboxStatus>& sandboxes) {
+  for (const SandboxStatus& sandbox : sandboxes) {
+    if (sandbox.uid == kTrialUid) return remove_sandbox(sandbox.id, [this] { attempt(); });
+  }
+  if (std::ranges::any_of(sandboxes, &SandboxStatus::ready)) return report_({});
+  check(checks_.network, [this] { run_sandbox(); });
+}
+
+void RuntimeTrial::run_sandbox() {
+  SandboxConfig config;
+  config.name = config.uid = config.ns = kTrialUid;
+  config.sharing.host_network = true;
+  // An administrator's default runtime may refuse the node's network.
+  config.runtime_handler = "runc";
+  runtime_.run_sandbox(config, [this, alive = std::weak_ptr(alive_)](Result<std::string> id) {
+    if (alive.expired()) return;
+    if (id) return remove_sandbox(*id, [this] { report_({}); });
+    check(checks_.cgroups, [this, error = id.error()] { fail(error); });
+  });
+}
+
+void RuntimeTrial::remove_sandbox(const std::string& id, const std::function<void()>& then) {
+  runtime_.stop_sandbox(id, step([this, id, then](const Status&) {
+                          runtime_.remove_sandbox(id, step([then](const Status&) { then(); }));
+                        }));
+}
+
+void RuntimeTrial::check(const std::function<Status()>& kernel,
+                         const std::function<void()>& passed) {
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      "trial", [result, kernel] { *result = kernel(); },
+      [result, next = step([passed](const Status&) { passed(); })] { next(*result); });
+}
+
+void RuntimeTrial::fail(const Error& error) {
+  timer_ = ports_.clock.after(kTrialRetry, [this] { attempt(); });
+  report_(Error(error.code, "no Pod can start: " + error.message));
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,1 @@
+component(system DEPS kubus_base kubus_os fmt::fmt)
