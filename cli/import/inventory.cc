@@ -50,9 +50,13 @@ void decode_into(json::value document, const schema::KindInfo* kind, const schem
   meta.erase("resourceVersion");  // only Kubus promises a number
   std::vector<codec::Problem> problems;
   auto bytes = codec::from_value(*kind, document, &problems);
-  auto object = bytes ? Object::from(*kind, Payload(*std::move(bytes))) : std::nullopt;
+  if (!bytes) {
+    out->refused[key.str()] = bytes.error().message;
+    return;
+  }
+  auto object = Object::from(*kind, Payload(*std::move(bytes)));
   if (!object || key.name.empty()) {
-    out->refused[key.str()] = bytes ? "it is malformed, or has no name" : bytes.error().message;
+    out->refused[key.str()] = "it is malformed, or has no name";
     return;
   }
   for (const codec::Problem& problem : problems) {

@@ -276,8 +276,8 @@ Result<std::optional<Inventory>> read_old_users(Session& session, FinishRequest*
     return Error(Code::kForbidden, fmt::format("you may not list {} in the old cluster",
                                                fmt::join(old->forbidden, ", ")));
   }
-  if (old) out = *std::move(old);
-  if (out || (request->old_is_stopped && !session.interrupted())) return out;
+  if (old) return std::optional(*std::move(old));
+  if (request->old_is_stopped && !session.interrupted()) return out;
   return Error(old.error().code, fmt::format("{}; {}", old.error().message, kRemedy));
 }
 
