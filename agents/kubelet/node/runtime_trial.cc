@@ -42,16 +42,23 @@ void RuntimeTrial::attempt() {
 }
 
 void RuntimeTrial::on_sandboxes(const std::vector<SandboxStatus>& sandboxes) {
+  bool pod_runs = false;
   for (const SandboxStatus& sandbox : sandboxes) {
-    if (sandbox.uid == kTrialUid) return remove_sandbox(sandbox.id, [this] { attempt(); });
+    if (sandbox.uid == kTrialUid) {
+      attempts_ = std::max(attempts_, sandbox.attempt + 1);
+      remove_sandbox(sandbox.id, [] {});
+    } else {
+      pod_runs |= sandbox.ready;
+    }
   }
-  if (std::ranges::any_of(sandboxes, &SandboxStatus::ready)) return report_({});
+  if (pod_runs) return report_({});
   check(checks_.network, [this] { run_sandbox(); });
 }
 
 void RuntimeTrial::run_sandbox() {
   SandboxConfig config;
   config.name = config.uid = config.ns = kTrialUid;
+  config.attempt = attempts_;
   config.sharing.host_network = true;
   // An administrator's default runtime may refuse the node's network.
   config.runtime_handler = "runc";
@@ -62,10 +69,15 @@ void RuntimeTrial::run_sandbox() {
   });
 }
 
+// A sandbox that stays keeps no Pod from starting, so a failure must not make the node NotReady.
+// The next start of the kubelet tries again.
 void RuntimeTrial::remove_sandbox(const std::string& id, const std::function<void()>& then) {
-  runtime_.stop_sandbox(id, step([this, id, then](const Status&) {
-                          runtime_.remove_sandbox(id, step([then](const Status&) { then(); }));
-                        }));
+  runtime_.stop_sandbox(id, [this, id, then, alive = std::weak_ptr(alive_)](const Status&) {
+    if (alive.expired()) return;
+    runtime_.remove_sandbox(id, [then, alive](const Status&) {
+      if (!alive.expired()) then();
+    });
+  });
 }
 
 void RuntimeTrial::check(const std::function<Status()>& kernel,

@@ -44,6 +44,7 @@ class RuntimeTrial {
   Runtime& runtime_;
   KernelChecks checks_;
   std::function<void(Status)> report_;
+  uint32_t attempts_ = 0;  // the runtime refuses the name and attempt of a sandbox that it has
   std::unique_ptr<bus::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

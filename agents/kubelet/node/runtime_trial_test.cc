@@ -65,7 +65,14 @@ TEST_F(Trial, RemovesTheSandboxOfAnInterruptedTrial) {
   add_sandbox("kubus-trial");
   network = Error(Code::kUnavailable, "no veth");
   EXPECT_EQ(next(), "no Pod can start: no veth");
+  world.run_for(std::chrono::seconds(1));
   EXPECT_THAT(runtime.sandboxes(), IsEmpty());
+}
+
+TEST_F(Trial, ASandboxThatStaysIsNoObstacle) {
+  add_sandbox("kubus-trial");
+  runtime.fail_next("remove sandbox", Error(Code::kInternal, "busy"));
+  EXPECT_EQ(next(), "ready");
 }
 
 }  // namespace
