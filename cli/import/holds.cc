@@ -15,13 +15,12 @@ namespace {
 
 constexpr std::string_view kClaims = "persistentvolumeclaims";
 
-bool has_replicas(const Item& item) {
-  return among(item.resource(),
-               {"deployments", "statefulsets", "replicasets", "replicationcontrollers"});
+bool has_replicas(std::string_view resource) {
+  return among(resource, {"deployments", "statefulsets", "replicasets", "replicationcontrollers"});
 }
 
-bool is_workload(const Item& item) {
-  return has_replicas(item) || among(item.resource(), {"pods", "daemonsets", "jobs", "cronjobs"});
+bool is_workload(std::string_view resource) {
+  return has_replicas(resource) || among(resource, {"pods", "daemonsets", "jobs", "cronjobs"});
 }
 
 const json::value& pod_spec_of(const Item& item) {
@@ -32,8 +31,8 @@ const json::value& pod_spec_of(const Item& item) {
 
 // Returns whether the object is a Pod that may run, or creates such Pods.
 bool is_active(const Item& item) {
-  if (!is_workload(item) || has_finished(item.kind(), item.value)) return false;
-  if (has_replicas(item)) return number_in(item.spec(), "replicas", 1) > 0;
+  if (!is_workload(item.resource()) || has_finished(item.kind(), item.value)) return false;
+  if (has_replicas(item.resource())) return number_in(item.spec(), "replicas", 1) > 0;
   if (item.resource() == "daemonsets")
     return number_in(item.status(), "desiredNumberScheduled") > 0;
   return !flag_in(item.spec(), "suspend");
@@ -50,6 +49,16 @@ bool is_system_path(const std::string& path) {
   return among(path, {"/", "/etc", "/tmp"});
 }
 
+// Returns a text that is the same for equal inline CSI volumes; "" for other and read-only ones.
+std::string inline_location_of(const json::value& volume) {
+  const json::value& csi = value_in(volume, "csi");
+  if (csi.is_null() || flag_in(csi, "readOnly")) return "";
+  std::set<std::string> attributes;
+  for (const auto& attribute : object_in(csi, "volumeAttributes"))
+    attributes.insert(std::string(attribute.key()) + json::serialize(attribute.value()));
+  return fmt::format("csi:{}:{}", text_in(csi, "driver"), fmt::join(attributes, ","));
+}
+
 // Returns the locations that the Pods write to without a claim.
 std::set<std::string> locations_used_by(const Item& item) {
   const json::value& pod = pod_spec_of(item);
@@ -64,6 +73,7 @@ std::set<std::string> locations_used_by(const Item& item) {
   std::set<std::string> out;
   for (const json::value& volume : array_in(pod, "volumes")) {
     std::string location = location_of(volume);
+    if (location.empty()) location = inline_location_of(volume);
     if (!location.empty() && written.contains(text_in(volume, "name")) && !is_system_path(location))
       out.insert(location);
   }
@@ -86,7 +96,7 @@ std::set<std::string> files_of(const Item& item, const Inventory& cluster) {
 }
 
 std::string stop_workload(const Item& item, json::object* record, json::value* manifest) {
-  if (has_replicas(item)) {
+  if (has_replicas(item.resource())) {
     (*record)["replicas"] = number_in(item.spec(), "replicas", 1);
     make_path(manifest, {"spec"})["replicas"] = 0;
   } else if (item.resource() == "daemonsets") {
@@ -102,7 +112,7 @@ std::string stop_workload(const Item& item, json::object* record, json::value* m
 }
 
 std::string remedy_for(const Item& old) {
-  if (has_replicas(old)) return "scale it to 0";
+  if (has_replicas(old.resource())) return "scale it to 0";
   if (among(old.resource(), {"jobs", "cronjobs"})) return "suspend it";
   bool is_owned = !array_in(old.meta(), "ownerReferences").empty();
   return old.resource() == "pods" && is_owned ? "wait until it is gone" : "delete it";
@@ -114,6 +124,11 @@ class Releases {
     for (const Item* node : in_.here.starting_with("nodes/"))
       hosts_.emplace(node->label(storage::kHostname));
     if (in_.old == nullptr) return;
+    for (const auto& [name, why] : in_.old->refused) {
+      if (!is_workload(name.substr(0, name.find_first_of("./")))) continue;
+      unreadable_.insert(fmt::format(
+          "the old cluster's {} can't be read ({}), and may use the files; delete it", name, why));
+    }
     for (const auto& [name, item] : in_.old->items) {
       // The remedy is at its Deployment.
       if (!is_active(item) ||
@@ -135,12 +150,16 @@ class Releases {
       return out;
     }
     std::string_view cluster = text_in(*record, "cluster");
-    bool is_seen = in_.old != nullptr && (cluster.empty() || cluster == in_.old->identity());
+    bool is_seen = in_.old != nullptr &&
+                   (cluster.empty() ? has_original(item) : cluster == in_.old->identity());
     if (is_seen) {
       check_old_users(item, &out);
     } else if (!in_.old_is_stopped) {
-      out.obstacles.emplace("it came from another cluster; name that one with --kubeconfig");
+      out.obstacles.emplace(
+          "it may have come from another cluster; name that one with --kubeconfig, or add "
+          "--stopped if it and its Pods are stopped");
     }
+    if (is_seen || cluster.empty()) out.obstacles.insert(unreadable_.begin(), unreadable_.end());
     for (const auto& claim : object_in(*record, "claims")) {
       std::string volume = string_in(object_in(*record, "claims"), claim.key());
       const Item* old = is_seen ? in_.old->claim(item.object.ns(), claim.key()) : nullptr;
@@ -155,6 +174,21 @@ class Releases {
   }
 
  private:
+  // Returns whether the old cluster has the very object that `item` or one of its claims was made
+  // from. The claims count because a Pod or DaemonSet must be deleted there.
+  bool has_original(const Item& item) const {
+    auto is_there = [&](const Item* copy) {
+      const Item* old = copy != nullptr ? in_.old->find(copy->name()) : nullptr;
+      return old != nullptr && !old->object.uid().empty() &&
+             old->object.uid() == copy->annotation(portable::kImported);
+    };
+    return is_there(&item) ||
+           std::ranges::any_of(claims_used_by(item, in_.here), [&](const std::string& name) {
+             const Item* claim = in_.here.claim(item.object.ns(), name);
+             return is_there(claim);
+           });
+  }
+
   void check_old_users(const Item& item, Release* out) {
     std::set<std::string> keys = files_of(item, in_.here);
     keys.insert({item.name(), std::string(item.annotation(portable::kImported))});
@@ -184,22 +218,29 @@ class Releases {
     if (!path.starts_with('/')) return;
     std::set<std::string> hosts = hosts_of(*volume);
     if (hosts.empty()) return check_own_path(path, out);
-    if (std::ranges::none_of(hosts, [&](const std::string& h) { return hosts_.contains(h); }))
+    std::set<std::string> present;
+    std::ranges::set_intersection(hosts, hosts_, std::inserter(present, present.end()));
+    if (present.empty())
       return wait(fmt::format("has its files on {}; add that node", fmt::join(hosts, " or ")));
-    // Other nodes start no container on a directory that is missing.
-    if (hosts.contains(in_.this_host)) check_path(path, out);
+    check_path_on(present, path, out);
   }
 
   // For a path that isn't tied to a node.
   void check_own_path(const std::string& path, Release* out) {
-    if (!path.starts_with('/') || in_.accepted.contains(path)) return;
-    if (hosts_ == std::set{in_.this_host}) return check_path(path, out);
-    out->obstacles.insert(fmt::format(
-        "{0} can't be checked on other nodes; if its files are there, add --accept {0}", path));
+    if (path.starts_with('/')) check_path_on(hosts_, path, out);
   }
 
-  void check_path(const std::string& path, Release* out) {
+  void check_path_on(const std::set<std::string>& hosts, const std::string& path, Release* out) {
     if (in_.accepted.contains(path)) return;
+    if (hosts != std::set{in_.this_host}) {
+      out->obstacles.insert(fmt::format(
+          "{0} can't be checked from this machine; make sure that on {1} it has the old files and "
+          "no old container uses it, then add --accept {0}",
+          path,
+          hosts == hosts_ && hosts.size() != 1 ? std::string("each node that may run the Pod")
+                                               : fmt::format("{}", fmt::join(hosts, " and "))));
+      return;
+    }
     auto [at, is_new] = checked_.try_emplace(path);
     if (is_new) at->second = in_.check_path(path);
     if (!at->second.empty()) out->obstacles.insert(at->second);
@@ -209,7 +250,7 @@ class Releases {
   void resume(const Item& item, const json::value& record, const Item* old, Release* out) const {
     out->outcome = item.resource() == kClaims ? "released" : "started";
     auto spec = [&]() -> json::object& { return make_path(&out->patch, {"spec"}); };
-    if (has_replicas(item)) {
+    if (has_replicas(item.resource())) {
       if (number_in(item.spec(), "replicas", 1) == 0)
         spec()["replicas"] = number_in(record, "replicas");
     } else if (item.resource() == "daemonsets") {
@@ -236,6 +277,7 @@ class Releases {
 
   const Handover& in_;
   std::set<std::string> hosts_;
+  std::set<std::string> unreadable_;  // an obstacle for each old workload that wasn't decoded
   // What runs in the old cluster, by its name, by the uids of its owners and by its files.
   std::map<std::string, std::vector<const Item*>> users_;
   std::map<std::string, std::string> checked_;
@@ -270,9 +312,15 @@ std::set<std::string> hosts_of(const Item& volume) {
   return out;
 }
 
+bool is_stopped(const Item& item) {
+  if (has_replicas(item.resource())) return !is_active(item);
+  return among(item.resource(), {"jobs", "cronjobs"}) && flag_in(item.spec(), "suspend") &&
+         !has_finished(item.kind(), item.value);
+}
+
 std::set<std::string> claims_used_by(const Item& item, const Inventory& cluster) {
   std::set<std::string> out;
-  if (!is_workload(item)) return out;
+  if (!is_workload(item.resource())) return out;
   for (const json::value& volume : array_in(pod_spec_of(item), "volumes"))
     out.insert(string_in(value_in(volume, "persistentVolumeClaim"), "claimName"));
   out.erase("");

@@ -22,6 +22,8 @@ std::string hold(const Item& item, const Inventory& old, json::value* manifest);
 // The admission policy and its binding.
 std::vector<json::value> guard_manifests();
 
+// Returns whether a workload is scaled to 0 or suspended.
+bool is_stopped(const Item& item);
 // Returns the names of the claims that the Pods of a workload or Pod use in its cluster.
 std::set<std::string> claims_used_by(const Item& item, const Inventory& cluster);
 // Returns the path of a volume on its node, "SERVER:PATH" for NFS, or "".
@@ -33,7 +35,7 @@ json::value final_status_of(const Item& job);
 
 struct Handover {
   const Inventory& here;           // held objects, and all claims, volumes and nodes
-  const Inventory* old;            // null: it didn't answer
+  const Inventory* old;            // null: it isn't named or reachable
   bool old_is_stopped;             // the user's word; it counts if `old` is null or another cluster
   std::string this_host;           // of this machine's node; "": it has none
   std::set<std::string> accepted;  // paths that aren't checked

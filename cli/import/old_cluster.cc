@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
-#include <cctype>
 #include <filesystem>
 
 #include "schemas/lib/base/printable.h"
@@ -11,6 +10,7 @@
 #include "schemas/lib/options/program.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/net/http/download.h"
+#include "services/common/net/reach/client.h"
 #include "services/common/net/remote/frames.h"
 #include "services/common/net/remote/kubeconfig.h"
 
@@ -26,16 +26,16 @@ Result<json::value> run_plugin(const remote::Context::Entry& user) {
   json::value info{{"apiVersion", text_in(exec, "apiVersion")},
                    {"kind", "ExecCredential"},
                    {"spec", json::object{{"interactive", false}}}};
-  std::vector<std::string> argv{"env", "--", "KUBERNETES_EXEC_INFO=" + json::serialize(info)};
+  std::map<std::string, std::string> variables{{"KUBERNETES_EXEC_INFO", json::serialize(info)}};
   for (const json::value& entry : array_in(exec, "env"))
-    argv.push_back(fmt::format("{}={}", text_in(entry, "name"), text_in(entry, "value")));
+    variables[string_in(entry, "name")] = text_in(entry, "value");
   std::string command = string_in(exec, "command");
   if (command.find('/') != std::string::npos)
     command = std::filesystem::absolute(user.file).parent_path() / command;
-  argv.push_back(command);
+  std::vector<std::string> argv{command};
   for (const json::value& word : array_in(exec, "args"))
     argv.push_back(word.is_string() ? std::string(word.get_string()) : json::serialize(word));
-  auto ended = run_program(argv, Capture::kStdout, "");
+  auto ended = run_program(argv, Capture::kStdout, "", variables);
   if (!ended) return ended.error();
   auto answer = codec::parse_json(ended->output, nullptr);
   if (ended->succeeded() && answer && !object_in(*answer, "status").empty())
@@ -57,13 +57,6 @@ Result<http::WebSocketTarget> credentials_of(remote::Context context) {
     target->key_pem = text_in(*given, "clientKeyData");
   }
   return target;
-}
-
-std::string query_escaped(std::string_view text) {
-  std::string out;
-  for (unsigned char c : text)
-    out += std::isalnum(c) != 0 ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
-  return out;
 }
 
 struct Collection {
@@ -119,6 +112,8 @@ class ClusterReader {
     return {};
   }
 
+  bool has_answered() const { return has_answered_; }
+
   Inventory take() {
     Inventory out = inventory_of(std::move(documents_), session_.kinds());
     out.refused.merge(refused_);
@@ -145,6 +140,7 @@ class ClusterReader {
     auto answer = session_.await<http::ClientAnswer>(
         [&](auto done) { client_->fetch(std::move(request), kMaxPageBytes, std::move(done)); });
     if (!answer) return answer.error();
+    has_answered_ = true;
     auto body = codec::parse_json(answer->body, nullptr);
     if (answer->status == 200 && body && body->is_object()) return body;
     if (answer->status == 401)
@@ -160,7 +156,7 @@ class ClusterReader {
     std::string next;
     for (bool more = true; more; more = !next.empty()) {
       auto page = get(fmt::format("{}/{}?limit={}{}{}", what.root(), what.resource, kPageItems,
-                                  next.empty() ? "" : "&continue=", query_escaped(next)));
+                                  next.empty() ? "" : "&continue=", reach::percent_encoded(next)));
       if (!page && page.error().code != Code::kForbidden) return page.error();
       if (!page) {
         forbidden_.insert(what.name());
@@ -203,6 +199,7 @@ class ClusterReader {
   std::vector<json::value> documents_;
   std::set<std::string> seen_, forbidden_;
   std::map<std::string, std::string> refused_;
+  bool has_answered_ = false;
 };
 
 }  // namespace
@@ -239,8 +236,12 @@ Result<Inventory> read_old_cluster(Session& session, OldCluster* old, Extent ext
           : reader.read_builtin({"namespaces", "persistentvolumeclaims", "persistentvolumes",
                                  "cronjobs", "deployments", "jobs", "statefulsets", "daemonsets",
                                  "replicasets", "replicationcontrollers", "pods"});
-  if (!read) return failed(read.error());
-  return reader.take();
+  if (read) return reader.take();
+  const std::string& why = read.error().message;
+  const auto steps = http::DownloadOptions().steps;
+  old->is_unreachable =
+      !reader.has_answered() && (why.starts_with(steps.resolve) || why.starts_with(steps.connect));
+  return failed(read.error());
 }
 
 }  // namespace kubus::cli::moving

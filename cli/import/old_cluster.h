@@ -10,7 +10,8 @@ namespace kubus::cli::moving {
 
 struct OldCluster {
   std::string kubeconfig;
-  std::string context;  // "": the current one
+  std::string context;          // "": the current one
+  bool is_unreachable = false;  // set by a read that failed because it couldn't connect at all
 };
 
 enum class Extent : uint8_t {

@@ -88,6 +88,8 @@ class Planner {
       if (!step.manifest.is_null()) compare(&step);
       out_.steps.push_back(std::move(step));
     }
+    check_claims();
+    warn_of_stopped();
     std::ranges::stable_sort(out_.steps, {}, rank_of);
     return std::move(out_);
   }
@@ -361,6 +363,52 @@ class Planner {
     out_.obstacles.insert(fmt::format(
         "{} exists here with other files; delete it, or --skip the namespace that uses it",
         item.name()));
+  }
+
+  // A StatefulSet or an operator would create an empty claim in place of one that stays behind.
+  void check_claims() {
+    std::set<const Item*> coming;
+    std::map<std::string_view, const Item*> by_uid;
+    for (const Step& step : out_.steps) {
+      if (step.is_new()) coming.insert(step.item);
+      if (!step.item->object.uid().empty()) by_uid[step.item->object.uid()] = step.item;
+    }
+    for (const auto& [name, item] : old_.items) {
+      std::set<std::string> claims = claims_used_by(item, old_);
+      if (claims.empty() || has_finished(item.kind(), item.value)) continue;
+      // An owner that comes creates the workload again.
+      std::set<const Item*> visited;
+      const Item* user = &item;
+      while (user != nullptr && !coming.contains(user) && visited.insert(user).second) {
+        const json::array& owners = array_in(user->meta(), "ownerReferences");
+        auto owner = owners.empty() ? by_uid.end() : by_uid.find(text_in(owners.front(), "uid"));
+        user = owner != by_uid.end() ? owner->second : nullptr;
+      }
+      if (!coming.contains(user)) continue;
+      for (const std::string& claim : claims) {
+        std::string key = fmt::format("persistentvolumeclaims/{}/{}", item.object.ns(), claim);
+        const Item* old = old_.find(key);
+        bool may_have_files = old != nullptr ? !text_in(old->spec(), "volumeName").empty()
+                                             : old_.refused.contains(key);
+        if (!may_have_files || coming.contains(old) || here_.find(key) != nullptr) continue;
+        out_.obstacles.insert(fmt::format(
+            "{0} needs {1}, which doesn't come; import or create the claim, or --skip {0}",
+            user->name(), key));
+      }
+    }
+  }
+
+  // They may have been stopped for the move, after an import that didn't bring them.
+  void warn_of_stopped() {
+    std::vector<std::string> names;
+    for (const Step& step : out_.steps) {
+      if (step.is_new() && is_stopped(*step.item)) names.push_back(step.item->name());
+    }
+    if (names.empty()) return;
+    out_.warnings.insert(fmt::format(
+        "these are scaled to 0 or suspended in the old cluster, so --finish won't start them; "
+        "start them yourself afterwards: {}",
+        fmt::join(names, ", ")));
   }
 
   const Inventory &old_, &here_;

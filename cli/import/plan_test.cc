@@ -119,6 +119,8 @@ TEST_F(Import, DoesNotGuessAmongSeveralNodes) {
   EXPECT_THAT(plan_.warnings, Contains(HasSubstr("--node pi=NAME")));
   EXPECT_THAT(finish(kSet, kFiles).obstacles, ElementsAre(HasSubstr("has its files on pi")));
   plan(kFiles + database(1), two, {.nodes = {{"pi", "b"}}});
+  EXPECT_THAT(finish(kSet, kFiles).obstacles, ElementsAre(HasSubstr("--accept /files")));
+  accepted_ = {"/files"};
   EXPECT_THAT(finish(kSet, kFiles).obstacles, IsEmpty());
 }
 
@@ -236,6 +238,80 @@ TEST_F(Import, FinishNeedsTheRightClusterAndFiles) {
   EXPECT_THAT(finish(kSet, kFiles).obstacles, IsEmpty());
 }
 
+TEST_F(Import, RefusesWorkloadsWithoutTheirBoundClaims) {
+  for (const std::string& skipped : {kClaim, std::string("persistentvolumeclaims")}) {
+    for (int replicas : {0, 1}) {
+      plan(kFiles + database(replicas), kNode, {.skipped = {skipped}});
+      EXPECT_THAT(plan_.obstacles, ElementsAre(HasSubstr(kSet + " needs " + kClaim)));
+    }
+  }
+  plan(kFiles + database(1), kNode, {.skipped = {kClaim, kSet}});
+  EXPECT_THAT(plan_.obstacles, IsEmpty());
+  std::string claim = "\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-";
+  plan(kFiles + database(1), kNode + claim + "0}}", {.skipped = {kClaim}});
+  EXPECT_THAT(plan_.obstacles, IsEmpty());
+  plan(kFiles + database(2) + claim + "1}, spec: 5}");
+  EXPECT_THAT(plan_.obstacles, ElementsAre(HasSubstr("data-db-1")));
+
+  std::string operated = R"(
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: dbs.a.io},
+  spec: {group: a.io, names: {kind: Db, plural: dbs}, versions: [{name: v1}]}}
+{apiVersion: a.io/v1, kind: Db, metadata: {name: d, uid: d1}}
+{apiVersion: v1, kind: Pod, metadata: {name: p, ownerReferences: [{kind: Db, uid: d1, controller: true}]},
+  spec: )";
+  plan(kFiles + operated + kUsesClaim + "}", kNode, {.skipped = {kClaim}});
+  EXPECT_THAT(plan_.obstacles, ElementsAre(HasSubstr("dbs.a.io/d needs " + kClaim)));
+}
+
+TEST_F(Import, NamesWorkloadsThatArriveStopped) {
+  plan(kFiles + database(0));
+  EXPECT_THAT(plan_.warnings, Contains(HasSubstr(kSet)));
+  plan(kFiles + database(1));
+  EXPECT_THAT(plan_.warnings, testing::Not(Contains(HasSubstr(kSet))));
+}
+
+TEST_F(Import, FinishRecognizesAClusterWithoutIdentityByItsObjects) {
+  auto claim = [](const std::string& uid) {
+    return "\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-0, uid: '" +
+           uid + "'}}";
+  };
+  plan(claim("b") + database(1));
+  for (const std::string& name : {kSet, kClaim}) {
+    EXPECT_THAT(finish(name, claim("a") + database(0)).obstacles,
+                ElementsAre(HasSubstr("--stopped")));
+    EXPECT_THAT(finish(name, claim("a"), true).obstacles, IsEmpty());
+    EXPECT_THAT(finish(name, claim("b")).obstacles, IsEmpty());
+  }
+  plan(claim(""));
+  EXPECT_THAT(finish(kClaim, claim("")).obstacles, ElementsAre(HasSubstr("--stopped")));
+}
+
+TEST_F(Import, FinishDoesNotTakeAnUnreadablePodForGone) {
+  plan(kFiles + database(1));
+  std::string pod = "\n{apiVersion: v1, kind: Pod, metadata: {name: db-0}, spec: 5}";
+  for (bool stopped : {false, true}) {
+    EXPECT_THAT(finish(kSet, kFiles + pod, stopped).obstacles,
+                ElementsAre(HasSubstr("pods/default/db-0")));
+  }
+}
+
+TEST_F(Import, HoldsWorkloadsWithWritableInlineVolumes) {
+  auto on_csi = [](const std::string& name, const std::string& csi) {
+    return "\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name +
+           "}, spec: {replicas: 2, template: {spec: {containers: [{volumeMounts: [{name: d}]}], "
+           "volumes: [{name: d, csi: {" +
+           csi + "}}]}}}}";
+  };
+  std::string share = "driver: smb, volumeAttributes: {source: a}",
+              name = "deployments.apps/default/db";
+  plan(kFiles + on_csi("db", share) + on_csi("web", "driver: secrets, readOnly: true"));
+  EXPECT_EQ(field("deployments.apps/default/web", "/spec/replicas"), "2");
+  ASSERT_EQ(field(name, "/spec/replicas"), "0");
+  EXPECT_THAT(finish(name, kFiles + on_csi("other", share)).obstacles,
+              ElementsAre(HasSubstr("still runs")));
+  EXPECT_THAT(finish(name, kFiles + on_csi("other", "driver: smb")).obstacles, IsEmpty());
+}
+
 TEST_F(Import, HoldsEveryKindThatWritesToFiles) {
   auto on_host = [](const std::string& name, const std::string& path) {
     return "\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name +
@@ -255,7 +331,7 @@ TEST_F(Import, HoldsEveryKindThatWritesToFiles) {
 }
 
 TEST_F(Import, RunsNoJobTwice) {
-  std::string job = "\n{apiVersion: batch/v1, kind: Job, metadata: {name: j}, ",
+  std::string job = "\n{apiVersion: batch/v1, kind: Job, metadata: {name: j, uid: j1}, ",
               name = "jobs.batch/default/j";
   std::string finished = job + "status: {conditions: [{type: Complete, status: 'True'}]}}";
   plan(finished);
@@ -268,7 +344,7 @@ TEST_F(Import, RunsNoJobTwice) {
   EXPECT_EQ(at_path(finish(name, job + "spec: {suspend: true}}").patch, "/spec/suspend"), false);
   EXPECT_FALSE(finish(name, finished).status.is_null());
   for (const std::string& old : {finished, kNode})
-    EXPECT_TRUE(at_path(finish(name, old).patch, "/spec").is_null());
+    EXPECT_TRUE(at_path(finish(name, old, true).patch, "/spec").is_null());
 }
 
 TEST_F(Import, ResumesCronJobsAfterTheirLastOldRun) {

@@ -91,7 +91,7 @@ Status add_all(Session& session, std::string_view resource, const std::string& l
 
 Result<Inventory> read_counterparts(Session& session, const Inventory& old) {
   Inventory here;
-  for (const char* resource : {"nodes", "namespaces"}) {
+  for (const char* resource : {"nodes", "namespaces", "persistentvolumeclaims"}) {
     if (Status s = add_all(session, resource, "", &here); !s) return s.error();
   }
   for (const auto& [name, item] : old.items) {
@@ -257,7 +257,8 @@ Result<Inventory> read_dump(Session& session, const std::vector<std::string>& fi
   return inventory_of(*std::move(documents), session.kinds());
 }
 
-// Returns nullopt if the old cluster can't be seen, and the user has said that it is stopped.
+// Returns nullopt if the old cluster isn't named or reachable, and the user has said that it is
+// stopped.
 Result<std::optional<Inventory>> read_old_users(Session& session, FinishRequest* request) {
   constexpr const char* kRemedy = "if the old cluster and its Pods are stopped, add --stopped";
   std::optional<Inventory> out;
@@ -277,8 +278,18 @@ Result<std::optional<Inventory>> read_old_users(Session& session, FinishRequest*
                                                fmt::join(old->forbidden, ", ")));
   }
   if (old) return std::optional(*std::move(old));
-  if (request->old_is_stopped && !session.interrupted()) return out;
-  return Error(old.error().code, fmt::format("{}; {}", old.error().message, kRemedy));
+  const Error& error = old.error();
+  if (session.interrupted()) return error;
+  if (!request->old.is_unreachable) {
+    return Error(error.code,
+                 fmt::format("{}; this doesn't show that it is stopped. If it is, remove {} and "
+                             "use --stopped without --kubeconfig",
+                             error.message, printable(source_file(session))));
+  }
+  if (!request->old_is_stopped)
+    return Error(error.code, fmt::format("{}; {}", error.message, kRemedy));
+  fmt::print("{}; it counts as stopped\n", error.message);
+  return out;
 }
 
 Result<Inventory> read_held(Session& session) {
@@ -291,6 +302,31 @@ Result<Inventory> read_held(Session& session) {
     if (Status s = add_all(session, resource, std::string(kHeld), &here); !s) return s.error();
   }
   return here;
+}
+
+bool has_held(const Inventory& here) {
+  return std::ranges::any_of(here.items,
+                             [](auto& e) { return e.second.object.label(kHeld).has_value(); });
+}
+
+Status remove_source(const Session& session) {
+  std::error_code error;
+  std::filesystem::remove(source_file(session), error);
+  if (!error) return {};
+  return Error(Code::kUnavailable,
+               fmt::format("can't remove {}: {}", source_file(session), error.message()));
+}
+
+// Records which cluster --finish asks. After a dump that is none, unless earlier objects wait.
+Status record_source(Session& session, const ImportRequest& request) {
+  if (request.files.empty()) {
+    json::value source{{"kubeconfig", std::filesystem::absolute(request.old.kubeconfig).string()},
+                       {"context", request.old.context}};
+    return write_file(source_file(session), json::serialize(source));
+  }
+  auto here = read_held(session);
+  if (!here) return here.error();
+  return has_held(*here) ? Status() : remove_source(session);
 }
 
 // Returns the number of objects that stay held.
@@ -334,11 +370,7 @@ Status import_objects(Session& session, ImportRequest request) {
     fmt::print("Nothing was changed. Add --yes to import.\n");
     return {};
   }
-  if (request.files.empty()) {
-    json::value source{{"kubeconfig", std::filesystem::absolute(request.old.kubeconfig).string()},
-                       {"context", request.old.context}};
-    if (Status s = write_file(source_file(session), json::serialize(source)); !s) return s;
-  }
+  if (Status s = record_source(session, request); !s) return s;
   if (Status s = Importer(session, plan).run(); !s) return s;
   if (std::ranges::any_of(plan.steps, [](const Step& step) {
         return step.is_new() &&
@@ -353,8 +385,7 @@ Status finish_import(Session& session, FinishRequest request) {
   if (!here) return here.error();
   auto config = read_config(session.layout());
   if (!config) return config.error();
-  if (std::ranges::any_of(here->items,
-                          [](auto& e) { return e.second.object.label(kHeld).has_value(); })) {
+  if (has_held(*here)) {
     auto old = read_old_users(session, &request);
     if (!old) return old.error();
     std::vector<std::string> own_pods;
@@ -378,6 +409,7 @@ Status finish_import(Session& session, FinishRequest request) {
     auto answer = call_in_command(session, kit::delete_request(guard_key(manifest), {}, {}));
     if (!answer && answer.error().code != Code::kNotFound) return answer.error();
   }
+  if (Status s = remove_source(session); !s) return s;
   fmt::print("nothing waits for the old cluster\n");
   return {};
 }

@@ -62,8 +62,9 @@ eventually 20 Running old get -n shop pod/db-0
 
 # A user without rights, whose token comes from a plugin.
 old user create ann --role view --kubeconfig "$work/ann" >/dev/null
-sed -n 's/.*token: *"\?\([^"]*\).*/{"status": {"token": "\1"}}/p' "$work/ann" >"$work/credential"
-sed -i "s|token:.*|exec: {command: cat, args: [$work/credential]}|" "$work/ann"
+credential=$(sed -n 's/.*token: *"\?\([^"]*\).*/{"status": {"token": "\1"}}/p' "$work/ann")
+sed -i "s|token:.*|exec: {command: printenv, args: [ANSWER], env: [{name: ANSWER, value: '$credential'}]}|" "$work/ann"
+export ANSWER=overridden
 refuse "you may not list" kubus import --kubeconfig "$work/ann" --yes
 refuse "is this cluster" kubus import --kubeconfig "$KUBUS_STATE/kubeconfig" --yes
 expect "Nothing was changed" kubus import --kubeconfig "$config"
@@ -85,6 +86,14 @@ refuse "not found" kubus get -n shop pod/db-0
 kubus apply -f - --field-manager helm --force-conflicts >/dev/null < <(sed 's/replicas: 1/replicas: 0/' "$work/database.yaml")
 
 refuse "still runs statefulsets.apps/shop/db" kubus import --finish --stopped
+# Only a failure to connect shows that it is stopped.
+sed 's/"token": "/&x/' "$work/ann" >"$work/revoked"
+refuse "credentials are invalid" kubus import --finish --stopped --kubeconfig "$work/revoked"
+sed 's/printenv/"false"/' "$work/ann" >"$work/failing"
+refuse "gave no credentials" kubus import --finish --stopped --kubeconfig "$work/failing"
+sed "s|server:.*|$(grep -o 'server:.*' "$config")|" "$KUBUS_STATE/kubeconfig" >"$work/untrusted"
+refuse "TLS" kubus import --finish --stopped --kubeconfig "$work/untrusted"
+equal true value cronjob/yearly .spec.suspend
 old scale -n shop statefulset/db --replicas 0 >/dev/null
 old patch -n shop cronjob/yearly -p '{"spec": {"suspend": true}}' >/dev/null
 old wait -n shop pod/db-0 --for delete >/dev/null
@@ -103,6 +112,7 @@ unshare --mount --propagation private sh -c "mount --bind $files $work/root/data
 leftover=$!
 eventually 20 "$work/root" readlink "/proc/$leftover/root"
 refuse "still mounted in the container of process $leftover" kubus import --finish --stopped
+refuse "Connection refused" kubus import --finish --stopped
 kill "$leftover"
 wait "$leftover" || true
 
@@ -111,6 +121,7 @@ eventually 30 Running kubus get -n shop pod/db-0
 equal "the rows" kubus exec -n shop db-0 -- cat /data/rows
 equal "" value pods '.items[?(@.metadata.labels.job-name)].metadata.name'
 refuse "not found" kubus get validatingadmissionpolicy kubus-import
+refuse "No such file" ls "$KUBUS_STATE/import.json"
 # The fields still belong to their old manager alone.
 sed 's/Seconds: 1/Seconds: 2/' "$work/database.yaml" | expect configured kubus apply -f - --field-manager helm
 

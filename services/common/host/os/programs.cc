@@ -34,7 +34,14 @@ std::string find_program(const std::string& name) {
 }
 
 Result<Ended> run_program(const std::vector<std::string>& argv, Capture capture,
-                          const std::optional<std::string>& input) {
+                          const std::optional<std::string>& input,
+                          const std::map<std::string, std::string>& variables) {
+  std::vector<std::string> environment;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    if (!variables.contains(std::string(*entry, std::strcspn(*entry, "="))))
+      environment.emplace_back(*entry);
+  }
+  for (const auto& [name, value] : variables) environment.emplace_back(name + "=").append(value);
   // A file instead of a pipe, so that writing it never waits for the program.
   int in = input ? ::memfd_create("input", MFD_CLOEXEC) : -1, pipe[2];
   bool has_input = in >= 0 && write_all(in, *input) && ::lseek(in, 0, SEEK_SET) == 0;
@@ -51,8 +58,9 @@ Result<Ended> run_program(const std::vector<std::string>& argv, Capture capture,
   if (capture == Capture::kBoth) posix_spawn_file_actions_adddup2(&actions, pipe[1], STDERR_FILENO);
   posix_spawn_file_actions_addclosefrom_np(&actions, 3);
   pid_t pid = 0;
-  int failed = ::posix_spawnp(&pid, argv[0].c_str(), &actions, nullptr,
-                              argument_pointers(argv).data(), environ);
+  int failed =
+      ::posix_spawnp(&pid, argv[0].c_str(), &actions, nullptr, argument_pointers(argv).data(),
+                     argument_pointers(environment).data());
   posix_spawn_file_actions_destroy(&actions);
   ::close(pipe[1]);
   if (has_input) ::close(in);

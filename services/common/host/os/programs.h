@@ -1,6 +1,7 @@
 // Finds and runs programs.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,9 +22,11 @@ struct Ended {
 enum class Capture { kNothing, kStdout, kBoth };
 
 // Blocks until the program has ended. `argv[0]` is looked up in PATH. Without `input` it reads
-// this process's standard input. kUnavailable: it can't be started.
+// this process's standard input. `variables` are set in addition to this process's environment.
+// kUnavailable: it can't be started.
 Result<Ended> run_program(const std::vector<std::string>& argv, Capture capture = Capture::kBoth,
-                          const std::optional<std::string>& input = {});
+                          const std::optional<std::string>& input = {},
+                          const std::map<std::string, std::string>& variables = {});
 // Runs a program to its end. Returns its output, which is the error's message if it fails.
 Result<std::string> output_of_program(const std::vector<std::string>& argv);
 
