@@ -45,7 +45,8 @@ proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
   proxy::ClusterTraffic out{.pods = pods,
                             .services = services,
                             .bridge = given.flag("foreign-network") ? "" : given.text("id"),
-                            .ipvs = mode == proxy::Mode::kIpvs};
+                            .ipvs = mode == proxy::Mode::kIpvs,
+                            .firewalld_policies = given.flag("firewalld-policies")};
   for (const std::string& port : given.list("open-port"))
     out.ports.insert(static_cast<uint16_t>(std::strtoul(port.c_str(), nullptr, 10)));
   out.ports.erase(0);
@@ -190,6 +191,8 @@ int main(int argc, char** argv) {
   program.options.text("tunnel", "NAME", "VXLAN interface that leads to the other nodes", "");
   program.options.list("open-port", "PORT",
                        "TCP port of this node that its firewall opens for the node's Pods");
+  program.options.flag("firewalld-policies",
+                       "Add policies to a firewalld that has locked its table");
   program.options.list("own-port", "PORT", "TCP port of Kubus, which no load balancer gets");
   program.options.list("ingress-port", "PORT", "The same for the Ingress");
   program.options.text("firewalls", "CLUSTER",

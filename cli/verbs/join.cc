@@ -79,6 +79,7 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   ClusterConfig out;
   out.node = host_name();
   out.keep_log_hours = machine::kNewKeepLogHours;
+  out.firewalld_policies = true;
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
   if (Status s = check_kubelet_args(out); !s) return s.error();

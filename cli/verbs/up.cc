@@ -106,6 +106,7 @@ Result<ClusterConfig> new_config(const Invocation& call, const Layout& layout, C
     c.node = host_name();
   }
   c.keep_log_hours = machine::kNewKeepLogHours;
+  c.firewalld_policies = true;
   if (Status s = take_backup_settings(layout, &c); !s) return s.error();
   if (auto taken = take_options(call, &c); !taken) return taken.error();
   c.nodes_port = 0;  // until accept_machines()

@@ -210,6 +210,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
                       c.proxy_mode, "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr}));
   if (c.network == "none" || !c.runtime_endpoint.empty())
     out->back().argv.emplace_back("--foreign-network");
+  if (c.firewalld_policies) out->back().argv.emplace_back("--firewalld-policies");
   out->back().argv.insert(out->back().argv.end(), {"--tunnel", layout.vxlan_interface()});
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});

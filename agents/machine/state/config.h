@@ -62,6 +62,7 @@ struct ClusterConfig {
   std::string server;
   std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
   std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
+  bool firewalld_policies = false;
   bool load_balancer_on_nodes = false;  // without a range, these Services get the nodes' addresses
   std::string subscription_addresses;   // that Subscriptions may use although they are local
   bool subscription_proxy = false;      // whether Subscriptions use HTTPS_PROXY and HTTP_PROXY

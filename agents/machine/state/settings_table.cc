@@ -290,6 +290,9 @@ std::vector<Setting> node() { return {
   {"keep-log-hours", "keepLogHours", field<&C::keep_log_hours>(), kNode, kWithRestart, "N",
    "Hours for which this node keeps the logs of removed containers, and usage; 0: none (default "
    "for a new node: 24)", 0, kept::kMaxHours},
+  {"firewalld-policies", "firewalldPolicies", field<&C::firewalld_policies>(), kNode, kWithRestart,
+   "on|off", "Whether this node adds policies to a firewalld that has locked its table, and reloads "
+   "it (default for a new node: on)", 0, 0, {"on", "off"}},
   {"keep-log-mib", "keepLogMiB", field<&C::keep_log_mib>(), kNode, kWithRestart, "N",
    "Maximum size of these logs and usage in MiB", 1, INT32_MAX},
   {"kubelet-arg", "kubeletArgs", field<&C::kubelet_args>(), kNode, kWithRestart, "NAME=VALUE",

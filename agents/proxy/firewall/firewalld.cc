@@ -112,11 +112,15 @@ Status apply_rules(const FirewalldPolicy& policy) {
   return {};
 }
 
-Status add_policies(const std::vector<FirewalldPolicy>& policies) {
-  // A reload of a broken configuration would leave the machine with firewalld's defaults.
-  if (auto checked = firewall_cmd({"--check-config"}); !checked) return checked.error();
+Status add_policies(const std::string& name, const std::vector<FirewalldPolicy>& policies) {
   for (const FirewalldPolicy& policy : policies) {
     if (Status s = write_file(policy.file(), policy.xml); !s) return s;
+  }
+  // A reload of a broken configuration would leave the machine with firewalld's defaults.
+  if (auto checked = firewall_cmd({"--check-config"}); !checked) {
+    for (const FirewalldPolicy& policy : policies) ::unlink(policy.file().c_str());
+    ::unlink(zone_file(name).c_str());
+    return checked.error();
   }
   auto reloaded = firewall_cmd({"--reload"});
   return reloaded ? Status() : Status(reloaded.error());
@@ -145,7 +149,7 @@ Status open_firewalld(const Filter& filter, const std::string& name,
   if (Status s = write_zone(name, traffic.bridge); !s) return s;
   if (!has_policies(filter, name)) {
     // One reload for each change: every reload causes another check.
-    if (!changed.empty()) return add_policies(changed);
+    if (!changed.empty()) return add_policies(name, changed);
     return Error(Code::kUnavailable,
                  "firewalld hasn't loaded the cluster's policies; run `firewall-cmd --reload`");
   }
@@ -157,16 +161,18 @@ Status open_firewalld(const Filter& filter, const std::string& name,
   return {};
 }
 
+// The files go even if the running firewalld can't be changed: they would outlast a reboot.
 Status close_firewalld(const std::string& name) {
+  Status out;
   for (Hook hook : {Hook::kInput, Hook::kForward}) {
     FirewalldPolicy policy = empty_policy(name, hook);
     if (!exists(policy.file())) continue;
-    if (Status s = apply_rules(policy); !s && s.error().code != Code::kNotFound) return s;
+    if (Status s = apply_rules(policy); !s && s.error().code != Code::kNotFound) out = s;
     if (::unlink(policy.file().c_str()) != 0) return errno_error("can't remove " + policy.file());
   }
   if (exists(zone_file(name)) && ::unlink(zone_file(name).c_str()) != 0)
     return errno_error("can't remove " + zone_file(name));
-  return {};
+  return out;
 }
 
 }  // namespace kubus::proxy

@@ -13,6 +13,8 @@
 #include <netlink/socket.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <fstream>
 #include <functional>
 #include <memory>
@@ -114,7 +116,14 @@ Status open_firewalls(const std::string& name, const ClusterTraffic& traffic) {
   return for_each_filter([&](const Filter& f) {
     if (has_policies(f, name)) return open_firewalld(f, name, traffic);
     Status changed = change_filter(f, opening_commands(f, name, traffic));
-    return changed || !is_firewalld(f) ? changed : open_firewalld(f, name, traffic);
+    // Other errors pass, such as those during a reload.
+    bool locked = !changed && is_firewalld(f) &&
+                  changed.error().message.find(std::strerror(EPERM)) != std::string::npos;
+    if (!locked) return changed;
+    if (traffic.firewalld_policies) return open_firewalld(f, name, traffic);
+    return Status(Error(Code::kForbidden,
+                        "firewalld has locked its table; `kubus up --restart --firewalld-policies "
+                        "on` opens it for Pods"));
   });
 }
 

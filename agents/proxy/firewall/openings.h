@@ -18,6 +18,7 @@ struct ClusterTraffic {
   std::set<uint16_t> ports = {};     // TCP ports of the node's components that Pods may use
   bool ipvs = false;                 // NodePorts pass the hook "input" before they are translated
   std::set<ip::Address> peers = {};  // the other nodes
+  bool firewalld_policies = false;   // they may be added to a locked firewalld, which reloads it
 };
 
 // Conditions for a firewall that matches neither connections nor interfaces; "": any.
