@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/placement/plugins/plugin.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/undo/step.h"
 
@@ -118,6 +119,33 @@ std::string remedy_for(const Item& old) {
   return old.resource() == "pods" && is_owned ? "wait until it is gone" : "delete it";
 }
 
+// `key` and `list`: the only field of its spec. Lists from decoded objects can't fail.
+Object object_with(std::string_view resource, std::string_view key, const json::array& list) {
+  const schema::KindInfo& kind = schema::builtin_kind("", resource);
+  json::value value;
+  make_path(&value, {"metadata"})["name"] = "trial";
+  make_path(&value, {"spec"})[key] = list;
+  std::vector<codec::Problem> problems;
+  return Object::from(kind, Payload(codec::from_value(kind, value, &problems).value())).value();
+}
+
+// Kubus sets and removes these itself, for a cordon or a fault.
+bool shows_condition(const json::value& taint) {
+  return text_in(taint, "key").starts_with("node.kubernetes.io/");
+}
+
+bool keeps_away(const json::value& taint, const Item& workload) {
+  const json::value& pod = pod_spec_of(workload);
+  if (workload.resource() == "daemonsets" && shows_condition(taint)) return false;
+  if (!text_in(pod, "nodeName").empty() && text_in(taint, "effect") != "NoExecute") return false;
+  scheduler::Snapshot nodes;
+  scheduler::Row row = nodes.set_node(object_with("nodes", "taints", json::array(1, taint))).row;
+  scheduler::Demands demands;
+  auto demand = demands.of(object_with("pods", "tolerations", array_in(pod, "tolerations")),
+                           nodes.names(), nodes.pod_groups());
+  return !scheduler::tolerates_taints(*demand, {nodes, row});
+}
+
 class Releases {
  public:
   explicit Releases(const Handover& handover) : in_(handover) {
@@ -170,10 +198,20 @@ class Releases {
     make_path(&out.patch, {"metadata", "labels"})[kHeld] = nullptr;
     make_path(&out.patch, {"metadata", "annotations"})[kHeld] = nullptr;
     resume(item, *record, is_seen ? in_.old->find(item.name()) : nullptr, &out);
+    if (out.outcome == "started") check_taints(item, &out);
     return out;
   }
 
  private:
+  void check_taints(const Item& item, Release* out) const {
+    for (const std::string& name : claims_used_by(item, in_.here)) {
+      const Item* claim = in_.here.claim(item.object.ns(), name);
+      const Item* volume = claim != nullptr ? in_.here.volume_of(*claim) : nullptr;
+      if (volume == nullptr) continue;
+      out->obstacles.merge(taints_against(item, hosts_of(*volume), in_.here));
+    }
+  }
+
   // Returns whether the old cluster has the very object that `item` or one of its claims was made
   // from. The claims count because a Pod or DaemonSet must be deleted there.
   bool has_original(const Item& item) const {
@@ -221,7 +259,8 @@ class Releases {
     std::set<std::string> present;
     std::ranges::set_intersection(hosts, hosts_, std::inserter(present, present.end()));
     if (present.empty())
-      return wait(fmt::format("has its files on {}; add that node", fmt::join(hosts, " or ")));
+      return wait(fmt::format("has its files on {}; add that node, or import with --node",
+                              fmt::join(hosts, " or ")));
     check_path_on(present, path, out);
   }
 
@@ -308,6 +347,29 @@ std::set<std::string> hosts_of(const Item& volume) {
         for (const json::value& host : array_in(rule, "values")) out.emplace(host.as_string());
       }
     }
+  }
+  return out;
+}
+
+std::set<std::string> taints_against(const Item& workload, const std::set<std::string>& hosts,
+                                     const Inventory& cluster) {
+  std::set<std::string> out;
+  for (const Item* node : cluster.starting_with("nodes/")) {
+    if (!hosts.contains(std::string(node->label(storage::kHostname)))) continue;
+    bool admits = true;
+    for (const json::value& taint : array_in(node->spec(), "taints")) {
+      if (!keeps_away(taint, workload)) continue;
+      admits = false;
+      std::string name = fmt::format("{}:{}", text_in(taint, "key"), text_in(taint, "effect"));
+      out.insert(
+          fmt::format("its volume is on the node {}, whose taint {} its Pods don't tolerate; {}",
+                      node->object.name(), name,
+                      shows_condition(taint)
+                          ? std::string("uncordon or repair the node")
+                          : fmt::format("add a toleration, or run `kubectl taint node {} {}-`",
+                                        node->object.name(), name)));
+    }
+    if (admits) return {};
   }
   return out;
 }

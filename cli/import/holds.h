@@ -30,6 +30,10 @@ std::set<std::string> claims_used_by(const Item& item, const Inventory& cluster)
 std::string location_of(const json::value& volume_source);
 // Returns the host names in a volume's node affinity.
 std::set<std::string> hosts_of(const Item& volume);
+// Returns the taints, with their remedies, that keep the Pods of a workload from all nodes of
+// `cluster` that have one of these host names; nothing if one of them admits the Pods.
+std::set<std::string> taints_against(const Item& workload, const std::set<std::string>& hosts,
+                                     const Inventory& cluster);
 // Returns the status that marks a Job as finished like `job`.
 json::value final_status_of(const Item& job);
 

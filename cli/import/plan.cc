@@ -17,6 +17,9 @@ using portable::items_at;
 using portable::Stage;
 
 constexpr std::string_view kLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
+constexpr std::string_view kDefaultClass = "ingressclass.kubernetes.io/is-default-class";
+constexpr std::string_view kIngressController = "kubus.io/ingress";
+const std::string kIngressClasses = "ingressclasses.networking.k8s.io/";
 
 // Operators must find their objects, with their status, when they start.
 int rank_of(const Step& step) {
@@ -90,6 +93,8 @@ class Planner {
     }
     check_claims();
     warn_of_stopped();
+    warn_of_taints();
+    warn_of_unserved();
     std::ranges::stable_sort(out_.steps, {}, rank_of);
     return std::move(out_);
   }
@@ -280,24 +285,76 @@ class Planner {
       make_path(&step->manifest, {"spec", "hostPath"})["type"] = "Directory";
       step->notes.emplace_back("gets the type Directory, so that no node creates it empty");
     }
-    for (const std::string& host : hosts_of(volume)) {
-      auto renamed = nodes_.find(host);
-      const std::string& name = renamed != nodes_.end() ? renamed->second : host;
+    for (const std::string& name : hosts_here(volume)) {
       if (hosts_.contains(name)) continue;
+      std::set<std::string> old_hosts = hosts_of(volume);
       out_.warnings.insert(fmt::format(
           "volumes need the node {}; add it before --finish, or import with --node {}=NAME", name,
-          host));
+          old_hosts.size() == 1      ? *old_hosts.begin()
+          : old_hosts.contains(name) ? name
+                                     : "OLD"));
     }
+  }
+
+  // Returns the hosts that a volume of the old cluster has after the import.
+  std::set<std::string> hosts_here(const Item& volume) const {
+    if (const Item* there = here_.find(volume.name())) return hosts_of(*there);
+    std::set<std::string> out;
+    for (const std::string& host : hosts_of(volume))
+      out.insert(nodes_.contains(host) ? nodes_.at(host) : host);
+    return out;
+  }
+
+  // A volume's nodes are immutable, and the import changes no object that exists.
+  void check_late_renames(const Item& item, const Item& there) {
+    if (item.resource() != "persistentvolumes") {
+      std::map<std::string, std::string> gone = options_.nodes;
+      for (const auto& [from, to] : options_.nodes) gone.erase(to);
+      if (json::value spec = there.spec(); rename_nodes(&spec, gone)) {
+        out_.warnings.insert(fmt::format(
+            "{} was imported before, so --node doesn't change it; edit its node names yourself",
+            item.name()));
+      }
+      return;
+    }
+    std::set<std::string> hosts = hosts_of(there);
+    for (const std::string& host : hosts_of(item)) {
+      auto wanted = options_.nodes.find(host);
+      if (wanted == options_.nodes.end() || hosts.contains(wanted->second)) continue;
+      const json::value& claim = value_in(there.spec(), "claimRef");
+      bool has_claim = here_.claim(text_in(claim, "namespace"), text_in(claim, "name")) != nullptr;
+      bool retains = text_in(there.spec(), "persistentVolumeReclaimPolicy") == "Retain";
+      out_.obstacles.insert(fmt::format(
+          "{} was imported for the node {}, and --node can't change that. If no Pod has used it "
+          "here, {}run `kubus delete {}pv/{}`, which keeps the files, and repeat this import",
+          item.name(), fmt::join(hosts, " or "),
+          retains ? "" : "set its reclaim policy to Retain, ",
+          has_claim
+              ? fmt::format("-n {} pvc/{} ", text_in(claim, "namespace"), text_in(claim, "name"))
+              : "",
+          item.object.name()));
+    }
+  }
+
+  void translate_ingress_class(Step* step) {
+    const Item& item = *step->item;
+    bool is_adopted = control_plane_.is_of_traefik(item);
+    if (is_adopted) {
+      step->manifest.as_object()["spec"] = json::object{{"controller", kIngressController}};
+      step->notes.emplace_back("is served by Kubus, which ignores Traefik's annotations");
+    }
+    if (item.annotation(kDefaultClass) != "true") return;
+    bool is_taken = std::ranges::any_of(here_.starting_with(kIngressClasses), [](const Item* c) {
+      return c->annotation(kDefaultClass) == "true";
+    });
+    if (!is_adopted && !is_taken && !std::exchange(brings_default_class_, true)) return;
+    erase_members(&step->manifest, {"metadata", "annotations"}, {kDefaultClass});
+    step->notes.emplace_back("isn't the default class here");
   }
 
   void translate_network(Step* step) {
     const Item& item = *step->item;
-    if (item.resource() == "ingressclasses" && control_plane_.is_of_traefik(item)) {
-      step->manifest.as_object()["spec"] = json::object{{"controller", "kubus.io/ingress"}};
-      erase_members(&step->manifest, {"metadata", "annotations"},
-                    {"ingressclass.kubernetes.io/is-default-class"});
-      step->notes.emplace_back("is served by Kubus, which ignores Traefik's annotations");
-    }
+    if (item.resource() == "ingressclasses") translate_ingress_class(step);
     if (control_plane_.is_for_traefik(item))
       step->notes.emplace_back("is only stored: Traefik doesn't come, so write an Ingress for it");
     if (item.resource() == "services" && !among(text_in(item.spec(), "clusterIP"), {"", "None"}))
@@ -350,7 +407,7 @@ class Planner {
     if (!is_ours && is_always_there(item)) return;
     step->verdict = is_ours ? Verdict::kImported : Verdict::kExists;
     step->notes.clear();
-    if (is_ours) return;
+    if (is_ours) return check_late_renames(item, *there);
     step->manifest = nullptr;
     auto differs = [&](const char* path) {
       return at_path(item.spec(), path) != at_path(there->spec(), path);
@@ -411,11 +468,58 @@ class Planner {
         fmt::join(names, ", ")));
   }
 
+  void warn_of_taints() {
+    for (const Step& step : out_.steps) {
+      const Item& item = *step.item;
+      const Item* there = here_.find(item.name());
+      bool is_held = there != nullptr
+                         ? there->object.label(kHeld).has_value()
+                         : object_in(at_path(step.manifest, "/metadata"), "labels").contains(kHeld);
+      if (!is_held) continue;
+      for (const std::string& name : claims_used_by(item, old_)) {
+        const Item* claim = old_.claim(item.object.ns(), name);
+        const Item* volume = claim != nullptr ? old_.volume_of(*claim) : nullptr;
+        if (volume == nullptr) continue;
+        for (const std::string& why :
+             taints_against(there != nullptr ? *there : item, hosts_here(*volume), here_))
+          out_.warnings.insert(fmt::format("--finish won't start {}: {}", item.name(), why));
+      }
+    }
+  }
+
+  void warn_of_unserved() {
+    std::set<std::string> served;
+    for (const Item* item : here_.starting_with(kIngressClasses)) {
+      if (text_in(item->spec(), "controller") == kIngressController)
+        served.emplace(item->object.name());
+    }
+    std::map<std::string, size_t> users;
+    for (const Step& step : out_.steps) {
+      const Item& item = *step.item;
+      if (step.is_new() && item.resource() == "ingressclasses" &&
+          text_in(value_in(step.manifest, "spec"), "controller") == kIngressController)
+        served.emplace(item.object.name());
+      if (step.manifest.is_null() || item.resource() != "ingresses") continue;
+      const Item& ingress = step.is_new() ? item : *here_.find(item.name());
+      std::string name = string_in(ingress.spec(), "ingressClassName");
+      if (name.empty()) name = ingress.annotation("kubernetes.io/ingress.class");
+      if (!name.empty()) ++users[name];
+    }
+    for (const auto& [name, count] : users) {
+      if (served.contains(name)) continue;
+      out_.warnings.insert(fmt::format(
+          "Kubus doesn't serve the class {0} of {1} {2}; unless its own controller runs here, "
+          "create or replace the IngressClass {0} with the controller {3}",
+          name, count, count == 1 ? "Ingress" : "Ingresses", kIngressController));
+    }
+  }
+
   const Inventory &old_, &here_;
   const PlanOptions& options_;
   OldControlPlane control_plane_;
   std::map<std::string, std::string> nodes_;
   std::set<std::string> hosts_;  // of this cluster
+  bool brings_default_class_ = false;
   ImportPlan out_;
 };
 

@@ -124,6 +124,64 @@ TEST_F(Import, DoesNotGuessAmongSeveralNodes) {
   EXPECT_THAT(finish(kSet, kFiles).obstacles, IsEmpty());
 }
 
+TEST_F(Import, WaitsWhileATaintKeepsPodsFromTheirVolume) {
+  auto tainted = [](const std::string& taint) {
+    return kNode.substr(0, kNode.size() - 1) + ", spec: {taints: [{" + taint + "}]}}";
+  };
+  for (const std::string effect : {"NoSchedule", "NoExecute"}) {
+    plan(kFiles + database(1), tainted("key: role, effect: " + effect));
+    auto remedy = HasSubstr("`kubectl taint node new role:" + effect + "-`");
+    EXPECT_THAT(plan_.warnings, Contains(remedy));
+    EXPECT_THAT(finish(kSet, kFiles).obstacles, ElementsAre(remedy));
+  }
+  plan(kFiles + database(1), tainted("key: node.kubernetes.io/unschedulable, effect: NoSchedule"));
+  EXPECT_THAT(finish(kSet, kFiles).obstacles, ElementsAre(HasSubstr("uncordon")));
+  std::string tolerant = database(1);
+  tolerant.insert(tolerant.find("replicas"),
+                  "template: {spec: {tolerations: [{key: role, operator: Exists}]}}, ");
+  for (const char* taint : {"key: role, effect: NoSchedule", "key: b, effect: PreferNoSchedule"}) {
+    plan(kFiles + tolerant, tainted(taint));
+    EXPECT_THAT(plan_.warnings, testing::Not(Contains(HasSubstr("taint"))));
+    EXPECT_THAT(finish(kSet, kFiles).obstacles, IsEmpty());
+  }
+}
+
+TEST_F(Import, SaysThatNodeDoesNotChangeWhatWasImported) {
+  std::string old = kFiles + R"(
+{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {nodeSelector: {kubernetes.io/hostname: pi}}})";
+  plan(old, "");
+  std::string here = kNode;
+  for (const Step& step : plan_.steps) {
+    if (step.is_new()) here += "\n" + json::serialize(step.manifest);
+  }
+  plan(old, here, {.nodes = {{"pi", "new"}}});
+  EXPECT_THAT(plan_.obstacles,
+              ElementsAre(HasSubstr("`kubus delete -n default pvc/data-db-0 pv/v`")));
+  EXPECT_THAT(plan_.warnings, Contains(HasSubstr("volumes need the node pi")));
+  EXPECT_THAT(plan_.warnings, Contains(HasSubstr("pods/default/p was imported before")));
+  plan(old, here, {.nodes = {{"pi", "pi"}}});
+  EXPECT_THAT(plan_.obstacles, IsEmpty());
+}
+
+TEST_F(Import, NamesUnservedIngressClassesAndKeepsOneDefault) {
+  auto default_class = [](const std::string& name, const std::string& controller) {
+    return "\n{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: " + name +
+           ", annotations: {ingressclass.kubernetes.io/is-default-class: 'true'}}, "
+           "spec: {controller: " +
+           controller + "}}";
+  };
+  std::string old = default_class("traefik", "traefik.io/ingress-controller") + R"(
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {ingressClassName: traefik}}
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: b, annotations: {kubernetes.io/ingress.class: gone}}}
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: c}, spec: {ingressClassName: kubus}})";
+  std::string name = "ingressclasses.networking.k8s.io/traefik";
+  plan(old, default_class("kubus", "kubus.io/ingress"));
+  EXPECT_THAT(plan_.warnings, ElementsAre(HasSubstr("class gone"), HasSubstr("class traefik")));
+  EXPECT_THAT(field(name, "/metadata"), testing::Not(HasSubstr("is-default")));
+  plan(old);
+  EXPECT_THAT(field(name, "/metadata"), HasSubstr("is-default"));
+}
+
 TEST_F(Import, LeavesOutK3sButNotWhatUsersAddedToIt) {
   std::string addon =
       "objectset.rio.cattle.io/owner-gvk: 'k3s.cattle.io/v1, Kind=Addon', "

@@ -91,7 +91,7 @@ Status add_all(Session& session, std::string_view resource, const std::string& l
 
 Result<Inventory> read_counterparts(Session& session, const Inventory& old) {
   Inventory here;
-  for (const char* resource : {"nodes", "namespaces", "persistentvolumeclaims"}) {
+  for (const char* resource : {"nodes", "namespaces", "persistentvolumeclaims", "ingressclasses"}) {
     if (Status s = add_all(session, resource, "", &here); !s) return s.error();
   }
   for (const auto& [name, item] : old.items) {
@@ -254,6 +254,10 @@ Result<Inventory> read_dump(Session& session, const std::vector<std::string>& fi
   auto documents = read_documents(files);
   if (!documents) return documents.error();
   if (documents->empty()) return Error(Code::kBadRequest, "the dump has no objects");
+  if (std::ranges::any_of(*documents, [](const json::value& document) {
+        return text_in(document, "apiVersion") == "v1" && text_in(document, "kind") == "Config";
+      }))
+    return Error(Code::kBadRequest, "-f names a kubeconfig instead of a dump; use --kubeconfig");
   return inventory_of(*std::move(documents), session.kinds());
 }
 

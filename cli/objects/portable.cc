@@ -51,7 +51,10 @@ std::string_view reason_to_omit(const Object& object, const json::value& value,
                                 const std::set<std::string>& selecting) {
   const schema::KindInfo& kind = object.kind();
   if (is_created_by_cluster(object, value)) return "created by the cluster";
-  if (needs_kubus(object, value)) return "specific to Kubus";
+  // Whoever has the name of a user of Kubus in the other cluster must not get that user's rights.
+  bool is_of_user = among(kind.builtin_resource(), {"rolebindings", "clusterrolebindings"}) &&
+                    object.name().starts_with("kubus:user:");
+  if (is_of_user || needs_kubus(object, value)) return "specific to Kubus";
   bool derived = kind.builtin_resource() == "endpoints" &&
                  selecting.contains(fmt::format("{}/{}", object.ns(), object.name()));
   // Operators also adopt custom objects that people wrote.
@@ -94,6 +97,11 @@ void note_requirements(const Object& object, const json::value& manifest, Plan* 
     need("storageclasses", text_in(spec, "storageClassName"));
     need("persistentvolumes", text_in(spec, "volumeName"));
     plan->notes.emplace("the files in volumes aren't exported; copy them before workloads start");
+  }
+  if (resource == "persistentvolumes" && !object_in(spec, "nodeAffinity").empty()) {
+    plan->notes.emplace(
+        "local volumes are pinned to nodes; change their nodeAffinity if the other cluster's "
+        "nodes have other names");
   }
   for (const json::value& claim : array_in(spec, "volumeClaimTemplates"))
     need("storageclasses", text_in(value_in(claim, "spec"), "storageClassName"));

@@ -67,11 +67,20 @@ sed -i "s|token:.*|exec: {command: printenv, args: [ANSWER], env: [{name: ANSWER
 export ANSWER=overridden
 refuse "you may not list" kubus import --kubeconfig "$work/ann" --yes
 refuse "is this cluster" kubus import --kubeconfig "$KUBUS_STATE/kubeconfig" --yes
+refuse "use --kubeconfig" kubus import -f "$config"
 expect "Nothing was changed" kubus import --kubeconfig "$config"
 refuse "not found" kubus get namespace shop
 
+expect "pinned to nodes" old export --manifests "$work/exported"
+equal "" find "$work/exported" -name 'kubus%3Auser*'
+
 before=$(old get -n shop statefulsets,cronjobs,pvc,pv -o json)
-kubus import --kubeconfig "$config" --skip cronjobs --yes >/dev/null
+expect "need the node absent" kubus import --kubeconfig "$config" --skip cronjobs --node hollow-0=absent --yes
+eventually 20 Bound value pvc/data-db-0 .status.phase
+host=$(value nodes '.items[0].metadata.name')
+refuse "kubus delete -n shop pvc/data-db-0 pv/files" kubus import --kubeconfig "$config" --node "hollow-0=$host" --yes
+kubus delete -n shop pvc/data-db-0 pv/files >/dev/null
+expect "imported 2 objects" kubus import --kubeconfig "$config" --skip cronjobs --node "hollow-0=$host" --yes
 expect "imported 1 object" kubus import --kubeconfig "$config" --yes
 equal "$before" old get -n shop statefulsets,cronjobs,pvc,pv -o json
 equal 0 value statefulset/db .spec.replicas
@@ -116,6 +125,9 @@ refuse "Connection refused" kubus import --finish --stopped
 kill "$leftover"
 wait "$leftover" || true
 
+kubus patch "node/$host" -p '{"spec": {"taints": [{"key": "role", "effect": "NoSchedule"}]}}' >/dev/null
+refuse "kubectl taint node $host role:NoSchedule-" kubus import --finish --stopped
+kubus patch "node/$host" -p '{"spec": {"taints": null}}' >/dev/null
 expect "statefulsets.apps/shop/db started" kubus import --finish --stopped
 eventually 30 Running kubus get -n shop pod/db-0
 equal "the rows" kubus exec -n shop db-0 -- cat /data/rows
