@@ -171,6 +171,12 @@ TEST(ToYaml, IsWrittenForPeople) {
             "  text: |\n    a\n    b\n  port: \"80\"\n");
 }
 
+TEST(ToYaml, QuotesWhatKubectlWouldReadAsANumber) {
+  for (std::string text : {"1_000", "1_0.5", "0X1F", "0O7", ".inf", "-.Inf", ".NaN"})
+    EXPECT_EQ(to_yaml(json::value(text)), '"' + text + "\"\n");
+  EXPECT_EQ(to_yaml(json::value("1_a")), "1_a\n");
+}
+
 TEST(ParseYaml, ABlockScalarEndsWithANewlineAlsoAtTheEndOfTheFile) {
   EXPECT_EQ(as_json("a: |\n  one\n  two"), R"({"a":"one\ntwo\n"})");
   EXPECT_EQ(as_json("a: |-\n  one\n  two"), R"({"a":"one\ntwo"})");

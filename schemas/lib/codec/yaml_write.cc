@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
 
 namespace kubus::codec {
@@ -11,6 +12,16 @@ namespace {
 
 // Readers drop it where it begins a line.
 constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+
+// kubectl reads more spellings as numbers than we do: 1_000, 0X1F and .inf.
+bool is_number_for_kubectl(std::string_view s) {
+  std::string plain = to_lower(s);
+  std::erase(plain, '_');
+  if (plain == ".inf" || plain == "+.inf" || plain == "-.inf" || plain == ".nan") return true;
+  if (plain == s) return false;
+  auto documents = parse_yaml(plain);
+  return documents && documents->size() == 1 && documents->front().value.is_number();
+}
 
 // Whether a text would be read back as itself without quotes.
 bool plain_is_safe(std::string_view s) {
@@ -23,7 +34,7 @@ bool plain_is_safe(std::string_view s) {
     auto documents = parse_yaml(s);
     bool same = documents && documents->size() == 1 && documents->front().value.is_string() &&
                 std::string_view(documents->front().value.as_string()) == s;
-    if (!same) return false;
+    if (!same || is_number_for_kubectl(s)) return false;
   }
   if (s.find(": ") != std::string_view::npos || s.find(" #") != std::string_view::npos ||
       s.back() == ':')
