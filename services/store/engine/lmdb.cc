@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -443,17 +442,22 @@ int check_length(MDB_env* env) {
   return status == 0 ? 0 : kTruncated;
 }
 
-// Halves the size until such a map fits. A kernel with 39 address bits gives a process 512 GiB, and
+// Halves the size until the map fits. A kernel with 39 address bits gives a process 512 GiB, and
 // copying tables takes two maps.
-uint64_t fitting_map_size(uint64_t bytes) {
+int map_environment(const LmdbOptions& options, const std::string& path, unsigned flags,
+                    Environment* e) {
   constexpr uint64_t kMinBytes = uint64_t{1} << 30;
-  for (; bytes >= 2 * kMinBytes; bytes /= 2) {
-    void* map = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (map == MAP_FAILED) continue;
-    munmap(map, bytes);
-    break;
+  for (uint64_t bytes = options.map_size;; bytes /= 2) {
+    if (int rc = mdb_env_create(&e->env); rc != 0) return rc;
+    if (int rc = mdb_env_set_mapsize(e->env, bytes); rc != 0) return rc;
+    if (int rc = mdb_env_set_maxdbs(e->env, kKeyspaces); rc != 0) return rc;
+    if (int rc = mdb_env_set_maxreaders(e->env, options.readers); rc != 0) return rc;
+    // Snapshots aren't bound to threads: the loop creates them, workers may release them.
+    int rc = mdb_env_open(e->env, path.c_str(), MDB_NOTLS | flags, 0600);
+    if (rc != ENOMEM || bytes < 2 * kMinBytes) return rc;
+    mdb_env_close(e->env);
+    e->env = nullptr;
   }
-  return bytes;
 }
 
 int open_environment(const LmdbOptions& options, const std::string& path, unsigned flags,
@@ -463,12 +467,7 @@ int open_environment(const LmdbOptions& options, const std::string& path, unsign
   struct stat file {};
   if (stat((path + "/data.mdb").c_str(), &file) == 0 && file.st_size < 2 * kMinPageBytes)
     return kTruncated;
-  if (int rc = mdb_env_create(&e->env); rc != 0) return rc;
-  if (int rc = mdb_env_set_mapsize(e->env, fitting_map_size(options.map_size)); rc != 0) return rc;
-  if (int rc = mdb_env_set_maxdbs(e->env, kKeyspaces); rc != 0) return rc;
-  if (int rc = mdb_env_set_maxreaders(e->env, options.readers); rc != 0) return rc;
-  // Snapshots aren't bound to threads: the loop creates them, workers may release them.
-  if (int rc = mdb_env_open(e->env, path.c_str(), MDB_NOTLS | flags, 0600); rc != 0) return rc;
+  if (int rc = map_environment(options, path, flags, e); rc != 0) return rc;
   int dead = 0;
   mdb_reader_check(e->env, &dead);
   if (int rc = check_length(e->env); rc != 0) return rc;
