@@ -5,7 +5,7 @@ source "$here/../../e2e/lib.sh"
 
 kubus up --no-node --hollow 3 --wait 300
 expect linux/arm64 kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" get --raw /version
-kubus apply -f "$here/../../../compose/examples/shop.yaml"
+sed /imagePullPolicy/d "$here/../../../compose/examples/shop.yaml" | kubus apply -f -
 kubus rollout status deployment/shop --timeout 300
 kubus scale deployment/shop --replicas 5
 kubus up --restart --wait 300
