@@ -70,6 +70,8 @@ sed -i 's/^NftablesTableOwner=.*/NftablesTableOwner=no/' /etc/firewalld/firewall
 systemctl restart firewalld
 lacks kubus rules
 kubus up >/dev/null
+kubus patch node guest -p '{"spec":{"taints":null}}' >/dev/null # the join has tainted it
+kubus cordon far >/dev/null
 pod client "sleep 10000"
 running client
 pod server "echo hello from shop-0 > /www/index.html; exec httpd -f -p 8080 -h /www"
