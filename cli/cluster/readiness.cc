@@ -4,6 +4,7 @@
 #include <fstream>
 #include <functional>
 
+#include "agents/machine/containerd/containerd.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/changes.h"
 #include "agents/machine/setup/places.h"
@@ -84,7 +85,10 @@ class Readiness {
     bool needs_plugin = false;
     Status s = wait_for({nodes, "", config_.node}, [&](const Object& node) {
       needs_plugin = config_.network == "none" && lacks_only_network_plugin(node);
-      return needs_plugin || is_ready(node);
+      // The Node may still be Ready from before a stop.
+      bool has_runtime = !config_.runtime_endpoint.empty() ||
+                         exists(agents::containerd_socket(session_.layout().containerd()));
+      return has_runtime && (needs_plugin || is_ready(node));
     });
     if (s) {
       std::printf("  node       %s is %s\n", config_.node.c_str(),
