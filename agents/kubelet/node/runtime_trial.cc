@@ -60,6 +60,8 @@ void RuntimeTrial::run_sandbox() {
   config.name = config.uid = config.ns = kTrialUid;
   config.attempt = attempts_;
   config.sharing.host_network = true;
+  // Otherwise the runtime needs /etc/resolv.conf, which ordinary Pods do without.
+  config.dns.emplace().servers = {"127.0.0.1"};
   // An administrator's default runtime may refuse the node's network.
   config.runtime_handler = "runc";
   runtime_.run_sandbox(config, [this, alive = std::weak_ptr(alive_)](Result<std::string> id) {
