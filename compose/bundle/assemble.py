@@ -64,13 +64,13 @@ class Bundle:
         for name in run("patchelf", "--print-needed", file).split():
             target = self.folder / "lib" / name
             if not target.exists() and not name.startswith("ld-linux"):
-                self.copy_from_debian(self.library(name), target)
+                self.copy_from_debian(self.find_library(name), target)
                 self.add_libraries_of(target)
                 # A library's own search path would hide the program's, and lead to the system's libraries.
                 if run("patchelf", "--print-rpath", target).strip():
                     run("patchelf", "--remove-rpath", target)
 
-    def library(self, pattern: str) -> Path:
+    def find_library(self, pattern: str) -> Path:
         for folder in (self.libraries, self.options.sysroot / "lib" / self.options.triplet, self.libraries.parent):
             for found in folder.glob(pattern):
                 return found
@@ -109,7 +109,7 @@ class Bundle:
                 self.copy(program, helpers / program.name, "containerd" if program.name.startswith(("containerd", "ctr")) else program.name)
             elif os.access(program, os.X_OK):
                 self.copy(program, self.folder / "cni" / program.name, "cni-plugins")
-        self.copy_from_debian(self.library("ld-linux-*"), self.folder / "lib/ld.so")
+        self.copy_from_debian(self.find_library("ld-linux-*"), self.folder / "lib/ld.so")
         self.copy_from_debian(root / "bin/busybox", helpers / "busybox")
         for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
