@@ -1,0 +1,55 @@
+// The change that `kubus plan` rehearses: the body of POST /history/v1/plan. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <boost/json/value.hpp>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "schemas/lib/base/result.h"
+
+namespace kubus::plan {
+
+inline constexpr size_t kMaxQuestionBytes = 3 << 20;
+inline constexpr size_t kMaxOperations = 1000;
+
+// One write of the user.
+struct Operation {
+  enum class Verb : uint8_t { kApply, kCreate, kPatch, kDelete };
+  enum class PatchType : uint8_t { kMerge, kStrategic, kJson };
+  enum class Propagation : uint8_t { kDefault, kBackground, kForeground, kOrphan };
+
+  Verb verb = Verb::kApply;
+  // parse_question() takes what is missing here from `object`.
+  std::string api_version, kind, ns, name;
+  std::string subresource;
+  boost::json::value body;  // "object" of kApply and kCreate, "patch" of kPatch
+  PatchType patch_type = PatchType::kMerge;
+  std::string field_manager;
+  bool force = false;
+  Propagation propagation = Propagation::kDefault;
+
+  // The object that the real store's dry run returned, in the stored version: it has what mutating
+  // webhooks changed. Null for a deletion, a subresource and an export. No user can set it.
+  boost::json::value admitted;
+};
+
+struct Question {
+  // kUndo becomes kOperations before it reaches a rehearsal, because a fork has no history.
+  enum class Type : uint8_t { kOperations, kDrain, kLose, kLoseEach, kUndo };
+
+  Type type = Type::kOperations;
+  std::vector<Operation> operations;  // kOperations: in the order of their execution
+  std::string node;                   // kDrain, kLose
+  uint64_t revision = 0;              // kUndo
+};
+
+// Returns kBadRequest with the path of the first field that is unknown, missing or wrong, and
+// kTooLarge beyond the limits above.
+Result<Question> parse_question(std::string_view text);
+// Leaves out Operation::admitted.
+boost::json::object question_json(const Question& question);
+
+}  // namespace kubus::plan
