@@ -1,0 +1,1 @@
+component(rehearsal_fork DEPS kubus_inquiry)
