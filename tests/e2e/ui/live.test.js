@@ -66,7 +66,8 @@ uiTest('the repaired cluster is healthy, and then views request nothing but usag
     (await overview.received()).flatMap(({ body }) => body.match(/"bookmark"/g) ?? []).length;
   const requests = await eventually(async () => {
     const since = await newest();
-    for (const tab of tabs) await tab.settled();
+    // A hidden tab receives no events.
+    for (const tab of tabs) await tab.idle(tab === hidden ? 0 : since);
     const counts = tabs.map((tab) => tab.requests.length);
     for (const tab of tabs) await tab.page.evaluate(skipMinute);
     const seen = await bookmarks();

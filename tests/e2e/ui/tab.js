@@ -75,6 +75,12 @@ class Tab {
     assert.equal(await this.page.getByText("This view couldn't be drawn").count(), 0);
   }
 
+  /** Waits until the page has received the events up to a revision, and no read is left, also in the background. */
+  async idle(revision) {
+    await eventually(async () => assert.ok(Number(await this.slider.getAttribute('aria-valuemax')) >= revision));
+    await this.page.locator('main[data-reading=false]').waitFor();
+  }
+
   /** Goes to an address of the page as Back and Forward do, which is faster than loading it. */
   async visit(path) {
     await this.page.evaluate(async (href) => {
@@ -116,7 +122,13 @@ class Tab {
       .allInnerTexts()
       .then((texts) => texts.join('\n'))
       .catch(String);
-    return [`== ${this.page.url()}`, text.slice(0, 6000), '== console', ...this.console, ...this.faults].join('\n');
+    return [
+      `== ${this.page.url()}`,
+      text.replace(/\s*\n\s*/g, ' | ').slice(0, 6000),
+      '== console',
+      ...this.console,
+      ...this.faults,
+    ].join('\n');
   }
 }
 
@@ -180,6 +192,8 @@ export function uiTest(name, body) {
       const changed = addressChanges.splice(0).join('');
       assert.ok(!changed, `Chromium aborts requests when an address changes; see cluster.sh:\n${changed}`);
     } catch (error) {
+      // The reporter prints the error only after the last test, where a shortened log loses it.
+      console.log(`== ${name}\n${error.stack}`);
       for (const tab of fixture.tabs) console.log(await tab.describe());
       throw error;
     } finally {

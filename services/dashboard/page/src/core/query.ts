@@ -1,7 +1,7 @@
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
 import { type ApiError, getHistory, type Params, queryString, toApiError } from './api';
-import { markBusy, markLagging, undrawn } from './busy';
+import { markBusy, markLagging, markReading, undrawn } from './busy';
 import { extent, subscribe } from './live';
 import { currentAt } from './moment';
 import { route } from './router';
@@ -74,7 +74,8 @@ class Reading<T> {
     private readonly latest: () => Request<T>,
     private readonly show: (change: (last: Answer<T>) => Answer<T>) => void,
   ) {
-    this.serial = new Serial(() => this.read(), undefined, latest().options.pauseMs);
+    const onBusy = (pending: boolean) => markReading(this.serial, pending);
+    this.serial = new Serial(() => this.read(), onBusy, latest().options.pauseMs);
     this.at = this.wantedAt();
     this.leave = [
       route.subscribe(() => this.at !== this.wantedAt() && this.now()),
@@ -101,6 +102,7 @@ class Reading<T> {
     this.stop.abort();
     this.serial.stop();
     markBusy(this, false);
+    markReading(this, false);
     markLagging(this);
   }
 
@@ -108,11 +110,13 @@ class Reading<T> {
     clearTimeout(this.timer);
     this.waitingSince ??= performance.now();
     if (!rests && performance.now() - this.waitingSince < DETAIL_MAX_WAIT_MS) {
+      markReading(this, true);
       this.timer = setTimeout(() => this.whenAtRest(!undrawn.get()), DETAIL_REST_MS);
       return;
     }
     this.waitingSince = undefined;
     this.serial.now();
+    markReading(this, false);
   }
 
   private wantedAt(): number | undefined {

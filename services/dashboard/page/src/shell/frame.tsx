@@ -1,6 +1,6 @@
 import './frame.css';
 import { type ReactNode, useEffect, useLayoutEffect, useMemo, useRef } from 'react';
-import { busy, laggingAt, undrawn } from '../core/busy';
+import { busy, laggingAt, reading, undrawn } from '../core/busy';
 import { formatTime, safe } from '../core/format';
 import { discover, resolveResource } from '../core/kinds';
 import { connection, extent, startLive, subscribe } from '../core/live';
@@ -65,6 +65,11 @@ function Main({ children }: { children: ReactNode }) {
     ref.current?.setAttribute('aria-busy', String(pending || busy.get()));
     if (!undrawn.get()) ref.current?.setAttribute('data-revision', String(at ?? current));
   });
+  useLayoutEffect(() => {
+    const show = () => ref.current?.setAttribute('data-reading', String(reading.get()));
+    show();
+    return reading.subscribe(show);
+  }, []);
   return <main ref={ref}>{children}</main>;
 }
 
