@@ -13,7 +13,7 @@
 namespace kubus::plan {
 
 inline constexpr size_t kMaxQuestionBytes = 3 << 20;
-inline constexpr size_t kMaxOperations = 1000;
+inline constexpr size_t kMaxOperations = 512;  // as in one request to the store
 
 // One write of the user.
 struct Operation {
@@ -32,8 +32,15 @@ struct Operation {
   Propagation propagation = Propagation::kDefault;
 
   // The object that the real store's dry run returned, in the stored version: it has what mutating
-  // webhooks changed. Null for a deletion, a subresource and an export. No user can set it.
+  // webhooks changed. Null for a deletion, a subresource and an export, and if the objects didn't
+  // fit into the store's answer. No user can set it.
   boost::json::value admitted;
+};
+
+// As the options of `kubus drain`.
+struct DrainOptions {
+  bool ignore_daemonsets = false, force = false, delete_emptydir_data = false;
+  std::string pod_selector;
 };
 
 struct Question {
@@ -43,11 +50,15 @@ struct Question {
   Type type = Type::kOperations;
   std::vector<Operation> operations;  // kOperations: in the order of their execution
   std::string node;                   // kDrain, kLose
+  DrainOptions drain;                 // kDrain
   uint64_t revision = 0;              // kUndo
 };
 
+// Returns kTooLarge, with the limit, for more operations or bytes of JSON than a question can have.
+Status check_limits(size_t operations, size_t bytes);
+
 // Returns kBadRequest with the path of the first field that is unknown, missing or wrong, and
-// kTooLarge beyond the limits above.
+// the errors of check_limits().
 Result<Question> parse_question(std::string_view text);
 // Leaves out Operation::admitted.
 boost::json::object question_json(const Question& question);

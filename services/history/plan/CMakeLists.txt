@@ -1,0 +1,2 @@
+optimize_less()
+component(plan DEPS kubus_inquiry kubus_selectors kubus_undo kubus_versions fmt::fmt)

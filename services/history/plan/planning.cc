@@ -1,0 +1,231 @@
+#include "services/history/plan/planning.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/concealed.h"
+#include "schemas/lib/patch/rollback.h"
+#include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/transaction.h"
+#include "services/history/plan/operations.h"
+#include "services/history/undo/undo.h"
+
+namespace kubus::plan {
+namespace {
+
+// Whether the real change would get the same error.
+bool is_refusal(const Error& error) {
+  using enum Code;
+  return error.code != kTimeout && error.code != kUnavailable && error.code != kUnauthorized &&
+         error.code != kTooLarge;
+}
+
+ObjectName name_of_key(const ObjectKey& key) {
+  return {key.kind->api_version(), key.kind->kind, key.ns, key.name};
+}
+
+Operation operation_of_step(const inquiry::UndoStep& step) {
+  using enum inquiry::UndoStep::Action;
+  Operation op;
+  op.verb = step.action == kCreate  ? Operation::Verb::kCreate
+            : step.action == kPatch ? Operation::Verb::kPatch
+                                    : Operation::Verb::kDelete;
+  op.api_version = step.key.kind->api_version();
+  if (step.action == kCreate && !text_in(step.body, "apiVersion").empty())
+    op.api_version = text_in(step.body, "apiVersion");
+  op.kind = step.key.kind->kind;
+  op.ns = step.key.ns;
+  op.name = step.key.name;
+  op.subresource = step.subresource;
+  op.body = step.body;
+  op.field_manager = patch::kUndoManager;
+  op.propagation = Operation::Propagation::kBackground;
+  return op;
+}
+
+// Stands for a new value of a Secret, in base64 and as text. It is valid for every type.
+constexpr const char *kNewData = "e30=", *kNewText = "{}";
+
+// A JSON patch can put a value anywhere in a Secret, so only those for its labels and type stay.
+void conceal_json_patch(boost::json::array* steps) {
+  for (boost::json::value& step : *steps) {
+    boost::json::value* value = step.is_object() ? step.get_object().if_contains("value") : nullptr;
+    std::string_view path = text_in(step, "path");
+    if (value == nullptr || path.starts_with("/metadata/labels") || path == "/type") continue;
+    const char* shown = text_in(step, "op") == "test" ? "" : kNewData;
+    if (value->is_string()) *value = shown;
+    if (!value->is_object()) continue;
+    for (auto& member : value->get_object()) {
+      if (member.value().is_string()) member.value() = shown;
+      if (member.value().is_object()) member.value().emplace_object();
+    }
+  }
+}
+
+// Empties the values, as those of a snapshot are. The keys for which `is_new` holds get a
+// placeholder, so the fork sees a change.
+void conceal_object(boost::json::object* object,
+                    const std::function<bool(std::string_view)>& is_new) {
+  conceal_values(object);
+  for (auto [map, shown] : {std::pair("data", kNewData), std::pair("stringData", kNewText)}) {
+    if (!value_in(*object, map).is_object()) continue;
+    for (auto& member : make_object(*object, map)) {
+      if (member.value().is_string() && is_new(member.key())) member.value() = shown;
+    }
+  }
+}
+
+class Planning {
+ public:
+  Planning(inquiry::Source& source, Question question, bool exported)
+      : source_(source), question_(std::move(question)), exported_(exported) {}
+
+  Result<Answer> run(const Rehearse& rehearse) {
+    Status checked = question_.type == Question::Type::kUndo ? resolve_undo() : Status();
+    if (checked && own_.refusals.empty() && !exported_)
+      checked = question_.type == Question::Type::kOperations ? dry_run() : check_cordon();
+    if (!checked) return checked.error();
+    if (!own_.refusals.empty()) own_.verdict = Verdict::kRefused;
+    bool is_empty = question_.type == Question::Type::kOperations && question_.operations.empty();
+    if (!own_.refusals.empty() || is_empty) return own_;
+    for (Operation& op : question_.operations) conceal(&op);
+    auto answer = rehearse(question_);
+    if (answer) std::ranges::move(own_.consequences, std::back_inserter(answer->consequences));
+    return answer;
+  }
+
+ private:
+  Status refuse(ObjectName object, const Error& error) {
+    if (!is_refusal(error)) return error;
+    own_.refusals.push_back({std::move(object), error.message});
+    return {};
+  }
+
+  Status resolve_undo() {
+    auto undo = inquiry::plan_undo(source_, question_.revision);
+    if (!undo) return undo.error();
+    if (!undo->conflicts && !exported_) {
+      Status tried = inquiry::dry_run_undo(source_, &*undo);
+      if (!tried && !undo->conflicts) return refuse({}, tried.error());
+    }
+    question_.type = Question::Type::kOperations;
+    for (const inquiry::UndoStep& step : undo->steps) {
+      if (!step.conflicts.empty()) {
+        own_.refusals.push_back(
+            {name_of_key(step.key),
+             fmt::format("these fields were changed since: {}", fmt::join(step.conflicts, ", "))});
+      }
+      if (step.action != inquiry::UndoStep::Action::kNothing)
+        question_.operations.push_back(operation_of_step(step));
+      if (step.lost) note_lost(step);
+    }
+    if (question_.operations.empty()) {
+      for (const Consequence& lost : std::exchange(own_.consequences, {}))
+        own_.refusals.push_back({{}, lost.text});
+    }
+    return check_limits(question_.operations.size(), 0);
+  }
+
+  void note_lost(const inquiry::UndoStep& step) {
+    Consequence& lost = own_.consequences.emplace_back();
+    lost.type = "UndoIncomplete";
+    lost.level = Consequence::Level::kWarning;
+    lost.object = name_of_key(step.key);
+    lost.text = fmt::format("{} wouldn't be restored entirely: {}.",
+                            inquiry::display_name(*step.key.kind, step.key.name), step.note);
+  }
+
+  // A drain starts with a cordon. Without that right, no process is started.
+  Status check_cordon() {
+    ObjectKey key{&schema::builtin_kind("", "nodes"), "", question_.node};
+    if (key.name.empty()) {
+      wire::RequestT list = kit::request_for(wire::Verb::List, key);
+      list.operations[0]->limit = 1;
+      auto page = source_.call(std::move(list));
+      if (!page) return refuse({}, page.error());
+      const auto* items = page->outcome().items();
+      if (items == nullptr || items->size() == 0) return {};
+      auto node = inquiry::object_in(*page, *key.kind, items->Get(0)->bytes());
+      if (!node) return node.error();
+      key.name = node->name();
+    }
+    wire::RequestT cordon = kit::merge_patch_request(key, R"({"spec":{"unschedulable":true}})", {});
+    cordon.dry_run = true;
+    auto answer = source_.call(std::move(cordon));
+    return answer ? Status() : refuse(name_of_key(key), answer.error());
+  }
+
+  Status dry_run() {
+    std::vector<Operation>& all = question_.operations;
+    if (all.empty()) return {};
+    size_t wrong = 0;
+    auto request = request_of(all, source_.kinds(), &wrong);
+    if (!request) return refuse(name_of(all[wrong]), request.error());
+    request->dry_run = true;
+    std::optional<size_t> refused;
+    auto sent = inquiry::send_transaction(source_, *std::move(request), &refused);
+    if (!sent) return refused ? refuse(name_of(all[*refused]), sent.error()) : sent.error();
+    for (size_t i = 0; i < all.size(); ++i) {
+      if (Status s = admit(*sent, i); !s) return s;
+    }
+    return {};
+  }
+
+  Status admit(const inquiry::TransactionAnswer& sent, size_t index) {
+    Operation& op = question_.operations[index];
+    const wire::Outcome& outcome = sent.outcome(index);
+    if (op.verb == Operation::Verb::kDelete || !op.subresource.empty() || !outcome.object())
+      return {};
+    auto kind = kind_of(op, question_.operations, source_.kinds());
+    if (!kind) return kind.error();
+    const schema::KindInfo& stored = kind->custom ? *kind : source_.kinds().storage_version(*kind);
+    auto object = inquiry::object_in(sent.answer(), stored, outcome.object());
+    if (!object) return object.error();
+    op.admitted = codec::to_value(stored, object->bytes());
+    op.admitted.as_object()["apiVersion"] = object->api_version();
+    op.admitted.as_object()["kind"] = stored.kind;
+    return {};
+  }
+
+  // Only a reader of a Secret may learn that a value stays the same.
+  void conceal(Operation* op) {
+    const schema::KindInfo* kind = source_.kinds().by_api_version(op->api_version, op->kind);
+    if (kind == nullptr || !kind->confidential) return;
+    const boost::json::value given = op->body, after = op->admitted;
+    boost::json::value before;
+    if (!after.is_null()) {
+      auto object = inquiry::read_object(source_, {kind, op->ns, op->name});
+      if (object) before = codec::to_value(*kind, object->bytes());
+    }
+    auto is_new = [&](std::string_view key) {
+      if (!before.is_null())
+        return value_in(value_in(before, "data"), key) != value_in(value_in(after, "data"), key);
+      return given.is_array() || kubus::object_in(given, "data").contains(key) ||
+             kubus::object_in(given, "stringData").contains(key);
+    };
+    if (op->body.is_array()) conceal_json_patch(&op->body.get_array());
+    for (boost::json::value* value : {&op->body, &op->admitted}) {
+      if (value->is_object()) conceal_object(&value->get_object(), is_new);
+    }
+  }
+
+  inquiry::Source& source_;
+  Question question_;
+  bool exported_;
+  Answer own_;  // what only the real cluster shows
+};
+
+}  // namespace
+
+Result<Answer> make_plan(inquiry::Source& source, Question question, bool exported,
+                         const Rehearse& rehearse) {
+  return Planning(source, std::move(question), exported).run(rehearse);
+}
+
+}  // namespace kubus::plan

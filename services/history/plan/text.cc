@@ -1,0 +1,181 @@
+// The answer for people.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "schemas/lib/base/json_reading.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/utf8.h"
+#include "services/history/inquiry/field_names.h"
+#include "services/history/plan/answer.h"
+
+namespace kubus::plan {
+namespace {
+
+constexpr size_t kMaxShownFields = 10, kMaxShownValueBytes = 80, kMaxNameColumns = 48;
+
+// The numbers are those of a terminal's colors.
+enum class Tone : uint8_t { kPlain = 0, kDim = 2, kRed = 31, kGreen, kYellow };
+
+// Every line starts with our own words or marks, and is printable.
+struct Line {
+  std::string text;
+  Tone tone = Tone::kPlain;
+};
+using Lines = std::vector<Line>;
+
+void add_line(Lines* lines, std::string_view text, Tone tone = Tone::kPlain) {
+  lines->push_back({printable(text), tone});
+}
+
+std::string label_of(const ObjectName& object, bool with_namespace) {
+  std::string out = fmt::format("{}/{}", to_lower(object.kind), object.name);
+  return with_namespace && !object.ns.empty() ? fmt::format("{} -n {}", out, object.ns) : out;
+}
+
+// "memory" for a container's request, and "memory limit".
+std::string short_field_name(std::string_view path) {
+  std::string name = inquiry::field_name(path);
+  if (name.starts_with("resources.requests")) return std::string(inquiry::last_name_of(path));
+  if (name.starts_with("resources.limits"))
+    return fmt::format("{} limit", inquiry::last_name_of(path));
+  return name;
+}
+
+std::string field_text(const inquiry::FieldChange& field) {
+  std::string name = short_field_name(field.path), key;
+  if (!field.before && !field.after) return fmt::format("{} changes", name);
+  if (field.path.starts_with("spec.selector") && !field.path.starts_with("spec.selector.match")) {
+    name = "selector";
+    key = fmt::format("{}=", inquiry::last_name_of(field.path));
+  }
+  auto shown = [&](const std::optional<boost::json::value>& value) -> std::string {
+    if (!value) return "(none)";
+    std::string text = clipped_to_bytes(bare_text(*value), kMaxShownValueBytes);
+    return key + (text.empty() ? "\"\"" : text);
+  };
+  return fmt::format("{} {} → {}", name, shown(field.before), shown(field.after));
+}
+
+void add_changes(const std::vector<Change>& changes, Lines* lines) {
+  std::set<std::string_view> namespaces;
+  for (const Change& c : changes) {
+    if (!c.object.ns.empty()) namespaces.insert(c.object.ns);
+  }
+  size_t width = 0;
+  for (const Change& c : changes) {
+    size_t own = c.changes.empty() ? 0 : label_of(c.object, namespaces.size() > 1).size();
+    width = std::max(width, std::min(own, kMaxNameColumns));
+  }
+  for (const Change& c : changes) {
+    using enum Change::Action;
+    char sign = c.action == kCreate ? '+' : c.action == kDelete ? '-' : '~';
+    Tone tone = c.action == kCreate   ? Tone::kGreen
+                : c.action == kDelete ? Tone::kRed
+                                      : Tone::kPlain;
+    std::string head = fmt::format("{} {}", sign, label_of(c.object, namespaces.size() > 1));
+    if (c.changes.empty()) add_line(lines, head, tone);
+    for (size_t i = 0; i < c.changes.size() && i <= kMaxShownFields; ++i) {
+      bool is_rest = i == kMaxShownFields && c.changes.size() > i + 1;
+      std::string text = is_rest ? fmt::format("and {} more fields", c.changes.size() - i)
+                                 : field_text(c.changes[i]);
+      add_line(lines, fmt::format("{:<{}}   {}", i == 0 ? head : "", width + 2, text), tone);
+    }
+  }
+}
+
+void add_consequences(const std::vector<Consequence>& all, uint64_t hidden, Lines* lines) {
+  struct Look {
+    const char* mark;
+    Tone tone;
+  };
+  // By Consequence::Level.
+  constexpr Look kLooks[] = {
+      {"✗", Tone::kRed}, {"!", Tone::kYellow}, {"·", Tone::kPlain}, {"✓", Tone::kGreen}};
+  for (const Consequence& c : all) {
+    const Look& look = kLooks[static_cast<size_t>(c.level)];
+    add_line(lines, fmt::format("  {} {}", look.mark, c.text), look.tone);
+  }
+  if (hidden > 0) {
+    add_line(lines,
+             fmt::format("  ! {} {} objects that you may not read.", hidden,
+                         hidden == 1 ? "consequence concerns" : "consequences concern"),
+             Tone::kYellow);
+  }
+  if (all.empty() && hidden == 0) add_line(lines, "  ✓ No Problem would open.", Tone::kGreen);
+}
+
+void add_cases(const std::vector<Case>& cases, Lines* lines) {
+  size_t failing = 0;
+  for (const Case& c : cases) {
+    add_line(lines, fmt::format("If node/{} were lost:", c.node));
+    add_consequences(c.consequences, c.hidden, lines);
+    failing += c.verdict == Verdict::kSafe ? 0 : 1;
+  }
+  add_line(lines, "");
+  if (failing == 0) return add_line(lines, "No single node's loss would open a Problem.");
+  add_line(lines,
+           fmt::format("The loss of {} of {} nodes would open a Problem.", failing, cases.size()));
+}
+
+Lines lines_of(const Answer& answer) {
+  Lines lines;
+  add_changes(answer.changes, &lines);
+  if (!lines.empty()) add_line(&lines, "");
+  if (answer.verdict == Verdict::kRefused) add_line(&lines, "The change would be refused:");
+  for (const Refusal& r : answer.refusals) {
+    std::string object = r.object.kind.empty() ? "" : label_of(r.object, false) + ": ";
+    add_line(&lines, fmt::format("  ✗ {}{}", object, r.message), Tone::kRed);
+  }
+  if (!answer.cases.empty()) add_cases(answer.cases, &lines);
+  bool is_said = answer.verdict == Verdict::kRefused || !answer.cases.empty();
+  if (!is_said || !answer.consequences.empty()) {
+    add_line(&lines, "What would happen:");
+    add_consequences(answer.consequences, answer.hidden, &lines);
+  }
+  for (const NotRehearsed& n : answer.not_rehearsed)
+    add_line(&lines, fmt::format("Not rehearsed: {}", n.text), Tone::kDim);
+  return lines;
+}
+
+}  // namespace
+
+std::string answer_text(const Answer& answer, bool color) {
+  std::string out;
+  for (const Line& line : lines_of(answer)) {
+    bool paints = color && line.tone != Tone::kPlain;
+    out += paints ? fmt::format("\x1b[{}m{}\x1b[0m\n", static_cast<int>(line.tone), line.text)
+                  : line.text + '\n';
+  }
+  return out;
+}
+
+// Nothing is formatted, linked or mentioned in a code block, and no text can end one whose fence is
+// longer than its own runs of backticks.
+std::string answer_markdown(const Answer& answer) {
+  constexpr size_t kMaxCommentBytes = 60'000, kMaxLineBytes = 2000;  // forges take 65,536
+  // By Verdict.
+  constexpr const char* kTitles[] = {"no Problem would open", "a Problem would open",
+                                     "the change would be refused"};
+  Lines lines = lines_of(answer);
+  // The consequences are at the end, and matter most.
+  std::string body;
+  size_t first = lines.size();
+  for (size_t bytes = 0; first > 0 && bytes < kMaxCommentBytes - 3 * kMaxLineBytes; --first)
+    bytes += std::min(lines[first - 1].text.size(), kMaxLineBytes) + 1;
+  if (first > 0) body = fmt::format("({} lines are left out)\n", first);
+  for (size_t i = first; i < lines.size(); ++i)
+    body += clipped_to_bytes(lines[i].text, kMaxLineBytes) + '\n';
+  size_t longest = 2, run = 0;
+  for (char c : body) {
+    run = c == '`' ? run + 1 : 0;
+    longest = std::max(longest, run);
+  }
+  return fmt::format("### Kubus plan: {0}\n\n{1}diff\n{2}{1}\n",
+                     kTitles[static_cast<size_t>(answer.verdict)], std::string(longest + 1, '`'),
+                     body);
+}
+
+}  // namespace kubus::plan
