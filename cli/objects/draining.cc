@@ -2,63 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <boost/json.hpp>
 #include <cstdio>
 
-#include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
-#include "schemas/core/v1/pod_generated.h"
-#include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/printable.h"
-#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/pods/eviction.h"
 
 namespace kubus::cli {
 namespace {
-
-namespace json = boost::json;
-
-constexpr std::string_view kMirror = "kubernetes.io/config.mirror";
-constexpr std::chrono::seconds kRetryAfter{5};  // a disruption budget refused the eviction
-
-std::string_view owner_kind(const Object& pod) {
-  const auto* refs = pod.meta().owner_references();
-  for (size_t i = 0; refs && i < refs->size(); ++i) {
-    const auto* r = refs->Get(i);
-    if (r->controller().value_or(false) && r->kind()) return r->kind()->string_view();
-  }
-  return {};
-}
-
-bool has_empty_dir(const Object& pod) {
-  const auto* spec = pod.as<core::v1::Pod>()->spec();
-  for (size_t i = 0; spec && spec->volumes() && i < spec->volumes()->size(); ++i) {
-    if (spec->volumes()->Get(i)->empty_dir()) return true;
-  }
-  return false;
-}
-
-enum class Decision { kEvict, kKeep, kRefuse };
-
-Decision decide(const Object& pod, const OptionValues& options, std::string* why) {
-  if (pod.annotation(kMirror)) return Decision::kKeep;
-  std::string phase = pod.field("status.phase").value_or("");
-  if (phase == "Succeeded" || phase == "Failed") return Decision::kEvict;
-  std::string_view owner = owner_kind(pod);
-  if (owner == "DaemonSet") {
-    *why = "belongs to a DaemonSet (--ignore-daemonsets leaves it running)";
-    return options.flag("ignore-daemonsets") ? Decision::kKeep : Decision::kRefuse;
-  }
-  if (owner.empty() && !options.flag("force")) {
-    *why = "has no controller that replaces it (--force evicts it)";
-    return Decision::kRefuse;
-  }
-  if (has_empty_dir(pod) && !options.flag("delete-emptydir-data")) {
-    *why = "has data in an emptyDir volume (--delete-emptydir-data deletes it)";
-    return Decision::kRefuse;
-  }
-  return Decision::kEvict;
-}
 
 // Returns the Pods to evict, or the reasons why none is evicted.
 Result<std::vector<Object>> to_evict(Session& session, const std::string& node,
@@ -66,15 +18,19 @@ Result<std::vector<Object>> to_evict(Session& session, const std::string& node,
   const auto& kind = schema::builtin_kind("", "pods");
   auto page = session.list_all(kind, "", options.text("pod-selector"), "spec.nodeName=" + node);
   if (!page) return page.error();
+  using Action = pods::DrainDecision::Action;
+  pods::DrainRules rules{options.flag("ignore-daemonsets"), options.flag("force"),
+                         options.flag("delete-emptydir-data")};
   std::vector<Object> out;
   Error refused(Code::kConflict, "node/" + node + " can't be drained:");
   for (const Object& pod : page->items) {
-    std::string why, name = std::string(pod.ns()) + "/" + std::string(pod.name());
-    Decision decision = decide(pod, options, &why);
-    if (decision == Decision::kEvict) out.push_back(pod);
-    if (decision == Decision::kKeep && !why.empty())
+    std::string name = std::string(pod.ns()) + "/" + std::string(pod.name());
+    auto [action, why] = pods::decide_drain(pod, rules);
+    if (action == Action::kEvict) out.push_back(pod);
+    if (action == Action::kKeep && !why.empty())
       std::printf("pod %s keeps running\n", name.c_str());
-    if (decision == Decision::kRefuse) refused.causes.push_back({"", name + " " + why, ""});
+    if (action == Action::kRefuse)
+      refused.causes.push_back({"", fmt::format("{} {}", name, why), ""});
   }
   if (refused.causes.empty()) return out;
   for (const Cause& c : refused.causes) refused.message += "\n  " + c.message;
@@ -82,21 +38,10 @@ Result<std::vector<Object>> to_evict(Session& session, const std::string& node,
   return refused;
 }
 
-Result<wire::RequestT> eviction_of(const Object& pod, int64_t grace) {
-  json::object options{{"preconditions", json::object{{"uid", pod.uid()}}}};
-  if (grace >= 0) options["gracePeriodSeconds"] = grace;
-  json::object body{{"metadata", json::object{{"name", pod.name()}, {"namespace", pod.ns()}}},
-                    {"deleteOptions", std::move(options)}};
-  kit::WriteOptions write;
-  write.subresource = "eviction";
-  write.return_object = false;
-  return kit::create_request(pod.kind(), pod.ns(), body, write);
-}
-
 // Retries while a disruption budget refuses the eviction.
 Status evict(Session& session, const Object& pod, int64_t grace, const Deadline& deadline) {
   while (true) {
-    auto request = eviction_of(pod, grace);
+    auto request = pods::eviction_of(pod, grace);
     if (!request) return request.error();
     auto answer = call_in_command(session, *std::move(request));
     if (answer) return {};
@@ -108,7 +53,7 @@ Status evict(Session& session, const Object& pod, int64_t grace, const Deadline&
     for (const Cause& cause : answer.error().causes) refusal.append(" ").append(cause.message);
     refusal = printable(refusal);
     std::fprintf(stderr, "%s; retrying\n", refusal.c_str());
-    if (Status s = pause(session, kRetryAfter, deadline); !s) {
+    if (Status s = pause(session, pods::kEvictionRetry, deadline); !s) {
       return Error(s.error().code,
                    fmt::format("{} evicting {}; see `kubus why node/{}`", s.error().message,
                                refusal, pod.field("spec.nodeName").value_or("")));

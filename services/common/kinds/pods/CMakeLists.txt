@@ -1,1 +1,1 @@
-component(pods DEPS kubus_base kubus_object kubus_schema_api TEST_DEPS kubus_bus_kit_testing)
+component(pods DEPS kubus_base kubus_bus_kit kubus_object kubus_schema_api TEST_DEPS kubus_bus_kit_testing)
