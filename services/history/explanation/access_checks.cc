@@ -8,7 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/pods.h"
-#include "services/common/kinds/policy/policy.h"
+#include "services/common/kinds/policy/connection.h"
 #include "services/common/kinds/rbac/role_index.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/decisions.h"
@@ -26,17 +26,8 @@ ObjectKey namespace_key(std::string_view name) {
   return {&schema::builtin_kind("", "namespaces"), "", std::string(name)};
 }
 
-// One end of a connection. Outside the cluster it has no Pod.
-struct End {
-  Object pod;
-  std::string address;  // "": unknown, so any block of addresses may have it
-};
-
-struct Connection {
-  End from, to;
-  int port = 0;  // 0: any
-  std::string protocol = "TCP";
-};
+using policy::Connection;
+using policy::End;
 
 End end_of(const Scene& scene, const ObjectKey& workload) {
   End out{object_from(schema::builtin_kind("", "pods"), scene.new_pod(workload)), ""};
@@ -47,45 +38,12 @@ End end_of(const Scene& scene, const ObjectKey& workload) {
   return out;
 }
 
-bool rule_admits(const Scene& scene, const policy::Rule& rule, const Connection& c, bool ingress) {
-  const End &own = ingress ? c.to : c.from, &peer = ingress ? c.from : c.to;
-  auto is_named = [&](const std::string& name) {
-    return c.to.pod && pods::named_port(c.to.pod, name, c.protocol) == c.port;
-  };
-  auto has_port = [&](const policy::Port& port) {
-    if (port.protocol != c.protocol) return false;
-    if (!port.name.empty()) return is_named(port.name);
-    return c.port == 0 || port.first == 0 || (port.first <= c.port && c.port <= port.last);
-  };
-  auto has_pod = [&](const policy::PodSet& set) {
-    if (!peer.pod || !policy::matches(set.pods, peer.pod)) return false;
-    if (!set.port.empty() && !is_named(set.port)) return false;
-    if (!set.namespaces) return peer.pod.ns() == own.pod.ns();
-    Object home = scene.get(namespace_key(peer.pod.ns()));
-    return home && policy::matches(*set.namespaces, home);
-  };
-  auto address = ip::parse_address(peer.address);
-  auto has_address = [&](const ip::Range& block) { return !address || block.contains(*address); };
-  return (rule.ports.empty() || std::ranges::any_of(rule.ports, has_port)) &&
-         (rule.anyone || std::ranges::any_of(rule.pods, has_pod) ||
-          std::ranges::any_of(rule.blocks, has_address));
-}
-
 bool policies_admit(const Scene& scene, const Connection& connection, bool ingress) {
   const Object& pod = ingress ? connection.to.pod : connection.from.pod;
   if (!pod || !pods::has_own_network(pod)) return true;
-  bool isolated = false;
-  for (const Object& object : scene.list(network_policies(), std::string(pod.ns()))) {
-    auto read = policy::read_policy(object);
-    if (!read || !policy::matches(read->pods, pod)) continue;
-    const auto& rules = ingress ? read->ingress : read->egress;
-    if (!rules) continue;
-    isolated = true;
-    for (const policy::Rule& rule : *rules) {
-      if (rule_admits(scene, rule, connection, ingress)) return true;
-    }
-  }
-  return !isolated;
+  return policy::admits(
+      policy::read_policies(scene.list(network_policies(), std::string(pod.ns()))), connection,
+      ingress, [&](std::string_view name) { return scene.get(namespace_key(name)); });
 }
 
 bool leads_to(const Scene& scene, const Object& service, const ObjectKey& backend,

@@ -1,0 +1,61 @@
+#include "services/common/kinds/policy/connection.h"
+
+#include <algorithm>
+
+#include "services/common/kinds/pods/pods.h"
+
+namespace kubus::policy {
+namespace {
+
+bool rule_admits(const Rule& rule, const Connection& c, bool ingress,
+                 const FindNamespace& find_namespace) {
+  const End &own = ingress ? c.to : c.from, &peer = ingress ? c.from : c.to;
+  auto is_named = [&](const std::string& name) {
+    return c.to.pod && pods::named_port(c.to.pod, name, c.protocol) == c.port;
+  };
+  auto has_port = [&](const Port& port) {
+    if (port.protocol != c.protocol) return false;
+    if (!port.name.empty()) return is_named(port.name);
+    return c.port == 0 || port.first == 0 || (port.first <= c.port && c.port <= port.last);
+  };
+  auto has_pod = [&](const PodSet& set) {
+    if (!peer.pod || !matches(set.pods, peer.pod)) return false;
+    if (!set.port.empty() && !is_named(set.port)) return false;
+    if (!set.namespaces) return peer.pod.ns() == own.pod.ns();
+    Object home = find_namespace(peer.pod.ns());
+    return home && matches(*set.namespaces, home);
+  };
+  auto address = ip::parse_address(peer.address);
+  auto has_address = [&](const ip::Range& block) { return !address || block.contains(*address); };
+  return (rule.ports.empty() || std::ranges::any_of(rule.ports, has_port)) &&
+         (rule.anyone || std::ranges::any_of(rule.pods, has_pod) ||
+          std::ranges::any_of(rule.blocks, has_address));
+}
+
+}  // namespace
+
+std::vector<Policy> read_policies(const std::vector<Object>& objects) {
+  std::vector<Policy> out;
+  for (const Object& object : objects) {
+    if (auto read = read_policy(object)) out.push_back(*std::move(read));
+  }
+  return out;
+}
+
+bool admits(const std::vector<Policy>& policies, const Connection& connection, bool ingress,
+            const FindNamespace& find_namespace) {
+  const Object& pod = ingress ? connection.to.pod : connection.from.pod;
+  if (!pod || !pods::has_own_network(pod)) return true;
+  bool isolated = false;
+  for (const Policy& policy : policies) {
+    const auto& rules = ingress ? policy.ingress : policy.egress;
+    if (!rules || !matches(policy.pods, pod)) continue;
+    isolated = true;
+    for (const Rule& rule : *rules) {
+      if (rule_admits(rule, connection, ingress, find_namespace)) return true;
+    }
+  }
+  return !isolated;
+}
+
+}  // namespace kubus::policy

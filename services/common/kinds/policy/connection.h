@@ -1,0 +1,36 @@
+// Whether NetworkPolicies admit one connection, for explanations and rehearsals. Pure.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/common/kinds/policy/policy.h"
+
+namespace kubus::policy {
+
+// One end of a connection. Outside the cluster it has no Pod.
+struct End {
+  Object pod;
+  std::string address;  // "": unknown, so any block of addresses may have it
+};
+
+struct Connection {
+  End from, to;
+  int port = 0;  // 0: any
+  std::string protocol = "TCP";
+};
+
+// Returns the Namespace of that name, or an empty Object.
+using FindNamespace = std::function<Object(std::string_view name)>;
+
+// Returns the valid ones among NetworkPolicies.
+std::vector<Policy> read_policies(const std::vector<Object>& objects);
+
+// Returns whether the connection may reach `to` (`ingress`), or leave `from`. `policies` are those
+// of that end's namespace.
+bool admits(const std::vector<Policy>& policies, const Connection& connection, bool ingress,
+            const FindNamespace& find_namespace);
+
+}  // namespace kubus::policy
