@@ -1,1 +1,2 @@
 add_subdirectory(fork)
+add_subdirectory(report)

@@ -1,0 +1,170 @@
+// The volumes and other objects that are deleted, and what a rehearsal can't know.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/rehearsal/report/trial.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+// Whether the object only exists because of another one, or has notes of its own.
+bool is_derived(const Object& object) {
+  static constexpr std::string_view kResources[] = {"pods",
+                                                    "endpoints",
+                                                    "controllerrevisions",
+                                                    "addresssets",
+                                                    "customkinds",
+                                                    "lastoutputs",
+                                                    "persistentvolumeclaims",
+                                                    "persistentvolumes",
+                                                    "volumeattachments",
+                                                    "loadbalanceraddresses"};
+  std::string_view resource = object.kind().builtin_resource();
+  return std::ranges::count(kResources, resource) > 0 ||
+         !diagnosis::controller_uid(object).empty() ||
+         (resource == "configmaps" && object.name() == "kube-root-ca.crt") ||
+         (resource == "serviceaccounts" && object.name() == "default");
+}
+
+std::string fate_of_data(Trial& trial, const Object& volume) {
+  if (!volume || !trial.sight().reads(volume.key()))
+    return " Its data is lost unless the volume's reclaim policy is Retain.";
+  std::string name = trial.name(volume.key());
+  auto spec = codec::part_to_value(volume.kind(), volume.bytes(), "spec");
+  if (text_in(spec, "persistentVolumeReclaimPolicy") == "Retain")
+    return fmt::format(" {} keeps the data.", name);
+  return fmt::format(
+      " {} is then deleted with its data{}.", name,
+      storage::is_keepable(volume) ? ", after the time in which an undo restores it" : "");
+}
+
+void note_volumes(Trial& trial) {
+  const schema::KindInfo& volumes = schema::builtin_kind("", "persistentvolumes");
+  std::set<std::string, std::less<>> covered;
+  for (const Span* span : trial.record.of(schema::builtin_kind("", "persistentvolumeclaims"))) {
+    if (!span->is_removed()) continue;
+    std::string volume = storage::volume_of(span->first);
+    covered.insert(volume);
+    // The claim of an ephemeral volume is a part of its Pod.
+    if (text_of(get(controller_reference(span->first), &meta::v1::OwnerReference::kind)) == "Pod")
+      continue;
+    ObjectKey key = span->first.key();
+    std::string data =
+        volume.empty() ? "" : fate_of_data(trial, trial.last_known({&volumes, "", volume}));
+    trial.note("VolumeDeleted", volume.empty() ? Level::kInfo : Level::kWarning, key,
+               fmt::format("{} {} be deleted{}.{}", trial.name(key), kWould,
+                           span->deleted ? "" : " once no Pod uses it", data));
+  }
+  for (const Span* span : trial.record.of(volumes)) {
+    if (!span->is_removed() || covered.contains(span->first.name())) continue;
+    if (span->was_expiring() && !trial.written.contains(span->first.key())) continue;
+    trial.note("VolumeDeleted", Level::kWarning, span->first.key(),
+               fmt::format("{} {} be deleted{}.", trial.name(span->first.key()), kWould,
+                           span->deleted ? "" : " once no claim uses it"));
+  }
+}
+
+// Returns the kinds of custom objects whose operators would see the change, as far as the asker
+// may know them. Sets `any` also for the others.
+std::set<std::string> kinds_with_operators(Trial& trial, bool* any) {
+  std::set<std::string> out;
+  auto add = [&](const ObjectKey& key) {
+    if (key.kind == nullptr || !diagnosis::is_custom(*key.kind)) return;
+    *any = true;
+    if (trial.written.contains(key) || trial.sight().reads(key))
+      out.insert(printable(fmt::format("{}.{}", key.kind->resource, key.kind->group)));
+  };
+  std::vector<ObjectKey> keys;
+  for (const auto& [id, span] : trial.record.spans) {
+    keys.push_back(id.first);
+    const auto* owner = controller_reference(span.last);
+    if (owner == nullptr) continue;
+    const schema::KindInfo* kind = kind_of_owner(
+        trial.fork.admin().kinds(), text_of(owner->api_version()), text_of(owner->kind()));
+    if (kind != nullptr)
+      keys.push_back({kind, kind->namespaced ? id.first.ns : "", string_of(owner->name())});
+  }
+  std::ranges::for_each(keys, add);
+  return out;
+}
+
+void add_skipped(Trial& trial, const char* type, std::string_view what,
+                 const std::set<std::string>& skipped, bool named) {
+  if (skipped.empty()) return;
+  plan::NotRehearsed out{.type = type};
+  if (named) std::ranges::transform(skipped, std::back_inserter(out.names), printable);
+  out.text = fmt::format("what {} would do to the controllers' writes{}.", what,
+                         named ? fmt::format(" ({})", enumeration(out.names)) : "");
+  trial.not_rehearsed.push_back(std::move(out));
+}
+
+}  // namespace
+
+void note_deletions(Trial& trial) {
+  note_volumes(trial);
+  std::vector<ObjectKey> deleted;
+  for (const auto& [id, span] : trial.record.spans) {
+    if (span.is_removed() && !span.was_expiring() && !is_derived(span.first) &&
+        !trial.written.contains(id.first))
+      deleted.push_back(id.first);
+  }
+  std::map<ObjectKey, std::vector<std::string>> groups;  // by kind and namespace
+  for (const ObjectKey& key : deleted) {
+    if (trial.sight().reads(key)) {
+      groups[{key.kind, key.ns, ""}].push_back(key.name);
+    } else {
+      trial.note("ObjectsDeleted", Level::kWarning, key, "");
+    }
+  }
+  for (auto& [group, names] : groups) {
+    ObjectKey first{group.kind, group.ns, names[0]};
+    for (std::string& name : names) name = trial.name({group.kind, group.ns, name});
+    plan::Consequence& consequence =
+        trial
+            .note("ObjectsDeleted", Level::kWarning, first,
+                  fmt::format("{} {} be deleted too.", enumeration(names), kWould))
+            .consequence;
+    consequence.count = names.size();
+    if (names.size() > 1) consequence.object.name.clear();
+  }
+}
+
+void note_unknowns(Trial& trial) {
+  auto is_new = [](const Span* span) { return !span->first; };
+  if (std::ranges::any_of(trial.record.of(schema::builtin_kind("", "pods")), is_new)) {
+    trial.not_rehearsed.push_back(
+        {"Containers", {}, "whether the containers start and pass their probes."});
+  } else if (!trial.changes.empty()) {
+    trial.not_rehearsed.push_back({"Containers", {}, "how the running containers react."});
+  }
+  bool any = false;
+  std::set<std::string> kinds = kinds_with_operators(trial, &any);
+  if (any) {
+    std::vector<std::string> names(kinds.begin(), kinds.end());
+    trial.not_rehearsed.push_back(
+        {"Operators", names,
+         fmt::format("what the operators of {} would do.",
+                     names.empty() ? "custom objects" : enumeration(names))});
+  }
+  auto lists = [&](std::string_view group, std::string_view resource) {
+    return trial.sight().lists(schema::builtin_kind(group, resource), "");
+  };
+  Skipped skipped = trial.fork.skipped();
+  add_skipped(trial, "Webhooks", "webhooks", skipped.webhooks,
+              !skipped.webhooks.empty() &&
+                  lists("admissionregistration.k8s.io", "mutatingwebhookconfigurations") &&
+                  lists("admissionregistration.k8s.io", "validatingwebhookconfigurations"));
+  add_skipped(trial, "Subscribers", "admission subscribers", skipped.subscribers,
+              !skipped.subscribers.empty() && lists("kubus.io", "admissionsubscribers"));
+}
+
+}  // namespace kubus::rehearsal

@@ -1,0 +1,173 @@
+// Drains a node in the fork, or loses it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+
+#include "bus/kit/requests.h"
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/printable.h"
+#include "services/common/kinds/pods/eviction.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/inquiry/object_reads.h"
+#include "services/rehearsal/report/trial.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+constexpr const char* kControlPlaneRole = "node-role.kubernetes.io/control-plane";
+// After that many refusals, the fork runs to rest for a last attempt.
+constexpr int kEvictionAttempts = 12;
+
+ObjectKey key_of_node(const std::string& name) {
+  return {&schema::builtin_kind("", "nodes"), "", name};
+}
+
+// Turns a missing permission into a refusal.
+Status refuse_or_fail(Trial& trial, const ObjectKey& key, const Error& error) {
+  if (error.code != Code::kForbidden && error.code != Code::kInvalid) return error;
+  trial.refuse(key, error.message);
+  return {};
+}
+
+// Cordons the node as the asker, and returns its Pods.
+Result<std::vector<Object>> cordon(Trial& trial, const std::string& node, const std::string& labels,
+                                   bool dry_run) {
+  wire::RequestT request =
+      kit::merge_patch_request(key_of_node(node), R"({"spec":{"unschedulable":true}})", {});
+  request.dry_run = dry_run;
+  if (auto answer = trial.user().call(std::move(request)); !answer) return answer.error();
+  return inquiry::read_objects(trial.user(), {&schema::builtin_kind("", "pods"), "", {}}, labels,
+                               "spec.nodeName=" + node, Revision());
+}
+
+Status request_eviction(Trial& trial, const Object& pod, bool dry_run) {
+  auto request = pods::eviction_of(pod, -1);
+  if (!request) return request.error();
+  request->dry_run = dry_run;
+  auto answer = trial.user().call(*std::move(request));
+  if (answer) return {};
+  Code code = answer.error().code;
+  return code == Code::kNotFound || code == Code::kConflict ? Status() : answer.error();
+}
+
+// Returns the store's last refusal. A failure of the fork sets Trial::status.
+Status evict_patiently(Trial& trial, const Object& pod) {
+  for (int attempt = 0;; ++attempt) {
+    Status evicted = request_eviction(trial, pod, false);
+    if (evicted || evicted.error().code != Code::kTooManyRequests || attempt > kEvictionAttempts)
+      return evicted;
+    Status ran = attempt < kEvictionAttempts ? trial.fork.run_for(pods::kEvictionRetry)
+                                             : trial.fork.run_to_rest();
+    if (ran) continue;
+    trial.status = ran;
+    return evicted;
+  }
+}
+
+void note_blocked(Trial& trial, const std::string& node, const Object& pod, std::string_view why) {
+  ObjectKey workload = trial.workload_of(pod);
+  if (!trial.sight().reads(workload)) workload = pod.key();
+  auto is_same = [name = object_name(workload)](const Note& note) {
+    const plan::ObjectName& other = note.consequence.object;
+    return other.kind == name.kind && other.ns == name.ns && other.name == name.name;
+  };
+  if (std::ranges::any_of(trial.notes, is_same)) return;
+  trial
+      .note("DrainBlocked", Level::kProblem, workload,
+            fmt::format("The drain of node/{} {} stop at {}{}: {}.", printable(node), kWould,
+                        workload == pod.key() ? "" : "a Pod of ", trial.name(workload), why))
+      .depends_on_placement = true;
+}
+
+std::string why_refused(Trial& trial, const Object& pod, const Error& error) {
+  const schema::KindInfo& budgets = schema::builtin_kind("policy", "poddisruptionbudgets");
+  if (!trial.sight().lists(budgets, std::string(pod.ns()))) return "its eviction is refused";
+  std::string text = printable(error.causes.empty() ? error.message : error.causes[0].message);
+  if (text.ends_with('.')) text.pop_back();
+  if (text.starts_with('T')) text[0] = 't';
+  return text;
+}
+
+// Like `kubus drain`, it evicts one Pod after the other, and gets no further than a refusal.
+Status evict_all(Trial& trial, const std::string& node, const std::vector<Object>& victims) {
+  size_t evicted = 0;
+  bool stopped = false;
+  for (const Object& pod : victims) {
+    Status done = stopped ? request_eviction(trial, pod, true) : evict_patiently(trial, pod);
+    if (!trial.status) return trial.status;
+    if (!done && done.error().code == Code::kForbidden)
+      return refuse_or_fail(trial, pod.key(), done.error());
+    if (!done) note_blocked(trial, node, pod, why_refused(trial, pod, done.error()));
+    stopped = stopped || !done;
+    evicted += stopped ? 0 : 1;
+  }
+  if (Status rested = trial.fork.run_to_rest(); !rested) return rested;
+  for (const Object& pod : std::span(victims).first(evicted)) {
+    auto span = trial.record.spans.find({pod.key(), std::string(pod.uid())});
+    if (span == trial.record.spans.end() || !span->second.deleted)
+      note_blocked(trial, node, pod, "the Pod doesn't finish terminating");
+  }
+  return {};
+}
+
+void note_control_plane(Trial& trial, const std::string& node) {
+  std::vector<Object> members =
+      trial.list(schema::builtin_kind("", "nodes"), "", kControlPlaneRole);
+  if (std::ranges::count(members, node, &Object::name) == 0) return;
+  auto left = static_cast<size_t>(std::ranges::count_if(members, [&](const Object& member) {
+    return member.name() != node &&
+           diagnosis::condition_in(member.as<core::v1::Node>()->status(), "Ready", "True");
+  }));
+  if (2 * left > members.size()) return;
+  ObjectKey key = key_of_node(node);
+  std::string role = members.size() == 1 ? "carries the only store"
+                                         : "is needed for the majority of the control plane";
+  if (!trial.sight().lists(*key.kind, "")) role = "carries a store";
+  trial.note("ControlPlaneLost", Level::kProblem, key,
+             fmt::format("{} {}. Without it, the cluster {} accept no changes and replace no Pods.",
+                         trial.name(key), role, kWould));
+  trial.not_rehearsed.push_back(
+      {"ControlPlane",
+       {},
+       "the loss of the control plane. The other consequences assume that it still works."});
+}
+
+}  // namespace
+
+bool carries_store(const Object& node) {
+  return node.label(kControlPlaneRole).has_value();
+}
+
+Status drain_node(Trial& trial, const plan::Question& question) {
+  using Action = pods::DrainDecision::Action;
+  trial.empties_node = true;
+  auto all = cordon(trial, question.node, question.drain.pod_selector, false);
+  if (!all) return refuse_or_fail(trial, key_of_node(question.node), all.error());
+  pods::DrainRules rules{question.drain.ignore_daemonsets, question.drain.force,
+                         question.drain.delete_emptydir_data};
+  std::vector<Object> victims;
+  for (const Object& pod : *all) {
+    auto [action, why] = pods::decide_drain(pod, rules);
+    if (action == Action::kEvict) victims.push_back(pod);
+    if (action == Action::kRefuse) trial.refuse(pod.key(), fmt::format("the Pod {}", why));
+  }
+  return trial.refusals.empty() ? evict_all(trial, question.node, victims) : Status();
+}
+
+Status lose_node(Trial& trial, const std::string& node) {
+  trial.empties_node = true;
+  trial.lost_node = node;
+  auto all = cordon(trial, node, "", true);
+  if (!all) return refuse_or_fail(trial, key_of_node(node), all.error());
+  for (const Object& pod : *all) {
+    Status permitted = request_eviction(trial, pod, true);
+    if (!permitted && permitted.error().code == Code::kForbidden)
+      return refuse_or_fail(trial, pod.key(), permitted.error());
+  }
+  note_control_plane(trial, node);
+  if (Status lost = trial.fork.lose(node); !lost) return lost;
+  return trial.fork.run_to_rest();
+}
+
+}  // namespace kubus::rehearsal

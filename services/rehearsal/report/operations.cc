@@ -1,0 +1,145 @@
+// Makes the asker's own writes in the fork, and reports their difference.
+#include <algorithm>
+
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/history/inquiry/difference.h"
+#include "services/history/inquiry/transaction.h"
+#include "services/history/plan/operations.h"
+#include "services/rehearsal/report/trial.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+namespace json = boost::json;
+using plan::Operation;
+
+// Returns the object of a dry run without what the real store has generated for it.
+json::object without_generated(json::object object, bool created) {
+  json::object& meta = make_object(object, "metadata");
+  for (const char* field : {"uid", "resourceVersion", "creationTimestamp", "managedFields"})
+    meta.erase(field);
+  if (created && text_in(object, "apiVersion") == "batch/v1" && text_in(object, "kind") == "Job" &&
+      !flag_in(object_in(object, "spec"), "manualSelector")) {
+    json::object& spec = make_object(object, "spec");
+    spec.erase("selector");
+    json::object& labels =
+        make_object(make_object(make_object(spec, "template"), "metadata"), "labels");
+    for (const char* label : {"controller-uid", "batch.kubernetes.io/controller-uid"})
+      labels.erase(label);
+  }
+  return object;
+}
+
+bool has_outside_mutators(Trial& trial) {
+  return !trial
+              .list(schema::builtin_kind("admissionregistration.k8s.io",
+                                         "mutatingwebhookconfigurations"),
+                    "")
+              .empty() ||
+         !trial.list(schema::builtin_kind("kubus.io", "admissionsubscribers"), "").empty();
+}
+
+// Replaces writes by the objects that the real store has admitted. Returns whether there are any.
+bool use_admitted(Trial& trial, const std::vector<Operation>& operations, wire::RequestT* request) {
+  bool any = false;
+  std::set<ObjectKey> earlier;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    std::unique_ptr<wire::OperationT>& op = request->operations[i];
+    const auto* kind = trial.fork.admin().kinds().by_resource(op->group, op->resource);
+    const json::object* admitted = operations[i].admitted.if_object();
+    if (kind == nullptr || admitted == nullptr) continue;
+    ObjectKey key{kind, op->namespace_, string_in(object_in(*admitted, "metadata"), "name")};
+    bool creates = earlier.insert(key).second && !trial.last_known(key);
+    auto write = kit::create_request(*kind, key.ns, without_generated(*admitted, creates),
+                                     {.field_manager = op->field_manager});
+    if (!write) continue;
+    op = std::move(write->operations[0]);
+    if (!creates) op->verb = wire::Verb::Update;
+    any = true;
+  }
+  return any;
+}
+
+// The fork calls no webhook. It gets their changes from the dry run, which has also authorized the
+// writes. If it refuses those objects, it judges the writes as they were given.
+Result<inquiry::TransactionAnswer> send_operations(Trial& trial,
+                                                   const std::vector<Operation>& operations,
+                                                   const wire::RequestT& request,
+                                                   std::optional<size_t>* refused) {
+  wire::RequestT mutated = request;
+  if (has_outside_mutators(trial) && use_admitted(trial, operations, &mutated)) {
+    auto answer = inquiry::send_transaction(trial.fork.admin(), std::move(mutated), refused);
+    if (answer || !*refused) return answer;
+  }
+  return inquiry::send_transaction(trial.user(), request, refused);
+}
+
+void add_change(Trial& trial, const inquiry::ObjectChange& found, bool with_status) {
+  using Action = plan::Change::Action;
+  plan::Change change{.object = object_name(found.object.key())};
+  auto starts_deletion = [](const inquiry::FieldChange& field) {
+    return field.path == "metadata.deletionTimestamp" && !field.before;
+  };
+  if (found.sign == '+') {
+    change.action = Action::kCreate;
+  } else if (found.sign == '-' || std::ranges::any_of(found.fields, starts_deletion)) {
+    change.action = Action::kDelete;
+  } else if (trial.sight().reads(found.object.key())) {
+    change.changes = found.fields;
+    std::erase_if(change.changes, [&](const inquiry::FieldChange& field) {
+      return !with_status && field.path.starts_with("status.");
+    });
+    for (inquiry::FieldChange& field : change.changes) {
+      if (found.object.kind().confidential && field.path.starts_with("data"))
+        field = {.path = field.path};
+    }
+  }
+  trial.changes.push_back(std::move(change));
+}
+
+Status describe_writes(Trial& trial, const wire::RequestT& request,
+                       const inquiry::TransactionAnswer& answer, Revision before) {
+  inquiry::Source& admin = trial.fork.admin();
+  inquiry::Comparison comparison{.from = before, .to = before};
+  for (size_t i = 0; i < request.operations.size(); ++i)
+    comparison.to = std::max(comparison.to, Revision(answer.outcome(i).revision()));
+  for (size_t i = 0; i < request.operations.size(); ++i) {
+    const wire::OperationT& op = *request.operations[i];
+    const schema::KindInfo* kind = admin.kinds().ever_by_resource(op.group, op.resource);
+    if (kind == nullptr) continue;
+    ObjectKey key{kind, op.namespace_, op.name};
+    if (key.name.empty()) {  // generateName
+      auto created = inquiry::object_in(answer.answer(), *kind, answer.outcome(i).object());
+      if (!created) continue;
+      key.name = created->name();
+    }
+    if (!trial.written.insert(key).second) continue;
+    comparison.selections = {{kind, key.ns, {key.name}}};
+    inquiry::Notes ignored;
+    Status compared = inquiry::compare_states(
+        admin, comparison,
+        [&](const auto& found) { add_change(trial, found, op.subresource == "status"); }, &ignored);
+    if (!compared && compared.error().code != Code::kNotFound) return compared;
+  }
+  return {};
+}
+
+}  // namespace
+
+Status write_operations(Trial& trial, const std::vector<Operation>& operations) {
+  if (operations.empty()) return {};
+  auto request = plan::request_of(operations, trial.fork.admin().kinds());
+  if (!request) return request.error();
+  std::optional<size_t> refused;
+  auto answer = send_operations(trial, operations, *request, &refused);
+  if (!answer && !refused) return answer.error();
+  if (!answer) {
+    trial.refusals.push_back({plan::name_of(operations[*refused]), answer.error().message});
+    return {};
+  }
+  if (Status rested = trial.fork.run_to_rest(); !rested) return rested;
+  return describe_writes(trial, *request, *answer, trial.fork.start());
+}
+
+}  // namespace kubus::rehearsal

@@ -1,0 +1,244 @@
+// The Problems that the fork's controller has opened and ended.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/problems/v1/problems_generated.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/source_view.h"
+#include "services/rehearsal/report/trial.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+using diagnosis::Finding;
+using diagnosis::Reason;
+using problems::v1::ProblemSpec;
+
+// Further Problems are described by their own text, which needs no reads.
+constexpr size_t kMaxDiagnoses = 200;
+
+std::string_view reason_of(const Object& problem) {
+  return problem ? text_of(get(diagnosis::spec_of(problem), &ProblemSpec::reason)) : "";
+}
+
+std::string_view impact_of(const Object& problem) {
+  return text_of(get(diagnosis::spec_of(problem), &ProblemSpec::impact));
+}
+
+bool is_one_of(std::string_view name, std::initializer_list<Reason> reasons) {
+  return std::ranges::any_of(reasons, [&](Reason r) { return diagnosis::name_of(r) == name; });
+}
+
+// The fork's new containers always work, so it can't tell whether such a Problem ends.
+bool is_of_containers(std::string_view reason) {
+  return diagnosis::is_restart_reason(reason) ||
+         is_one_of(reason, {Reason::kImageUnavailable, Reason::kCannotStart, Reason::kInitWaiting,
+                            Reason::kJobFailed, Reason::kRolloutStuck});
+}
+
+bool is_foreign_finalizer(std::string_view name) {
+  std::string_view domain = name.substr(0, name.find('/'));
+  return domain != name && domain != "kubernetes.io" && domain != "batch.kubernetes.io" &&
+         domain != "kubus.io";
+}
+
+// Returns the sentence as a part of another one.
+std::string as_clause(std::string_view sentence) {
+  std::string out = printable(sentence);
+  if (!out.empty() && !out.starts_with("Pod"))
+    out[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(out[0])));
+  return out;
+}
+
+// Returns the scheduler's reasons. A taint belongs to its node, which not everybody may read.
+std::string placement_gist(std::string_view message, bool with_taints) {
+  message = message.substr(0, message.find(phrase::kPreemption));
+  if (size_t at = message.find(phrase::kNodesAvailable); at != std::string_view::npos)
+    message.remove_prefix(at + std::string_view(phrase::kNodesAvailable).size());
+  std::string out(trimmed(message, ". "));
+  for (size_t at = 0; !with_taints && (at = out.find(" {")) != std::string::npos;)
+    out.erase(at, std::min(out.find('}', at), out.size()) - at + 1);
+  return out;
+}
+
+// Returns what the kubelet, scheduler or store has reported; "" if the asker may not read one of
+// the objects that it can name.
+std::string witness_of(Trial& trial, const Finding& finding) {
+  Sight& sight = trial.sight();
+  if (finding.pod && !sight.reads(finding.pod.key())) return "";
+  for (const auto& key : {finding.related, finding.missing}) {
+    if (key && !sight.reads(*key)) return "";
+  }
+  auto lists = [&](std::string_view group, std::string_view resource) {
+    return sight.lists(schema::builtin_kind(group, resource), "");
+  };
+  if (finding.reason == Reason::kUnschedulable)
+    return printable(placement_gist(finding.message, lists("", "nodes")));
+  if (finding.reason == Reason::kCannotStart && !(lists("", "nodes") && lists("", "pods")))
+    return "";
+  std::string_view message = finding.message;
+  if (finding.reason == Reason::kPodsRefused || finding.reason == Reason::kCannotStart) {
+    for (const char* resource : {"validatingadmissionpolicies", "mutatingadmissionpolicies"}) {
+      const auto* kind =
+          schema::builtin_registry().by_resource("admissionregistration.k8s.io", resource);
+      if (kind != nullptr && !sight.lists(*kind, "") && !trial.list(*kind, "").empty()) return "";
+    }
+  }
+  // The name of a refused Pod is random.
+  if (size_t at = message.find(phrase::kIsForbidden); at != std::string_view::npos)
+    message.remove_prefix(at + std::string_view(phrase::kIsForbidden).size());
+  return printable(trimmed(message, ". "));
+}
+
+// Returns what follows "2 of 3 Pods would"; "" if the reason isn't about Pods.
+std::string_view fate_of_pods(Reason reason) {
+  switch (reason) {
+    case Reason::kUnschedulable:
+      return "fit on no node";
+    case Reason::kConfigMissing:
+      return "lack configuration";
+    case Reason::kVolumeMissing:
+      return "wait for a volume";
+    case Reason::kCannotStart:
+      return "not start";
+    case Reason::kNodeLost:
+      return "stay on the lost node";
+    case Reason::kQuotaExceeded:
+      return "be refused by a quota";
+    case Reason::kPodsRefused:
+      return "be refused";
+    case Reason::kDeletionStuck:
+      return "be stuck terminating";
+    default:
+      return "";
+  }
+}
+
+std::string lasting_text(Trial& trial, const Finding& finding) {
+  std::string name = trial.name(finding.subject), witness = witness_of(trial, finding);
+  if (finding.subject.kind->builtin_resource() == "services" &&
+      finding.reason == Reason::kNoBackends) {
+    return fmt::format("{} {} have no backends: {}.{}", name, kWould, printable(finding.message),
+                       routes_to(trial, finding.subject));
+  }
+  if (finding.reason == Reason::kNodeLost) witness.clear();
+  if (!witness.empty()) witness = fmt::format(" ({})", witness);
+  std::string_view fate = fate_of_pods(finding.reason), impact = finding.impact;
+  // The impact of a workload starts with the Pods that it is about, as in "2 of 3 Pods".
+  size_t end = impact.find(' ', impact.find("Pod"));
+  if (fate.empty() || !diagnosis::is_workload(*finding.subject.kind) ||
+      end == std::string_view::npos)
+    return fmt::format("{} {} have a Problem: {}{}.", name, kWould, as_clause(impact), witness);
+  std::string text =
+      fmt::format("{}: {} {} {}{}.", name, as_clause(impact.substr(0, end)), kWould, fate, witness);
+  if (finding.remaining == phrase::kNoPodServes)
+    return fmt::format("{} No Pod {} serve.", text, kWould);
+  auto version = [](const Object& pod) { return pod.label("pod-template-hash"); };
+  if (finding.pod && finding.working_pod && version(finding.pod) != version(finding.working_pod))
+    return fmt::format("{} The rollout {} stop.", text, kWould);
+  return text;
+}
+
+class ProblemReader {
+ public:
+  explicit ProblemReader(Trial& trial)
+      : trial_(trial),
+        view_(trial.fork.admin(), Revision(),
+              {.now = trial.fork.admin().now_ns() / 1'000'000'000}) {}
+
+  void read(const ProblemHistory& history) {
+    const Object& any = history.written.empty() ? history.before : history.written.back();
+    const auto* named = get(diagnosis::spec_of(any), &ProblemSpec::subject);
+    if (named == nullptr) return;
+    const schema::KindInfo* kind = kind_of_owner(
+        trial_.fork.admin().kinds(), text_of(named->api_version()), text_of(named->kind()));
+    if (kind == nullptr) return;
+    ObjectKey subject{kind, std::string(any.ns()), string_of(named->name())};
+    std::string_view before = reason_of(history.before), now = reason_of(history.now);
+    if (!history.before || (history.now && before != now)) return opens(subject, history);
+    auto span = trial_.record.spans.find({subject, string_of(named->uid())});
+    bool expires = span != trial_.record.spans.end() && span->second.was_expiring();
+    if (!history.now && (!expires || trial_.written.contains(subject))) ends(subject, before);
+  }
+
+  const Status& status() const { return view_.status(); }
+
+ private:
+  std::string describe(const ObjectKey& subject, const ProblemHistory& history) {
+    std::optional<Object> object;
+    if (history.now && diagnoses_++ < kMaxDiagnoses) object = view_.find(subject);
+    auto finding = object && *object ? diagnosis::diagnose(view_, *object) : std::nullopt;
+    if (finding) return lasting_text(trial_, *finding);
+    auto worst = std::ranges::find_if(history.written, is_outage);
+    return fmt::format(
+        "{} {} have a Problem{}: {}.", trial_.name(subject), kWould,
+        history.now ? "" : " " + for_how_long(history.open_ns),
+        as_clause(impact_of(worst == history.written.end() ? history.written.back() : *worst)));
+  }
+
+  static bool is_outage(const Object& problem) {
+    return has_phrase(impact_of(problem), phrase::kNoneServes);
+  }
+
+  // Every loss opens the node's Problem, and one for each workload with a Pod on it. A workload
+  // survives if it keeps serving and gets its Pods back.
+  Level level_of(const ObjectKey& subject, const ProblemHistory& history) const {
+    auto is_of_loss = [](const Object& p) { return is_one_of(reason_of(p), {Reason::kNodeLost}); };
+    if (trial_.lost_node.empty() || !std::ranges::all_of(history.written, is_of_loss))
+      return Level::kProblem;
+    std::string_view resource = subject.kind->builtin_resource();
+    if (resource == "nodes" || resource == "daemonsets") return Level::kInfo;
+    bool survives =
+        !history.now && resource != "pods" && std::ranges::none_of(history.written, is_outage);
+    return survives ? Level::kWarning : Level::kProblem;
+  }
+
+  // Whether a deletion waits for a finalizer that a program outside the fork may remove.
+  bool awaits_operator() const {
+    return std::ranges::any_of(trial_.record.spans, [](const auto& entry) {
+      const Span& span = entry.second;
+      return span.is_removed() && !span.deleted &&
+             std::ranges::any_of(strings_of(span.last.meta().finalizers()), is_foreign_finalizer);
+    });
+  }
+
+  void opens(const ObjectKey& subject, const ProblemHistory& history) {
+    Note& note = trial_.note("ProblemOpens", level_of(subject, history), subject,
+                             describe(subject, history));
+    note.consequence.reason = reason_of(history.written.back());
+    note.consequence.certain =
+        !is_of_containers(reason_of(history.before)) &&
+        !(is_one_of(note.consequence.reason, {Reason::kDeletionStuck}) && awaits_operator());
+    note.depends_on_placement = is_one_of(note.consequence.reason, {Reason::kUnschedulable});
+  }
+
+  void ends(const ObjectKey& subject, std::string_view reason) {
+    std::optional<Object> object = view_.find(subject);
+    bool unknown = object && *object && is_of_containers(reason);
+    Note& note = trial_.note(
+        "ProblemEnds", Level::kGood, subject,
+        fmt::format("The Problem of {} ({}) {} end{}.", trial_.name(subject), printable(reason),
+                    kWould, unknown ? ", if the new containers work" : ""));
+    note.consequence.reason = reason;
+    note.consequence.certain = !unknown;
+  }
+
+  Trial& trial_;
+  diagnosis::SourceView view_;
+  size_t diagnoses_ = 0;
+};
+
+}  // namespace
+
+void note_problems(Trial& trial) {
+  ProblemReader reader(trial);
+  for (const auto& entry : trial.record.problems) reader.read(entry.second);
+  if (trial.status) trial.status = reader.status();
+}
+
+}  // namespace kubus::rehearsal

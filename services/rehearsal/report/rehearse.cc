@@ -1,0 +1,213 @@
+#include "services/rehearsal/rehearse.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "schemas/lib/base/replaced.h"
+#include "services/rehearsal/report/trial.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+using plan::Question;
+
+// If the scheduler has chosen at random, the change is repeated with other seeds: more often if a
+// Pod has lacked room or the trials differ, and less often in a large cluster.
+constexpr size_t kUsualTrials = 4, kMaxTrials = 24;
+constexpr size_t kPodsOfAllTrials = 2'000;
+
+// The notes of all trials of one change.
+class Tally {
+ public:
+  void add(std::vector<Note> notes) {
+    ++trials_;
+    for (Note& note : notes) {
+      const plan::Consequence& c = note.consequence;
+      auto [at, fresh] = positions_.try_emplace(
+          {c.type, c.object.api_version, c.object.kind, c.object.ns, c.object.name, note.visible},
+          entries_.size());
+      if (fresh) {
+        entries_.push_back({std::move(note), 1});
+        continue;
+      }
+      Entry& entry = entries_[at->second];
+      plan::Consequence& known = entry.note.consequence;
+      bool certain = known.certain && c.certain && known.level == c.level && known.count == c.count;
+      // The worst outcome is shown.
+      if (c.level < known.level || (c.level == known.level && c.count > known.count)) known = c;
+      known.certain = certain;
+      ++entry.trials;
+    }
+  }
+
+  bool differs() const {
+    return std::ranges::any_of(entries_, [&](const Entry& entry) {
+      return entry.trials < trials_ && entry.note.consequence.level <= Level::kWarning;
+    });
+  }
+
+  // `untried`: there were random choices, but no second trial.
+  plan::Case result(bool untried) const {
+    plan::Case out;
+    for (const Entry& entry : entries_) {
+      plan::Consequence c = entry.note.consequence;
+      if (c.level == Level::kProblem) out.verdict = plan::Verdict::kProblems;
+      if (!entry.note.visible) {
+        ++out.hidden;
+        continue;
+      }
+      if (entry.trials < trials_ || (untried && entry.note.depends_on_placement)) c.certain = false;
+      c.text = replaced(c.text, kWould, c.certain ? "would" : "may");
+      out.consequences.push_back(std::move(c));
+    }
+    std::ranges::stable_sort(out.consequences, {}, &plan::Consequence::level);
+    return out;
+  }
+
+ private:
+  struct Entry {
+    Note note;
+    size_t trials = 0;
+  };
+  using Identity =
+      std::tuple<std::string, std::string, std::string, std::string, std::string, bool>;
+
+  std::vector<Entry> entries_;
+  std::map<Identity, size_t> positions_;
+  size_t trials_ = 0;
+};
+
+// Returns the namespace of the operations, if they have only one.
+std::string home_of(const Question& question) {
+  std::set<std::string> all;
+  for (const plan::Operation& operation : question.operations) {
+    bool is_namespace = operation.kind == "Namespace" && operation.api_version == "v1";
+    all.insert(is_namespace ? operation.name : operation.ns);
+  }
+  all.erase("");
+  return all.size() == 1 ? *all.begin() : "";
+}
+
+class Rehearsal {
+ public:
+  Rehearsal(const std::shared_ptr<const Snapshot>& snapshot, const Question& question,
+            const Asker& asker, const Limits& limits)
+      : snapshot_(snapshot),
+        question_(question),
+        asker_(asker),
+        limits_(limits),
+        sight_(snapshot, asker, limits) {
+    answer_.revision = snapshot->revision().value();
+  }
+
+  Result<plan::Answer> run() && {
+    Status done = question_.type == Question::Type::kLoseEach ? lose_each() : rehearse_once();
+    if (done) done = sight_.status();
+    if (!done) return done.error();
+    if (answer_.refusals.empty()) return std::move(answer_);
+    return plan::Answer{.revision = answer_.revision,
+                        .verdict = plan::Verdict::kRefused,
+                        .refusals = std::move(answer_.refusals)};
+  }
+
+ private:
+  Status rehearse_once() {
+    auto result = rehearse_case(question_.node, 1);
+    if (!result) return result.error();
+    answer_.verdict = result->verdict;
+    answer_.consequences = std::move(result->consequences);
+    answer_.hidden = result->hidden;
+    return {};
+  }
+
+  Status lose_each() {
+    const schema::KindInfo& kind = schema::builtin_kind("", "nodes");
+    if (!sight_.lists(kind, "")) {
+      answer_.refusals.push_back({{}, "the loss of each node needs the permission to list nodes"});
+      return {};
+    }
+    const std::vector<Object>& nodes = snapshot_->objects(kind);
+    for (const Object& node : nodes) {
+      auto result = rehearse_case(std::string(node.name()), nodes.size());
+      if (!result) return result.error();
+      if (!answer_.refusals.empty()) return {};
+      result->node = node.name();
+      answer_.verdict = std::max(answer_.verdict, result->verdict);
+      answer_.cases.push_back(*std::move(result));
+    }
+    if (std::ranges::any_of(nodes, carries_store)) return {};
+    answer_.verdict = plan::Verdict::kProblems;
+    answer_.consequences.push_back(
+        {.type = "ControlPlaneLost",
+         .level = Level::kProblem,
+         .certain = false,
+         .text = "The control plane runs on no node, so its loss isn't rehearsed. It may be a "
+                 "single machine."});
+    return {};
+  }
+
+  // `cases`: how many share the work.
+  Result<plan::Case> rehearse_case(const std::string& node, size_t cases) {
+    size_t size = snapshot_->objects(schema::builtin_kind("", "pods")).size() +
+                  snapshot_->objects(schema::builtin_kind("", "nodes")).size();
+    size_t affordable = std::max<size_t>(1, kPodsOfAllTrials / (size * cases + 1));
+    Tally tally;
+    bool random = false, scarce = false;
+    size_t trials = 0;
+    while (trials < std::min(affordable, scarce || tally.differs() ? kMaxTrials : kUsualTrials)) {
+      auto fork = Fork::open(snapshot_, {.seed = ++trials, .limits = limits_});
+      if (!fork) return fork.error();
+      Trial trial(**fork, asker_, sight_, home_of(question_));
+      if (Status done = run_trial(trial, node); !done) return done.error();
+      answer_.refusals = std::move(trial.refusals);
+      if (!answer_.refusals.empty()) return plan::Case();
+      if (trials == 1) answer_.changes = std::move(trial.changes);
+      for (plan::NotRehearsed& entry : trial.not_rehearsed) add_unknown(std::move(entry));
+      tally.add(std::move(trial.notes));
+      scarce = scarce || trial.record.met_scarcity;
+      random = random || trial.fork.chose_at_random();
+      if (!random) break;
+    }
+    if (random && trials == 1 && scarce) {
+      add_unknown(
+          {"Chance", {}, "other random choices of the scheduler: the cluster is too large."});
+    }
+    return tally.result(random && trials == 1);
+  }
+
+  Status run_trial(Trial& trial, const std::string& node) const {
+    Status changed = question_.type == Question::Type::kOperations
+                         ? write_operations(trial, question_.operations)
+                     : question_.type == Question::Type::kDrain ? drain_node(trial, question_)
+                                                                : lose_node(trial, node);
+    if (!changed || !trial.refusals.empty()) return changed;
+    for (auto* add_notes : {note_problems, note_backends, note_connections, note_deletions,
+                            note_inputs, note_pods, note_unknowns})
+      add_notes(trial);
+    return trial.status;
+  }
+
+  void add_unknown(plan::NotRehearsed entry) {
+    if (std::ranges::count(answer_.not_rehearsed, entry.type, &plan::NotRehearsed::type) == 0)
+      answer_.not_rehearsed.push_back(std::move(entry));
+  }
+
+  const std::shared_ptr<const Snapshot>& snapshot_;
+  const Question& question_;
+  const Asker& asker_;
+  const Limits& limits_;
+  Sight sight_;
+  plan::Answer answer_;
+};
+
+}  // namespace
+
+Result<plan::Answer> rehearse(const std::shared_ptr<const Snapshot>& snapshot,
+                              const Question& question, const Asker& asker, const Limits& limits) {
+  if (question.type == Question::Type::kUndo)
+    return Error(Code::kBadRequest,
+                 "a fork has no history, so an undo must be given as operations");
+  return Rehearsal(snapshot, question, asker, limits).run();
+}
+
+}  // namespace kubus::rehearsal
