@@ -42,6 +42,9 @@ const std::vector<ActorInfo>& actors() {
       {.name = "cli", .place = kOnDemand, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},
       {"replay", kControlPlane, Role::kReplay},
+      // Reads the snapshot of a plan. It also lists confidential kinds, without their values.
+      {.name = "rehearsal", .place = kControlPlane, .role = Role::kReader, .reach = Reach::kRead,
+       .single = true},
       // Configures the bus servers, and runs the components that objects need.
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},

@@ -8,6 +8,7 @@
 #include "bus/nats/quoted.h"
 #include "bus/provider_subjects.h"
 #include "bus/questions.h"
+#include "bus/rehearsal_subjects.h"
 #include "bus/subscription_subjects.h"
 #include "bus/webhook_subjects.h"
 
@@ -208,7 +209,15 @@ std::string user_block(const ServerConfig& config, const BusUser& user) {
   if (user.follows_machines) p.subscribe.push_back(machine_list(subjects).str());
   if (user.role == Role::kAdmin || user.actor == "subscriptions")
     p.publish.push_back(questions_of(subjects, user.actor).str());
-  if (user.actor == "gateway") p.subscribe.push_back(all_questions(subjects).str());
+  if (user.actor == "gateway") {
+    p.subscribe.push_back(all_questions(subjects).str());
+    p.subscribe.push_back(rehearsal_answers(subjects, "").str());
+    p.publish.push_back(rehearsal_questions(subjects, "").str());
+  }
+  if (user.actor == kRehearsalActor) {
+    p.subscribe.push_back(rehearsal_questions(subjects, "").str());
+    p.publish.push_back(rehearsal_answers(subjects, "").str());
+  }
   if (user.keeps_member) add_member_keeper(subjects, &p);
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());

@@ -6,7 +6,10 @@
 
 namespace kubus {
 
-// Empties the values of a Secret and keeps its keys. Also removes the hashes of a User or a
+// Stands for every value of a Secret, in base64 and as text. It is valid for every type.
+inline constexpr std::string_view kConcealedData = "e30=", kConcealedText = "{}";
+
+// Replaces the values of a Secret and keeps its keys. Also removes the hashes of a User or a
 // NodeCredential, the runs of a LastOutput, and kubectl's copy of the object in an annotation.
 // `object` must be of a confidential kind, or a merge patch of one: null values stay.
 inline void conceal_values(boost::json::object* object) {
@@ -18,7 +21,8 @@ inline void conceal_values(boost::json::object* object) {
     boost::json::object* values = part(object, map);
     if (values == nullptr) continue;
     for (auto& member : *values) {
-      if (!member.value().is_null()) member.value() = "";
+      if (!member.value().is_null())
+        member.value() = map == "data" ? kConcealedData : kConcealedText;
     }
   }
   if (boost::json::object* spec = part(object, "spec")) {

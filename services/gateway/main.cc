@@ -39,11 +39,19 @@ int main(int argc, char** argv) {
     webhooks.emplace(host.ports(), gateway.client().subjects(), gateway.https(),
                      std::bind_front(&gateway::Conversions::convert, &gateway.conversions()));
   }
+  std::string folder = credentials.file.substr(0, credentials.file.rfind('/') + 1);
+  gateway::history::Rehearsals rehearsals(
+      host.ports(), gateway.client().subjects(),
+      {.command = {"kubus-rehearsal", "--credentials", folder + "rehearsal.json", "--log-level",
+                   "warn"},
+       .on_replay = credentials.cluster.starts_with("replay."),
+       .time_ns = options->exported_ns});
   gateway::history::HistoryApi history(
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
-      options->exported_ns, &streams);
+      options->exported_ns, &streams, &rehearsals);
   std::optional<gateway::history::BusQuestions> questions;
-  if (is_live) questions.emplace(host.ports(), gateway.client().subjects(), history);
+  if (is_live || options->exported_ns != 0)
+    questions.emplace(host.ports(), gateway.client().subjects(), history);
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
   dashboard::PageSession page{"gateway", credentials.cluster, ""};

@@ -51,9 +51,11 @@ void BusQuestions::on_message(const bus::Message& message) {
 Status BusQuestions::ask(const std::string& sender, const std::string& route_name,
                          std::string_view body, const HistoryApi::Respond& respond) {
   bool explains = sender == "subscriptions";
-  if (route_name != "diagnosis" && (explains || (route_name != "versions" && route_name != "undo")))
-    return Error(Code::kNotFound, "the routes on the bus are diagnosis, versions and undo");
-  if (body.size() > kMaxQuestionBytes)
+  bool plans = route_name == "plan";
+  if (route_name != "diagnosis" &&
+      (explains || (route_name != "versions" && route_name != "undo" && !plans)))
+    return Error(Code::kNotFound, "the routes on the bus are diagnosis, versions, undo and plan");
+  if (!plans && body.size() > kMaxQuestionBytes)
     return Error(Code::kTooLarge, "a question can have up to 64 KiB");
   const Route& route = *std::ranges::find(routes(), "/history/v1/" + route_name, &Route::path);
   HttpRequest request{.method = "POST",
@@ -62,7 +64,8 @@ Status BusQuestions::ask(const std::string& sender, const std::string& route_nam
                       .peer = {"bus:" + sender}};
   std::vector<Parameter> declared = route.parameters;
   if (explains) declared.push_back({.name = "subscription", .required = true});
-  auto arguments = Arguments::parse(request, declared, ports_.kinds);
+  auto arguments =
+      plans ? Arguments::of_body(request) : Arguments::parse(request, declared, ports_.kinds);
   if (!arguments) return arguments.error();
   std::string actor =
       explains ? std::string(bus::kExplainerPrefix) + arguments->text("subscription") : sender;

@@ -122,7 +122,27 @@ constexpr const char* kAnswerShapes = R"({
   "conflicts?": "[string]", "warning?": "string"},
 "Undo": {"revision": "integer", "author": "string", "time": "time", "revisions": "[integer]",
   "steps": "[UndoStep]", "unchecked?": "[string]", "conflicts": "boolean", "complete": "boolean",
-  "dryRun": "boolean", "undoneAt?": "integer", "warnings?": "[string]", "notes?": "[string]"}
+  "dryRun": "boolean", "undoneAt?": "integer", "warnings?": "[string]", "notes?": "[string]"},
+"PlanOperation": {"verb": "string", "apiVersion?": "string", "kind?": "string",
+  "namespace?": "string", "name?": "string", "subresource?": "string", "object?": "object",
+  "patch?": "any", "patchType?": "string", "fieldManager?": "string", "force?": "boolean",
+  "propagation?": "string"},
+"PlanQuestion": {"operations?": "[PlanOperation]", "drain?": "string", "lose?": "string",
+  "loseEach?": "boolean", "undo?": "integer", "ignoreDaemonsets?": "boolean", "force?": "boolean",
+  "deleteEmptydirData?": "boolean", "podSelector?": "string"},
+"PlanRefusal": {"apiVersion": "string", "kind": "string", "namespace": "string", "name": "string",
+  "message": "string"},
+"PlanChange": {"action": "string", "apiVersion": "string", "kind": "string", "namespace": "string",
+  "name": "string", "changes": "[FieldChange]"},
+"Consequence": {"type": "string", "level": "string", "certain": "boolean", "apiVersion": "string",
+  "kind": "string", "namespace": "string", "name": "string", "reason": "string",
+  "count": "integer", "text": "string"},
+"NotRehearsed": {"type": "string", "names": "[string]", "text": "string"},
+"PlanCase": {"node": "string", "verdict": "string", "consequences": "[Consequence]",
+  "hidden": "integer"},
+"Plan": {"revision": "integer", "verdict": "string", "refusals": "[PlanRefusal]",
+  "changes": "[PlanChange]", "consequences": "[Consequence]", "hidden": "integer",
+  "notRehearsed": "[NotRehearsed]", "cases": "[PlanCase]"}
 })";
 
 constexpr const char* kDocumentHead = R"({
@@ -223,6 +243,7 @@ json::object operation_of(const Route& route) {
   }
   if (route.method == "POST") {
     json::object body{{"type", "object"}, {"additionalProperties", false}, {"properties", members}};
+    if (!route.body_schema.empty()) body = type_schema(route.body_schema);
     out["requestBody"] = {{"required", true}, {"content", content_of({"application/json"}, body)}};
   } else {
     out["parameters"] = std::move(query);

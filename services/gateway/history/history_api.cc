@@ -17,6 +17,10 @@ namespace {
 constexpr int kQuestionThreads = 8;
 constexpr size_t kMaxQuestions = 64, kMaxQuestionsPerUser = 16;
 constexpr std::chrono::seconds kReadDeadline{30}, kWriteDeadline{300};
+// A user's plans occupy one of the threads, and each thread has at most one process.
+constexpr int kPlanThreads = 2;
+constexpr size_t kMaxPlans = 16, kMaxPlansPerUser = 4;
+constexpr std::chrono::seconds kPlanDeadline{55};  // the bus permits an answer for a minute
 
 // A question whose answer is outstanding.
 struct Pending {
@@ -30,15 +34,28 @@ Error no_route(const HttpRequest& request) {
                                        printable(request.path), kDescriptionPath)};
 }
 
+// Runs on a thread of the pool.
+Result<plan::Answer> rehearse(Pool::Source& source, Rehearsals* rehearsals,
+                              RehearsalRequest request) {
+  auto text = source.await([rehearsals, request = std::move(request)](Rehearsals::Done done) {
+    return rehearsals->start(request, std::move(done));
+  });
+  if (!text) return text.error();
+  return plan::parse_answer(*text);
+}
+
 }  // namespace
 
 HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns,
-                       stream::StreamDialer* nodes)
+                       stream::StreamDialer* nodes, Rehearsals* rehearsals)
     : ports_(ports),
       exported_(exported_ns != 0),
       nodes_(exported_ ? nullptr : nodes),
+      rehearsals_(rehearsals),
       admission_("questions about the history", kMaxQuestions, kMaxQuestionsPerUser),
+      plan_admission_("plans", kMaxPlans, kMaxPlansPerUser),
       pool_(ports, client, post, kQuestionThreads, exported_ns),
+      plan_pool_(ports, client, post, kPlanThreads, exported_ns),
       streams_(ports, client, post, exported_ns) {}
 
 void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
@@ -56,7 +73,8 @@ void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
     return answer_error(*exchange, Error(Code::kMethodNotAllowed,
                                          "an export can't be changed; undo in the cluster"));
   }
-  auto arguments = Arguments::parse(r, route->parameters, ports_.kinds);
+  auto arguments = route->body_schema.empty() ? Arguments::parse(r, route->parameters, ports_.kinds)
+                                              : Arguments::of_body(r);
   if (!arguments) return answer_error(*exchange, arguments.error());
   if (route->answer == nullptr) return streams_.start(std::move(exchange), *arguments);
   exchange->on_gone(ask(r, "", *route, *std::move(arguments), [exchange](Result<std::string> body) {
@@ -67,21 +85,30 @@ void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
 
 std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::string& actor,
                                       const Route& route, Arguments arguments, Respond respond) {
-  auto admitted = admission_.admit(client.peer.user);
+  bool plans = route.answer == answer_plan;
+  auto admitted = (plans ? plan_admission_ : admission_).admit(client.peer.user);
   if (!admitted) {
     respond(admitted.error());
     return [] {};
   }
-  bool writes = route.method == "POST" && !arguments.flag("dryRun");
+  bool writes = route.answer == answer_undo && !arguments.flag("dryRun");
   auto pending =
       std::make_shared<Pending>(Pending{std::move(respond), *std::move(admitted), nullptr});
   auto body = std::make_shared<std::string>();
-  auto work = [&route, arguments = std::move(arguments), body,
-               nodes = nodes_](Pool::Source& source) -> Status {
+  auto request = std::make_shared<const HttpRequest>(client);
+  auto work = [&route, arguments = std::move(arguments), body, request, actor, nodes = nodes_,
+               rehearsals = rehearsals_](Pool::Source& source) -> Status {
     inquiry::Notes notes;
     kept::Fetch fetch;
     if (nodes) fetch = [&](const kept::Tickets& tickets) { return source.fetch(*nodes, tickets); };
-    Answer answer = route.answer({source, arguments, &notes, fetch});
+    Question question{source, arguments, &notes, fetch};
+    if (rehearsals != nullptr) {
+      question.on_replay = rehearsals->on_replay();
+      question.rehearse = [&](const plan::Question& asked) {
+        return rehearse(source, rehearsals, rehearsals->request_for(asked, *request, actor));
+      };
+    }
+    Answer answer = route.answer(question);
     if (!answer) return answer.error();
     for (const std::string& note : notes) {
       boost::json::value& all = (*answer)["notes"];
@@ -94,16 +121,16 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
     if (!pending->respond) return;
     status ? pending->respond(std::move(*body)) : pending->respond(status.error());
   };
-  std::weak_ptr<Pool::Job> job =
-      pool_.run(std::make_shared<const HttpRequest>(client), work, done, actor);
+  std::weak_ptr<Pool::Job> job = (plans ? plan_pool_ : pool_).run(request, work, done, actor);
   auto cancel = [job] {
     if (auto running = job.lock()) Pool::cancel(*running);
   };
-  std::chrono::seconds limit = writes ? kWriteDeadline : kReadDeadline;
-  pending->deadline = ports_.clock.after(limit, [late = pending.get(), cancel, limit, writes] {
+  std::chrono::seconds limit = writes ? kWriteDeadline : plans ? kPlanDeadline : kReadDeadline;
+  const char* advice = writes  ? "undo the same revision again to continue"
+                       : plans ? "other plans or webhooks took that time, so retry later"
+                               : "choose a namespace, a kind or a shorter range";
+  pending->deadline = ports_.clock.after(limit, [late = pending.get(), cancel, limit, advice] {
     cancel();
-    std::string advice = writes ? "undo the same revision again to continue"
-                                : "choose a namespace, a kind or a shorter range";
     std::exchange(late->respond, nullptr)(Error(
         Code::kTimeout, fmt::format("no answer after {} seconds; {}", limit.count(), advice)));
   });

@@ -5,6 +5,7 @@
 
 #include "services/gateway/history/event_streams.h"
 #include "services/gateway/history/pool.h"
+#include "services/gateway/history/rehearsals.h"
 
 namespace kubus::gateway::history {
 
@@ -14,9 +15,9 @@ class HistoryApi {
  public:
   // `exported_ns`: 0 for a living cluster. Otherwise the store serves an export of this time: ages
   // count from it, and undo and follow are refused. `nodes` reaches past logs and usage, and must
-  // outlive it.
+  // outlive it. So must `rehearsals`; null: there are no plans.
   HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns = 0,
-             stream::StreamDialer* nodes = nullptr);
+             stream::StreamDialer* nodes = nullptr, Rehearsals* rehearsals = nullptr);
 
   // Answers an authenticated client, now or later. Never blocks.
   void answer(std::shared_ptr<Exchange> exchange);
@@ -33,8 +34,10 @@ class HistoryApi {
   bus::Ports ports_;
   bool exported_;
   stream::StreamDialer* nodes_;  // null for an export
-  Admission admission_;
-  Pool pool_;
+  Rehearsals* rehearsals_;
+  // Plans take seconds, so they have their own threads and limits.
+  Admission admission_, plan_admission_;
+  Pool pool_, plan_pool_;
   EventStreams streams_;
 };
 

@@ -27,6 +27,13 @@ bool is_yes(std::string_view text) {
   return text == "true" || text == "1" || text == "All";
 }
 
+// Browsers don't let other sites send this content type, even if they have a client certificate.
+Status check_json_type(const HttpRequest& request) {
+  std::string type = to_lower(request.header("content-type"));
+  if (type.substr(0, type.find_first_of("; ")) == "application/json") return {};
+  return Error(Code::kUnsupportedMediaType, "the Content-Type must be application/json");
+}
+
 Error unknown_parameter(const std::string& name, const std::vector<Parameter>& declared) {
   std::string known;
   for (const Parameter& p : declared)
@@ -59,12 +66,18 @@ Result<Arguments> Arguments::parse(const HttpRequest& request,
   return out;
 }
 
-// Browsers don't let other sites send this content type, even if they have a client certificate.
+Result<Arguments> Arguments::of_body(const HttpRequest& request) {
+  if (Status s = check_json_type(request); !s) return s.error();
+  if (!request.query.empty())
+    return Error(Code::kBadRequest, "this route takes its question in the body, and no query");
+  Arguments out;
+  out.body_ = request.body;
+  return out;
+}
+
 Status Arguments::add_body(const HttpRequest& request, const std::vector<Parameter>& declared,
                            const schema::Registry& kinds) {
-  std::string type = to_lower(request.header("content-type"));
-  if (type.substr(0, type.find_first_of("; ")) != "application/json")
-    return Error(Code::kUnsupportedMediaType, "the Content-Type must be application/json");
+  if (Status s = check_json_type(request); !s) return s;
   std::vector<codec::Problem> problems;
   auto body = codec::parse_json(request.body, &problems);
   if (!body) return body.error();

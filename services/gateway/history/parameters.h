@@ -46,6 +46,10 @@ class Arguments {
   static Result<Arguments> parse(const HttpRequest& request, const std::vector<Parameter>& declared,
                                  const schema::Registry& kinds);
 
+  // Keeps the JSON body of a POST as it is, and accepts no query.
+  static Result<Arguments> of_body(const HttpRequest& request);
+
+  const std::string& body() const { return body_; }
   bool has(std::string_view name) const { return values_.contains(name); }
   std::string text(std::string_view name) const;
   std::vector<std::string> list(std::string_view name) const;
@@ -72,6 +76,7 @@ class Arguments {
 
   std::map<std::string, std::vector<std::string>, std::less<>> values_;
   std::vector<const schema::KindInfo*> kinds_;
+  std::string body_;
   bool strict_ = false;  // empty values are invalid
 };
 

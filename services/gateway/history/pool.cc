@@ -64,6 +64,7 @@ class Pool::Job {
   Status result;
   std::function<void(Status)> done;  // called and destroyed on the loop: it may own an Exchange
   std::unique_ptr<kept::Collector> collector;  // loop thread only
+  std::shared_ptr<void> awaited;               // loop thread only
 
  private:
   std::mutex mutex_;
@@ -71,7 +72,7 @@ class Pool::Job {
   bool cancelled_ = false;
   template <class T>
   using Slot = std::optional<Result<T>>;
-  std::tuple<Slot<kit::Answer>, Slot<kept::Texts>> answers_;
+  std::tuple<Slot<kit::Answer>, Slot<kept::Texts>, Slot<std::string>> answers_;
 };
 
 class Pool::ClientSource : public Pool::Source {
@@ -111,6 +112,13 @@ class Pool::ClientSource : public Pool::Source {
     });
     return job_->await<kept::Texts>();
   }
+  Result<std::string> await(Start start) override {
+    pool_.post_([job = job_, start = std::move(start)] {
+      if (job->cancelled()) return;
+      job->awaited = start([&owner = *job](Result<std::string> r) { owner.deliver(std::move(r)); });
+    });
+    return job_->await<std::string>();
+  }
   const schema::Registry& kinds() const override { return pool_.ports_.kinds; }
   int64_t now_ns() override { return now_ns_; }
 
@@ -137,6 +145,7 @@ Pool::~Pool() {
     if (!job) continue;
     job->done = nullptr;
     job->collector.reset();
+    job->awaited.reset();
   }
   for (const auto& job : waiting_) job->done = nullptr;
 }
@@ -190,6 +199,7 @@ void Pool::start(size_t slot, const std::shared_ptr<Job>& job) {
     std::shared_ptr<Job> ended = std::move(running_[slot]);
     ended->work = nullptr;
     ended->collector.reset();
+    ended->awaited.reset();
     std::exchange(ended->done, nullptr)(ended->result);
     dispatch();
   });

@@ -27,6 +27,10 @@ class Pool {
     // See kept::Fetch.
     virtual Result<kept::Texts> fetch(stream::StreamDialer& dialer,
                                       const kept::Tickets& tickets) = 0;
+    // Calls `start` on the loop, and waits until it has called back. Its result is destroyed on the
+    // loop when the job ends.
+    using Start = std::function<std::shared_ptr<void>(std::function<void(Result<std::string>)>)>;
+    virtual Result<std::string> await(Start start) = 0;
   };
   // Runs on a thread. Its source sends requests with the client's identity, and returns kTooLarge
   // once the job has read kMaxReadBytes.

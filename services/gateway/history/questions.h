@@ -6,6 +6,7 @@
 #include "bus/kit/feed.h"
 #include "services/gateway/history/parameters.h"
 #include "services/history/kept/collector.h"
+#include "services/history/plan/planning.h"
 
 namespace kubus::gateway::history {
 
@@ -13,7 +14,9 @@ struct Question {
   inquiry::Source& source;
   const Arguments& arguments;
   inquiry::Notes* notes;
-  kept::Fetch fetch = {};  // null: there are no nodes to ask
+  kept::Fetch fetch = {};        // null: there are no nodes to ask
+  plan::Rehearse rehearse = {};  // null: there are no plans
+  bool on_replay = false;
 };
 using Answer = Result<boost::json::object>;
 
@@ -27,6 +30,7 @@ Answer answer_causes(const Question& question);
 Answer answer_diagnosis(const Question& question);
 Answer answer_graph(const Question& question);
 Answer answer_undo(const Question& question);
+Answer answer_plan(const Question& question);
 
 // Returns an event as every route shows it. `before`: the version that it modified, if it is known.
 boost::json::object shown_event(const kit::EventView& event, const Object& before,

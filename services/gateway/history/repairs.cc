@@ -1,4 +1,4 @@
-// The answers about what is wrong and how to get back: diagnosis, graph and undo.
+// The answers about what is wrong and how to get back: diagnosis, graph, undo and plan.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -118,6 +118,20 @@ Answer answer_undo(const Question& q) {
   boost::json::object out = inquiry::undo_json(*plan);
   out["dryRun"] = dry_run;
   return out;
+}
+
+Answer answer_plan(const Question& q) {
+  if (!q.rehearse) return Error(Code::kUnavailable, "this gateway runs no plans");
+  auto question = plan::parse_question(q.arguments.body());
+  if (!question) return question.error();
+  auto answer = plan::make_plan(q.source, *std::move(question), q.on_replay, q.rehearse);
+  if (answer) return plan::answer_json(*answer);
+  if (answer.error().code != Code::kNotFound) return answer.error();
+  // To clients, 404 means a release without this route.
+  plan::Answer refused;
+  refused.verdict = plan::Verdict::kRefused;
+  refused.refusals.push_back({{}, answer.error().message});
+  return plan::answer_json(refused);
 }
 
 }  // namespace kubus::gateway::history

@@ -117,7 +117,9 @@ std::vector<Route> all_routes() {
         {"by", kText, "Undo all changes by this person or program", false, 1024},
         kSinceParameter, kUntilParameter,
         kKindParameter, kNamespaceParameter, kNameParameter,
-        {"dryRun", kFlag, "Only check the plan and return it"}}}};
+        {"dryRun", kFlag, "Only check the plan and return it"}}},
+      {"POST", "/history/v1/plan", "Plan", "What a change would cause; it changes nothing",
+       answer_plan, {}, "PlanQuestion"}};
 }
 // clang-format on
 

@@ -14,6 +14,7 @@ struct Route {
   std::string_view summary;
   Answer (*answer)(const Question&) = nullptr;  // null: the event stream
   std::vector<Parameter> parameters;
+  std::string_view body_schema = {};  // of a body that `answer` reads itself
 };
 
 const std::vector<Route>& routes();

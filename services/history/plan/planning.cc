@@ -49,8 +49,8 @@ Operation operation_of_step(const inquiry::UndoStep& step) {
   return op;
 }
 
-// Stands for a new value of a Secret, in base64 and as text. It is valid for every type.
-constexpr const char *kNewData = "e30=", *kNewText = "{}";
+// Stands for a new value of a Secret, in base64 and as text. It differs from kConcealedData.
+constexpr std::string_view kNewData = "eyB9", kNewText = "{ }";
 
 // A JSON patch can put a value anywhere in a Secret, so only those for its labels and type stay.
 void conceal_json_patch(boost::json::array* steps) {
@@ -58,7 +58,7 @@ void conceal_json_patch(boost::json::array* steps) {
     boost::json::value* value = step.is_object() ? step.get_object().if_contains("value") : nullptr;
     std::string_view path = text_in(step, "path");
     if (value == nullptr || path.starts_with("/metadata/labels") || path == "/type") continue;
-    const char* shown = text_in(step, "op") == "test" ? "" : kNewData;
+    std::string_view shown = text_in(step, "op") == "test" ? kConcealedData : kNewData;
     if (value->is_string()) *value = shown;
     if (!value->is_object()) continue;
     for (auto& member : value->get_object()) {
@@ -68,7 +68,7 @@ void conceal_json_patch(boost::json::array* steps) {
   }
 }
 
-// Empties the values, as those of a snapshot are. The keys for which `is_new` holds get a
+// Conceals the values, as a snapshot does. The keys for which `is_new` holds get another
 // placeholder, so the fork sees a change.
 void conceal_object(boost::json::object* object,
                     const std::function<bool(std::string_view)>& is_new) {

@@ -9,8 +9,8 @@
 
 namespace kubus::plan {
 
-// Gets a question that is no undo. In it, a Secret's unchanged values are empty, and its new ones
-// are a placeholder.
+// Gets a question that is no undo. In it, a Secret's unchanged values are concealed as in a
+// snapshot, and its new ones are another placeholder.
 using Rehearse = std::function<Result<Answer>(const Question&)>;
 
 // Turns an undo into operations, and sends the user's writes as one atomic dry run. That authorizes

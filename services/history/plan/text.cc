@@ -115,9 +115,9 @@ void add_cases(const std::vector<Case>& cases, Lines* lines) {
     failing += c.verdict == Verdict::kSafe ? 0 : 1;
   }
   add_line(lines, "");
-  if (failing == 0) return add_line(lines, "No single node's loss would open a Problem.");
+  if (failing == 0) return add_line(lines, "The cluster would survive the loss of any one node.");
   add_line(lines,
-           fmt::format("The loss of {} of {} nodes would open a Problem.", failing, cases.size()));
+           fmt::format("The loss of {} of {} nodes would cause a problem.", failing, cases.size()));
 }
 
 Lines lines_of(const Answer& answer) {

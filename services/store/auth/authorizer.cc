@@ -4,6 +4,7 @@
 #include <array>
 
 #include "bus/actors.h"
+#include "bus/rehearsal_subjects.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/phrases.h"
@@ -144,6 +145,8 @@ class FixedRoles final : public Authorizer {
     if (row_permits(*row, a)) return true;
     // Reads confidential objects for authorized watchers, because their events lack the content.
     if (row->name == "gateway") return a.verb == Verb::Get;
+    // run_list() removes the values of confidential kinds.
+    if (row->name == bus::kRehearsalActor) return a.verb == Verb::List;
     if (a.kind == nullptr || a.past) return false;
     if (row->name == "kubelet") return may_kubelet(a, bus::node_of_agent(a.actor), view);
     if (row->name == "cloud") return may_serve_queues(a, view);

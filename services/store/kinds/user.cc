@@ -3,6 +3,7 @@
 
 #include "bus/actors.h"
 #include "bus/grants.h"
+#include "bus/rehearsal_subjects.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/bcrypt.h"
@@ -32,7 +33,10 @@ void check_token(std::string_view name, std::string_view digest, FieldErrors* er
   constexpr size_t kDigits = 64;
   if (!is_hex(digest, kDigits))
     errors->invalid("spec.tokenDigest", "<digest>", "must be a SHA-256 digest in lower-case hex");
-  auto is_named = [&](const bus::ActorInfo& actor) { return actor.name == name; };
+  // A rehearsal writes nothing, and earlier releases permitted its name.
+  auto is_named = [&](const bus::ActorInfo& actor) {
+    return actor.name == name && name != bus::kRehearsalActor;
+  };
   if (name == "kubus-admin" || std::ranges::any_of(bus::actors(), is_named)) {
     errors->forbidden("metadata.name",
                       "the history uses this name for the administrator or a component; choose "

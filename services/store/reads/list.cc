@@ -1,6 +1,9 @@
 #include <algorithm>
 
+#include "bus/rehearsal_subjects.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/concealed.h"
 #include "services/store/operation/selection.h"
 #include "services/store/reads/page_text.h"
 #include "services/store/reads/reads.h"
@@ -67,6 +70,17 @@ Result<bool> shortcut(const Scope& s, const Selection& selection, const PageLimi
   return limits.text == nullptr || write_all(page, limits.text);
 }
 
+Status conceal_page(const schema::KindInfo& kind, ListPage* page) {
+  for (Stored& stored : page->items) {
+    json::value object = codec::to_value(kind, stored.bytes.view());
+    conceal_values(&object.as_object());
+    auto bytes = codec::from_value(kind, object, nullptr);
+    if (!bytes) return bytes.error();
+    stored.bytes = Payload(*std::move(bytes));
+  }
+  return {};
+}
+
 }  // namespace
 
 Status select_page(Scope& s, const PageLimits& limits, ListPage* page) {
@@ -116,9 +130,12 @@ void fill_outcome(ListPage page, PageText* text, OutcomeData* out) {
 Status run_list(Scope& s) {
   auto text = PageText::of(s.op, *s.kind, s.env.ports, kTextBytes);
   if (!text) return text.error();
+  bool conceals = s.kind->confidential && s.caller.actor == bus::kRehearsalActor;
+  if (conceals && *text) return Error(Code::kForbidden, "a rehearsal can't list this kind as text");
   size_t limit = s.op.limit() == 0 ? kListPage : s.op.limit();
   ListPage page;
   Status listed = select_page(s, {limit, kListPageBytes, false, text->get()}, &page);
+  if (listed && conceals) listed = conceal_page(*s.kind, &page);
   if (listed) {
     fill_outcome(std::move(page), text->get(), s.out);
   } else {

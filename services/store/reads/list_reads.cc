@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "bus/rehearsal_subjects.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
@@ -112,6 +113,8 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   if (op.verb() != wire::Verb::List || op.at_time() != 0) return nullptr;
   auto kind = kind_of(op, env_.ports.kinds);
   if (!kind || (*kind)->transient) return nullptr;
+  // Only run_list() removes values.
+  if ((*kind)->confidential && incoming.actor == bus::kRehearsalActor) return nullptr;
   auto selection = Selection::of(op, **kind);
   std::string_view ns = text_of(op.namespace_()), token = text_of(op.continue_token());
   if (!selection || ns.size() > kMaxNs) return nullptr;
