@@ -1,9 +1,9 @@
 #include "cli/command/session.h"
-#include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/schema/late_kinds.h" #include "agents/machine/state/control_plane.h"
 
 namespace kubus::cli {
 
@@ -29,7 +29,9 @@ const schema::Registry& cluster_kinds(const Invocation& call) {
 const schema::Registry& kinds_for(const Invocation& call, std::string_view word) {
   const schema::KindInfo* builtin = call.kinds.by_user_word(word);
   // A definition can take over a kind whose table has a body.
-  return builtin != nullptr && builtin->type->body == 0 ? call.kinds : cluster_kinds(call);
+  bool certain =
+      builtin != nullptr && builtin->type->body == 0 && !schema::yields_to_custom_kinds(*builtin);
+  return certain ? call.kinds : cluster_kinds(call);
 }
 
 Status check_on_machine(const Invocation& call) {

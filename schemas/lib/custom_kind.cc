@@ -7,6 +7,7 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/schema/late_kinds.h"
 
 namespace kubus {
 namespace {
@@ -82,12 +83,14 @@ KindInfo version_of(const CustomKindSpec& spec, const CustomVersion& version, Re
   return out;
 }
 
-// A definition can take over a built-in kind whose table has a body.
+// A definition can take over a built-in kind whose table has a body. It keeps its own number if it
+// is older than the built-in kind.
 bool has_valid_number(const CustomKindSpec& spec) {
   int number = spec.number().value_or(0);
   const KindInfo* builtin =
       schema::builtin_registry().by_resource(text_of(spec.group()), text_of(spec.plural()));
-  if (builtin != nullptr) return builtin->type->body != 0 && builtin->number == number;
+  if (builtin != nullptr && !schema::yields_to_custom_kinds(*builtin))
+    return builtin->type->body != 0 && builtin->number == number;
   return number >= schema::kFirstCustomNumber && number <= UINT16_MAX;
 }
 

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/custom_info.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/lib/schema/registry_builder.h"
 
 extern "C" {
@@ -305,9 +306,13 @@ const KindInfo* Registry::by_user_word(std::string_view word) const {
   auto meant = [&](const KindInfo* k) {
     return k->stored && (!grouped || k->group == group) && is_called(*k, text);
   };
+  const KindInfo* late = nullptr;
   for (const KindInfo* k : tables_->index->all) {
-    if (meant(k)) return k;
+    if (!meant(k)) continue;
+    if (!yields_to_custom_kinds(*k)) return k;
+    late = k;
   }
+  if (late != nullptr) return late;
   for (const auto& [names, k] : tables_->index->removed) {
     if (meant(k)) return k;
   }

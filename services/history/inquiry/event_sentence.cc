@@ -71,7 +71,7 @@ class SentenceWriter {
   }
 
   Sentence write() && {
-    if (problem() || event_object()) return std::move(out_);
+    if (problem() || event_object() || guard_state()) return std::move(out_);
     if (event_->type() == wire::EventType::Added) {
       did("created");
     } else if (event_->type() == wire::EventType::Deleted) {
@@ -167,6 +167,15 @@ class SentenceWriter {
     out_.words(")");
     if (!resolved && !text_in(spec, "impact").empty())
       out_.words(": ").prose(text_in(spec, "impact"));
+    return true;
+  }
+
+  bool guard_state() {
+    if (resource_ != "guards" || text_of(event_->subresource()) != "status") return false;
+    json::value status = part("status");
+    if (text_in(status, "message").empty()) return false;
+    subject().words(" of ").value(text_in(kubus::object_in(status, "writer"), "name"));
+    out_.words(": ").prose(text_in(status, "message"));
     return true;
   }
 

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/fields.h"
 
 namespace kubus::inquiry {
@@ -62,6 +63,8 @@ bool is_sync_request(const std::string& path) {
 
 Author author_of(std::string_view actor, std::string_view user) {
   if (user.starts_with(kAccountUsers)) return Author::kProgram;
+  // The writer of a Guard can be a user of the bus.
+  if (actor == guards::kActor && user.starts_with(bus::kUserActorPrefix)) return Author::kProgram;
   if (!user.empty()) return user.starts_with(kSystemUsers) ? Author::kSystem : Author::kPerson;
   if (actor.starts_with(bus::kUserActorPrefix)) return Author::kProgram;
   const bus::ActorInfo* info = bus::find_actor(actor);
@@ -116,7 +119,9 @@ std::string author_name(std::string_view actor, std::string_view user) {
 }
 
 std::string author_name(const kit::EventView& event) {
-  return author_name(text_of(event->actor()), text_of(event->user()));
+  std::string name = author_name(text_of(event->actor()), text_of(event->user()));
+  auto guard = guards::guard_behind(text_of(event->actor()), text_of(event->source()));
+  return guard ? fmt::format("{}'s guard/{}", name, printable(guard->name)) : name;
 }
 
 bool has_author(const kit::EventView& event, std::string_view name) {

@@ -24,6 +24,7 @@ enum class Rank : uint8_t {
   kOther,
   kDeletion,
   kAdmission,
+  kGuard,  // it covers the changes before it
 };
 
 struct RankedResource {
@@ -43,6 +44,7 @@ constexpr RankedResource kRankedResources[] = {
     {"node.k8s.io", "runtimeclasses", Rank::kPrerequisite},
     {"storage.k8s.io", "storageclasses", Rank::kPrerequisite},
     {"networking.k8s.io", "ingressclasses", Rank::kPrerequisite},
+    {"kubus.io", "guards", Rank::kGuard},
 };
 
 // Removes the index of the failed operation from the error of an atomic request, and returns it.

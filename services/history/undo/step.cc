@@ -351,7 +351,7 @@ bool is_definition(const ObjectKey& key) {
 bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
-         resource == "loadbalanceraddresses" || resource == "customkinds";
+         resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards";
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {

@@ -78,7 +78,23 @@ bool Roles::allows(const Subject& subject, const Attributes& access, const View&
                  });
   if (allowed && reason != nullptr)
     *reason = "allowed by the annotation " + std::string(kRoleAnnotation);
-  return allowed;
+  return allowed || lent_allows(subject, access, view);
+}
+
+Roles::Loan Roles::lend(std::string user, std::function<Substitutes(const View&)> find) {
+  auto lent = std::make_shared<Lent>(Lent{std::move(user), std::move(find), nullptr});
+  lent_ = lent;
+  return lent;
+}
+
+bool Roles::lent_allows(const Subject& subject, const Attributes& access, const View& view) const {
+  std::shared_ptr<Lent> lent = lent_.lock();
+  if (!lent || lent->user != subject.user) return false;
+  if (!lent->roles) {
+    lent->roles = std::make_unique<Roles>(kinds_);
+    lent->roles->substitutes_ = lent->find(view);
+  }
+  return !lent->roles->substitutes_.empty() && lent->roles->allows(subject, access, view);
 }
 
 std::vector<PolicyRule> Roles::rules(const Subject& subject, std::string_view ns,
@@ -125,8 +141,12 @@ const std::vector<PolicyRule>* Roles::account_rules(std::string_view user, std::
   std::string_view home = user.substr(0, colon), name = user.substr(colon + 1);
   if (home.size() > kMaxNs || name.empty() || name.size() > kMaxName) return nullptr;
   Stored account = view.find(kAccounts, home, name);
-  if (!account) return nullptr;
-  Object object = account.object(kAccounts);
+  Object object = account ? account.object(kAccounts) : Object();
+  if (!substitutes_.empty()) {
+    auto other = substitutes_.find({&kAccounts, std::string(home), std::string(name)});
+    if (other != substitutes_.end()) object = other->second;
+  }
+  if (!object) return nullptr;
   std::string_view value = object.annotation(kRoleAnnotation).value_or("");
   return ns == home || value == "cluster-admin" ? annotated(value) : nullptr;
 }
@@ -148,7 +168,14 @@ std::shared_ptr<const RoleIndex> Roles::index(const View& view) const {
   // Views behind the last change may differ from each other.
   bool newest = at >= last_change_ && !view.past();
   if (known_.size() >= kMaxKnown) known_.erase(known_.begin());
-  auto each = [&](const schema::KindInfo& kind, const auto& f) { each_object(view, kind, f); };
+  auto each = [&](const schema::KindInfo& kind, const auto& f) {
+    each_object(view, kind, [&](const Object& object) {
+      if (substitutes_.empty() || !substitutes_.contains(object.key())) f(object);
+    });
+    for (const auto& [key, object] : substitutes_) {
+      if (object && *key.kind == kind) f(object);
+    }
+  };
   known_.push_back({at, newest ? UINT64_MAX : at + 1, std::make_shared<const RoleIndex>(each)});
   return known_.back().index;
 }

@@ -2,6 +2,8 @@
 // kubus.io/role of service accounts. Loop thread only.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,6 +47,13 @@ class Roles {
   // Returns the bindings that `view` shows.
   std::shared_ptr<const RoleIndex> index(const View& view) const;
 
+  // Roles, bindings and service accounts that count in place of the stored ones. Empty: none does.
+  using Substitutes = std::map<ObjectKey, Object>;
+  using Loan = std::shared_ptr<void>;
+  // Until the result is destroyed, allows() also permits `user` what it would with the substitutes.
+  // `find` is called at most once, when the stored objects deny an access.
+  [[nodiscard]] Loan lend(std::string user, std::function<Substitutes(const View&)> find);
+
   // An object is about to be written with that revision, in place of any changes that were undone.
   void on_write(const schema::KindInfo& kind, Revision revision);
 
@@ -54,10 +63,18 @@ class Roles {
     uint64_t from = 0, until = 0;
     std::shared_ptr<const RoleIndex> index;
   };
+  struct Lent {
+    std::string user;
+    std::function<Substitutes(const View&)> find;
+    std::unique_ptr<Roles> roles;
+  };
+  bool lent_allows(const Subject& subject, const Attributes& access, const View& view) const;
   const std::vector<PolicyRule>* account_rules(std::string_view user, std::string_view ns,
                                                const View& view) const;
 
   const schema::Registry& kinds_;
+  std::weak_ptr<Lent> lent_;
+  Substitutes substitutes_;
   mutable std::vector<Known> known_;  // newest last; up to two: durable state and open batch
   uint64_t last_change_ = 0;          // of a role or binding
   mutable uint64_t kinds_changes_ = 0;

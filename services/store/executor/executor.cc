@@ -11,11 +11,13 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/store/admission/reviews.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/custom/definitions.h"
 #include "services/store/errors/errors.h"
 #include "services/store/executor/publish.h"
+#include "services/store/guards/rights.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
 #include "services/store/verbs/verbs.h"
@@ -52,6 +54,7 @@ Origin origin_of(const Incoming& in) {
   out.source = source_of(r);
   Caller caller = caller_of(in);
   if (caller.identity != nullptr) out.user = text_of(caller.identity->user());
+  if (in.guard) out.user = in.guard->name();
   if (caller.impersonator != nullptr)
     out.source += ", impersonated by " + std::string(text_of(caller.impersonator->user()));
   return out;
@@ -121,6 +124,13 @@ Status take_room(bool writes, size_t* room, OutcomeData* out) {
   out->object = Payload();
   out->items.clear();
   return writes ? Status() : Status(reply_is_full());
+}
+
+// The controller reads its Guard to learn whether the writer could still revert all changes.
+Status authorize_guard(const Scope& s, const GuardWriter& writer) {
+  if (Status st = writer.check_identity(s.env.roles, s.view()); !st) return st;
+  if (s.op.verb() != wire::Verb::Get || !schema::same_kind(s.kind, &guards::kind())) return {};
+  return writer.check_revert(s.env.authorizer, s.env.roles, s.view());
 }
 
 // Whether a write is accepted while the store is nearly full. Without their Leases the controllers
@@ -287,6 +297,8 @@ bool Executor::run_request(Incoming incoming) {
     park(std::move(incoming), needed);
     return true;
   }
+  if (auto guard = guards::guard_behind(incoming.actor, text_of(request.source())))
+    return run_for_guard(std::move(incoming), *guard);
   if (has_write(request, env_.ports.kinds)) return run_write(std::move(incoming));
   if (has_connect(request)) {
     run_connects(std::move(incoming));
@@ -297,6 +309,22 @@ bool Executor::run_request(Incoming incoming) {
   } else {
     run_read(incoming);
   }
+  return true;
+}
+
+// Reads run at once, because the rights are lent for this call only.
+bool Executor::run_for_guard(Incoming incoming, const ObjectKey& guard) {
+  bool writes = has_write(*incoming.request, env_.ports.kinds);
+  View view = !writes ? env_.state.committed() : tx_ ? tx_->view() : env_.state.latest();
+  auto writer = writer_of_guard(guard, view);
+  if (!writer) {
+    replier_.refuse(incoming.reply_to, incoming.id(), writer.error());
+    return true;
+  }
+  incoming.guard = *std::move(writer);
+  Roles::Loan loan = incoming.guard->lend_former_rights(env_.roles);
+  if (writes) return run_write(std::move(incoming));
+  run_read(incoming);
   return true;
 }
 
@@ -473,6 +501,7 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
   Origin origin = origin_of(incoming);
   size_t room = env_.ports.bus.max_payload();
   side_work_.begin(incoming);
+  if (tx_) env_.request_start = tx_->next_revision();
   bool waits = false;
   for (const wire::Operation* op : *request.operations()) {
     if (incoming.reviews) incoming.reviews->begin_operation(reply->outcomes.size());
@@ -524,7 +553,8 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   if (!kind) return kind.error();
   json::monotonic_resource memory(scratch.get(), kScratchBytes);
   const wire::Request& request = *incoming.request;
-  Caller caller = caller_of(incoming);
+  bool on_own_guard = incoming.guard && schema::same_kind(*kind, &guards::kind());
+  Caller caller = on_own_guard ? Caller{incoming.actor} : caller_of(incoming);
   // Reads don't see the open batch: their replies leave before it is durable.
   Transaction* tx = tx_ && has_write(request, env_.ports.kinds) ? &*tx_ : nullptr;
   Scope s{env_, tx, caller, origin, op, *kind, request.dry_run(), &memory, out};
@@ -533,7 +563,12 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   s.subresource = text_of(op.subresource());
   s.same_numbers = s.admission = incoming.reviews.get();
   if (Status st = check_form(s); !st) return st;
+  // A Guard follows the changes that it guards, and these may have locked their writer out.
+  Roles::Loan loan;
+  if (tx != nullptr && !incoming.guard && schema::same_kind(s.kind, &guards::kind()))
+    loan = lend_rights_before(env_.roles, origin.user, env_.request_start, s.view().revision());
   if (Status st = authorize(s); !st) return st;
+  if (Status st = incoming.guard ? authorize_guard(s, *incoming.guard) : Status(); !st) return st;
   if (changes_state(op, env_.ports.kinds) && env_.state.room() != Room::kOk) {
     if (!may_use_last_room(s) || env_.state.room() == Room::kNone)
       return Error(Code::kUnavailable, env_.state.room_reason());

@@ -74,7 +74,7 @@ class Executor {
   void set_members_behind(std::function<std::vector<std::string>()> f) {
     env_.members_behind = std::move(f);
   }
-  void set_members_outdated(std::function<std::vector<std::string>()> f) {
+  void set_members_outdated(std::function<std::vector<std::string>(uint32_t format)> f) {
     env_.members_outdated = std::move(f);
   }
   // `f` gets each batch of this leader, after its events were published.
@@ -131,6 +131,7 @@ class Executor {
   // These return false if the request must run in the next turn.
   bool run(Incoming incoming);
   bool run_request(Incoming incoming);
+  bool run_for_guard(Incoming incoming, const ObjectKey& guard);
   bool run_write(Incoming incoming);
   void run_connects(Incoming incoming);
   void run_read(const Incoming& incoming);

@@ -48,9 +48,11 @@ std::optional<ReplyData> Executor::run_or_wait(Incoming* incoming, const std::st
     return reply;
   }
   Status started = side_work_.start(incoming);
-  if (started && incoming->reviews && !lacks_answers(*incoming))
+  if (started && incoming->reviews && !lacks_answers(*incoming)) {
+    Caller caller = caller_of(*incoming);
     started = incoming->reviews->send_questions(
-        {incoming->actor, incoming->identity(), incoming->request->dry_run()});
+        {caller.actor, caller.identity, incoming->request->dry_run()});
+  }
   if (!started) return ReplyData{incoming->id(), started.error(), {}};
   KUBUS_CHECK(lacks_answers(*incoming));  // or nothing would resume it
   waiting_.emplace(key, std::move(*incoming));

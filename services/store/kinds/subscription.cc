@@ -8,6 +8,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/kinds/targets/spec.h"
 #include "services/store/kinds/checked.h"
@@ -20,7 +21,8 @@ namespace {
 bool names_custom_kinds(const json::object& spec) {
   return std::ranges::any_of(array_in(spec, "kinds"), [](const json::value& word) {
     const KindInfo* kind = schema::builtin_registry().by_user_word(text_of(word));
-    return word != "*" && (kind == nullptr || kind->type->body != 0);
+    return word != "*" &&
+           (kind == nullptr || kind->type->body != 0 || schema::yields_to_custom_kinds(*kind));
   });
 }
 

@@ -44,7 +44,7 @@ Result<std::unique_ptr<Member>> Member::open(MemberPorts ports, const StoreOptio
 
 void Member::start() {
   store_->executor().set_members_behind([this] { return members_behind(); });
-  store_->executor().set_members_outdated([this] { return members_outdated(kKindsFormat); });
+  store_->executor().set_members_outdated(std::bind_front(&Member::members_outdated, this));
   store_->state().set_members_read(
       [this](uint32_t format) { return members_outdated(format).empty(); });
   store_->state().set_written_everywhere([this] { return written_everywhere(); });

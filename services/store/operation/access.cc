@@ -9,6 +9,7 @@
 #include "services/common/kinds/kept/query.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/errors/errors.h"
+#include "services/store/guards/rights.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/selection.h"
 #include "services/store/subscriptions/rights.h"
@@ -125,6 +126,10 @@ Status check_form(const Scope& s) {
 }
 
 Caller caller_of(const Incoming& incoming) {
+  if (incoming.guard) {
+    Access writer = incoming.guard->as_caller({});
+    return {writer.actor, writer.identity};
+  }
   const wire::Identity *identity = incoming.identity(), *user = incoming.request->on_behalf_of();
   return {incoming.actor, identity, identity == user || identity == nullptr ? nullptr : user};
 }

@@ -54,8 +54,8 @@ struct Environment {
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // Returns the members that are silent, impaired or far behind. Not set in a single store.
   std::function<std::vector<std::string>()> members_behind = {};
-  // Returns the members that haven't reported kKindsFormat. Not set in a single store.
-  std::function<std::vector<std::string>()> members_outdated = {};
+  // Returns the members that haven't reported that they read a format. Not set in a single store.
+  std::function<std::vector<std::string>(uint32_t format)> members_outdated = {};
   LookupCache lookups = {};
   QuotaLedger quotas = {};
   Brake brake = {};
@@ -63,6 +63,7 @@ struct Environment {
   OutlineKeeper* outline = nullptr;
   SideWork* side = nullptr;
   std::shared_ptr<Definitions> definitions = nullptr;
+  Revision request_start = {};  // that the first change of the running request gets
 };
 
 // The changes of the open batch and the allocator's claims, at one moment.

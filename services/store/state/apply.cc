@@ -84,8 +84,8 @@ void ApplyJob::write(Engine& engine) {
   for (const auto& batch : batches) {
     for (const OverlayPut& put : batch->puts) {
       puts.push_back({put.space, put.erase, put.key, put.value});
-      if (put.space == Keyspace::kObjects && needs_kinds_format(read_u16(put.key, 0)))
-        needed = kKindsFormat;
+      if (put.space == Keyspace::kObjects)
+        needed = std::max(needed, format_of_kind(read_u16(put.key, 0)));
       if (put.space == Keyspace::kJournal && !put.erase) deltas.pass(Put(puts.back()), &puts);
     }
   }
@@ -95,8 +95,9 @@ void ApplyJob::write(Engine& engine) {
   if (number != 0) needed = std::max(needed, kReplicatedFormat);
   std::string number_value = encode_revision(number), format = encode_format(needed);
   if (number != 0) puts.push_back(meta(kMetaWrites, number_value));
-  // It comes first, because a format among the rows is higher.
-  if (needed > format_in(**tables)) puts.insert(puts.begin(), meta(kMetaFormat, format));
+  // The last row of a key counts, and kOldChangesFormat can be among the rows.
+  if (needed > format_in(**tables))
+    puts.insert(needed > kOldChangesFormat ? puts.end() : puts.begin(), meta(kMetaFormat, format));
   puts = sorted(std::move(puts));
   tables = std::shared_ptr<const Snapshot>();  // it would prevent LMDB from reusing pages
   status = engine.write(puts);

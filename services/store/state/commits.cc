@@ -97,7 +97,7 @@ void Commits::finish_front(const Durable& durable, Finished* finished) {
   context_.stats.changes += p.changes.size();
   for (const ChangeNote& c : p.changes) {
     if (!c.request.empty()) requests_.commit(c.request);
-    if (needs_kinds_format(c.kind->number) && !c.kind->custom)
+    if (format_of_kind(c.kind->number) == kKindsFormat && !c.kind->custom)
       learn_from_change(context_.ports, c.kind->number, decode_record(c.record)->event);
   }
   for (auto& [key, touched] : p.lanes)

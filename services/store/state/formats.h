@@ -16,12 +16,15 @@ inline constexpr uint32_t kKindsFormat = 7;
 // Any of them once it keeps old changes, which older programs wouldn't purge, and stores renewals
 // of Leases as patches, which they can't read.
 inline constexpr uint32_t kOldChangesFormat = 8;
-inline constexpr uint32_t kNewestFormat = kOldChangesFormat;
+// Any of them once it has a Guard, a kind that older programs don't know.
+inline constexpr uint32_t kGuardsFormat = 9;
+inline constexpr uint32_t kNewestFormat = kGuardsFormat;
 
-// Returns whether records of the kind with this number need kKindsFormat.
-constexpr bool needs_kinds_format(uint16_t number) {
-  constexpr uint16_t kFirstExtension = 170;
-  return number >= kFirstExtension;
+// Returns the format that records of the kind with this number need; 0: any.
+constexpr uint32_t format_of_kind(uint16_t number) {
+  constexpr uint16_t kFirstExtension = 170, kGuard = 191;
+  if (number == kGuard) return kGuardsFormat;
+  return number >= kFirstExtension ? kKindsFormat : 0;
 }
 
 }  // namespace kubus::store

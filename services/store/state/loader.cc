@@ -228,10 +228,9 @@ Status Loader::finish(const Chain& end, const RunAll& run_all, int64_t jump_at_n
   for (const auto& [key, lane] : derived_.lanes())
     rows_.add(Keyspace::kLanes, key, as_bytes(encode(lane.entry)));
   uint32_t format = has_jumps_ ? kJumpFormat : kStateFormat;
-  for (const auto& [oid, name] : derived_.names()) {
-    if (needs_kinds_format(name.kind)) format = kKindsFormat;
-  }
-  if (has_old_) format = kOldChangesFormat;
+  for (const auto& [oid, name] : derived_.names())
+    format = std::max(format, format_of_kind(name.kind));
+  if (has_old_) format = std::max(format, kOldChangesFormat);
   horizon_.time_ns = std::max(horizon_.time_ns, derived_.horizon_time_ns());
   uint64_t last = std::max(derived_.last(), horizon_.revision);
   int64_t time = last > horizon_.revision ? derived_.last_time_ns() : horizon_.time_ns;

@@ -71,31 +71,12 @@ json::object recorded(const wire::Identity& identity, const View& view) {
           {"uid", uid_behind(subject.user, false, view)}};
 }
 
-json::object recorded(const ObjectWrite& caller, const View& view) {
-  if (caller.identity == nullptr)
-    return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
-  json::object out = recorded(*caller.identity, view);
-  if (caller.impersonator != nullptr) out["impersonator"] = recorded(*caller.impersonator, view);
-  return out;
-}
-
 // `secret`: one that the writer must be allowed to get; "" if none.
 Status check_writer(const json::object& writer, const json::object& spec, std::string_view ns,
                     std::string_view secret, const Authorizer& authorizer, const Roles& roles,
                     const View& view) {
-  const json::object& impersonator = object_in(writer, "impersonator");
-  for (const json::object* user : {&writer, &impersonator}) {
-    std::string_view name = text_in(*user, "name"), uid = text_in(*user, "uid");
-    if (!uid.empty() && uid != uid_behind(name, flag_in(*user, "actor"), view))
-      return Error(Code::kForbidden, fmt::format("the user \"{}\" was deleted", name));
-  }
-  if (text_in(writer, "name").empty()) return Error(Code::kForbidden, "it has no known writer");
+  if (Status st = check_recorded_writer(writer, roles, view); !st) return st;
   RecordedIdentity identity(writer);
-  if (!impersonator.empty()) {
-    Status st =
-        check_impersonation(RecordedIdentity(impersonator).get(), identity.get(), roles, view);
-    if (!st) return st;
-  }
   Access access = identity.as_caller({});
   if (Status st = may_watch_all_of(access, spec, ns, authorizer, view); !st) return st;
   access.kind = &kind_of_secrets();
@@ -173,7 +154,7 @@ Status admit_recipient(const ObjectWrite& write, const Authorizer& authorizer, c
                     "the right to watch them: {}",
                     subscription.name(), st.error().message));
   }
-  set_chooser(write.now, users.empty() ? "" : json::serialize(recorded(write, view)));
+  set_chooser(write.now, users.empty() ? "" : json::serialize(recorded_writer(write, view)));
   return {};
 }
 
@@ -211,6 +192,27 @@ Access RecordedIdentity::as_caller(Access access) const {
   access.actor = is_actor_ ? text_of(get().user()) : "gateway";
   access.identity = is_actor_ ? nullptr : &get();
   return access;
+}
+
+json::object recorded_writer(const ObjectWrite& caller, const View& view) {
+  if (caller.identity == nullptr)
+    return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
+  json::object out = recorded(*caller.identity, view);
+  if (caller.impersonator != nullptr) out["impersonator"] = recorded(*caller.impersonator, view);
+  return out;
+}
+
+Status check_recorded_writer(const json::object& writer, const Roles& roles, const View& view) {
+  const json::object& impersonator = object_in(writer, "impersonator");
+  for (const json::object* user : {&writer, &impersonator}) {
+    std::string_view name = text_in(*user, "name"), uid = text_in(*user, "uid");
+    if (!uid.empty() && uid != uid_behind(name, flag_in(*user, "actor"), view))
+      return Error(Code::kForbidden, fmt::format("the user \"{}\" was deleted", name));
+  }
+  if (text_in(writer, "name").empty()) return Error(Code::kForbidden, "it has no known writer");
+  if (impersonator.empty()) return {};
+  return check_impersonation(RecordedIdentity(impersonator).get(), RecordedIdentity(writer).get(),
+                             roles, view);
 }
 
 std::vector<Object> stored_objects(const schema::KindInfo& kind, std::string_view ns,
@@ -255,7 +257,7 @@ Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& autho
   if (write.kind != &subscriptions::kind() || !gets_new_writer(write)) return {};
   if (Status st = !write.old.is_null() ? Status() : check_subscription_count(write, view); !st)
     return st;
-  json::object writer = recorded(write, view);
+  json::object writer = recorded_writer(write, view);
   const json::object& spec = object_in(write.now, "spec");
   Status rights =
       check_writer(writer, spec, write.ns, secret_in_spec(spec), authorizer, roles, view);

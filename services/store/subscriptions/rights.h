@@ -50,6 +50,12 @@ struct ObjectWrite {
   Revision revision;                              // that the write will get
 };
 
+// Returns the caller in the form of status.writer.
+boost::json::object recorded_writer(const ObjectWrite& caller, const View& view);
+// Returns kForbidden if that user was deleted, or may no longer be impersonated.
+Status check_recorded_writer(const boost::json::object& writer, const Roles& roles,
+                             const View& view);
+
 // Call for each create and change, after the fields have their owners. Records the writer of a
 // Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are
 // too many; or if a Secret would direct events elsewhere that the caller may not watch.

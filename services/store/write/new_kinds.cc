@@ -2,31 +2,40 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
+
+#include "services/store/state/formats.h"
 
 namespace kubus::store {
 namespace {
 
-constexpr std::string_view kUpgradedNote = "members-know-kinds";
 // Programs without kKindsFormat may lack the kinds from this number on, such as Problem.
 constexpr uint16_t kFirstNewKind = 150;
 
-bool is_settled(const Environment& env) {
-  return !env.members_outdated || !env.state.latest().note(kUpgradedNote).empty();
+std::string_view upgraded_note(uint32_t format) {
+  return format == kGuardsFormat ? "members-know-guards" : "members-know-kinds";
+}
+
+bool is_settled(const Environment& env, uint32_t format) {
+  return !env.members_outdated || !env.state.latest().note(upgraded_note(format)).empty();
 }
 
 }  // namespace
 
 void note_upgraded_members(const Environment& env, Transaction& tx) {
-  if (tx.changes() != 0 && !is_settled(env) && env.members_outdated().empty())
-    tx.put_note(kUpgradedNote, as_bytes(kUpgradedNote));
+  for (uint32_t format : {kKindsFormat, kGuardsFormat}) {
+    if (tx.changes() != 0 && !is_settled(env, format) && env.members_outdated(format).empty())
+      tx.put_note(upgraded_note(format), as_bytes(upgraded_note(format)));
+  }
 }
 
 Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
-  if (kind.number < kFirstNewKind || is_settled(s.env)) return {};
-  std::vector<std::string> names = s.env.members_outdated();
+  uint32_t format = std::max(kKindsFormat, format_of_kind(kind.number));
+  if (kind.number < kFirstNewKind || is_settled(s.env, format)) return {};
+  std::vector<std::string> names = s.env.members_outdated(format);
   if (names.empty()) return {};
   Error wait(Code::kUnavailable,
              fmt::format("{} can't be written until all machines of the control plane are "

@@ -5,7 +5,7 @@
 
 namespace kubus::store {
 
-// Records with the batch that all members know kKindsFormat, if they do. From then on a silent
+// Records with the batch which formats of kinds all members know. From then on a silent
 // member prevents no write.
 void note_upgraded_members(const Environment& env, Transaction& tx);
 // Returns kUnavailable if a member may not know the kind.

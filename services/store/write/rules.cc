@@ -3,8 +3,10 @@
 
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/store/admission/without_phase.h"
 #include "services/store/errors/errors.h"
+#include "services/store/guards/rights.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/pod_security.h"
 #include "services/store/kinds/pod_update.h"
@@ -94,6 +96,12 @@ Status admit_by_subresource(Scope& s, Draft* draft) {
   return kinds::admit_update(context, old, now);
 }
 
+ObjectWrite object_write(const Scope& s, Draft* draft) {
+  return {draft->kind,          draft->ns,      draft->name,       draft->old,
+          draft->now,           s.caller.actor, s.caller.identity, s.caller.impersonator,
+          s.tx->next_revision()};
+}
+
 }  // namespace
 
 Step apply_kind_rules(Scope& s, Draft* draft) {
@@ -153,10 +161,14 @@ Step record_owners(Scope& s, Draft* draft) {
 
 Step check_subscription(Scope& s, Draft* draft) {
   if (!s.subresource.empty()) return {};
-  return admit_for_subscriptions(
-      {draft->kind, draft->ns, draft->name, draft->old, draft->now, s.caller.actor,
-       s.caller.identity, s.caller.impersonator, s.tx->next_revision()},
-      s.env.authorizer, s.env.roles, s.view());
+  return admit_for_subscriptions(object_write(s, draft), s.env.authorizer, s.env.roles, s.view());
+}
+
+Step check_guard(Scope& s, Draft* draft) {
+  if (*draft->kind != guards::kind()) return {};
+  return admit_guard({object_write(s, draft), s.op.verb(), s.subresource, draft->proposed,
+                      s.env.request_start, s.env.ports.clock.wall_seconds()},
+                     s.env.authorizer, s.env.roles, s.view());
 }
 
 Step add_warnings(Scope& s, Draft* draft) {

@@ -19,6 +19,7 @@ Step claim_name(Scope& s, Draft* draft);
 // Makes the writer the owner of what it changed. Afterwards `now` is whole.
 Step record_owners(Scope& s, Draft* draft);
 Step check_subscription(Scope& s, Draft* draft);
+Step check_guard(Scope& s, Draft* draft);
 Step add_warnings(Scope& s, Draft* draft);
 
 // ---- approval.cc, token_secret.cc ----

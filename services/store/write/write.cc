@@ -74,6 +74,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_policy_write, kIfProposed},
       {record_owners, kIfProposed},
       {check_subscription, kIfProposed},
+      {check_guard, kAlways},
       {add_warnings, kIfUpdated},  // also for one that is refused below
 
       // It gets its stored form. An update that takes the last finalizer becomes a removal.

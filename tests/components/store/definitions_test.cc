@@ -289,7 +289,7 @@ TEST(CustomKinds, HaveNoAddressOfAConversionWebhook) {
 TEST(OlderMembers, GetNoRecordsOfNewKinds) {
   CustomWorld w;
   std::vector<std::string> older = {"b"};
-  w.store().executor().set_members_outdated([&] { return older; });
+  w.store().executor().set_members_outdated([&](uint32_t) { return older; });
   wire::RequestT r = w.request(Verb::Create, kDefinitions, "", "");
   r.operations[0]->object = w.encode(kDefinitions, widget_definition());
   EXPECT_THAT(w.call(r).message(), HasSubstr("waiting for b"));

@@ -14,7 +14,7 @@ struct BrokenInvariant : ::testing::Test {
   // Sends a request that creates a Service, and meets the fault in its second write.
   Got write_with(std::function<void()> fault) {
     w.world.run_for(std::chrono::seconds(5));  // until the store has made its first objects
-    w.store().executor().set_members_outdated([fault]() mutable {
+    w.store().executor().set_members_outdated([fault](uint32_t) mutable {
       if (fault) std::exchange(fault, nullptr)();
       return std::vector<std::string>{"old"};
     });

@@ -155,6 +155,7 @@ const std::map<std::string, const char*> kExcluded = {
     {"clusterproblems", "a controller derives them"},
     {"addresssets", "a controller derives them"},
     {"loadbalanceraddresses", "a controller assigns them"},
+    {"guards", "they belong to their command"},
     {"lastoutputs", "kubelets write them"},
     {"customkinds", "the store derives them"},
     {"customresourcedefinitions", "tests/components/controllers/custom_objects_test.cc has them"},

@@ -59,6 +59,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "admissionsubscribers", "AdmissionSubscriber", false, "admissionsubscriber", (*AdmissionSubscriber)(nil)},
 	{"kubus.io", "v1", "clusterproblems", "ClusterProblem", false, "clusterproblem", (*ClusterProblem)(nil)},
 	{"kubus.io", "v1", "customkinds", "CustomKind", false, "customkind", (*CustomKind)(nil)},
+	{"kubus.io", "v1", "guards", "Guard", true, "guard", (*Guard)(nil)},
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
 	{"kubus.io", "v1", "lastoutputs", "LastOutput", true, "lastoutput", (*LastOutput)(nil)},
 	{"kubus.io", "v1", "loadbalanceraddresses", "LoadBalancerAddress", false, "loadbalanceraddress lba", (*LoadBalancerAddress)(nil)},
@@ -3312,6 +3313,43 @@ type SecretObjectReference struct {
 
 type SupportedFeature struct {
 	Name string `json:"name" fb:"0"`
+}
+
+type Guard struct {
+	TypeMeta
+	Metadata ObjectMeta  `json:"metadata" fb:"0"`
+	Spec     GuardSpec   `json:"spec" fb:"1"`
+	Status   GuardStatus `json:"status" fb:"2"`
+}
+
+func (o *Guard) Meta() *ObjectMeta { return &o.Metadata }
+
+type GuardSpec struct {
+	WatchSeconds   int32 `json:"watchSeconds,omitempty" fb:"0"`
+	ConfirmSeconds int32 `json:"confirmSeconds,omitempty" fb:"1"`
+}
+
+type GuardStatus struct {
+	Writer        *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
+	FirstRevision int64               `json:"firstRevision,omitempty" fb:"1"`
+	LastRevision  int64               `json:"lastRevision,omitempty" fb:"2"`
+	State         string              `json:"state,omitempty" fb:"3"`
+	Reason        string              `json:"reason,omitempty" fb:"4"`
+	Message       string              `json:"message,omitempty" fb:"5"`
+	WatchUntil    *time.Time          `json:"watchUntil,omitempty" fb:"6"`
+	ConfirmBy     *time.Time          `json:"confirmBy,omitempty" fb:"7"`
+	ConfirmTime   *time.Time          `json:"confirmTime,omitempty" fb:"8"`
+	EndTime       *time.Time          `json:"endTime,omitempty" fb:"9"`
+	Watched       []GuardedObject     `json:"watched,omitempty" fb:"10"`
+	Restarted     []GuardedObject     `json:"restarted,omitempty" fb:"11"`
+	Problem       *GuardedObject      `json:"problem,omitempty" fb:"12"`
+	Left          []GuardedObject     `json:"left,omitempty" fb:"13"`
+}
+
+type GuardedObject struct {
+	Name     string `json:"name,omitempty" fb:"0"`
+	Revision int64  `json:"revision,omitempty" fb:"1"`
+	Note     string `json:"note,omitempty" fb:"2"`
 }
 
 type Image struct {

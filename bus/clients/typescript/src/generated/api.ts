@@ -435,6 +435,10 @@ export interface RouteNamespaces { from?: string; selector?: LabelSelector }
 export interface RouteParentStatus { parentRef: ParentReference; controllerName: string; conditions?: Array<Condition> }
 export interface SecretObjectReference { group?: string; kind?: string; name: string; namespace?: string }
 export interface SupportedFeature { name: string }
+export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
+export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number }
+export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject> }
+export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface Image { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ImageSpec }
 export interface ImageSpec { image?: string; digest?: string; size?: number; nodes?: Record<string, string> }
 export interface Condition { type: string; status: string; observedGeneration?: number; lastTransitionTime?: string; reason: string; message: string }
@@ -998,6 +1002,10 @@ export const layouts = {
   RouteParentStatus: '0:parentRef:ParentReference:0 1:controllerName:string:0 2:conditions:*Condition',
   SecretObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string',
   SupportedFeature: '0:name:string:0',
+  Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
+  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32',
+  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject',
+  GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   Image: '0:metadata:ObjectMeta:0 1:spec:ImageSpec:0',
   ImageSpec: '0:image:string 1:digest:string 2:size:i64 3:nodes:%string',
   Condition: '0:type:string:0 1:status:string:0 2:observedGeneration:i64 3:lastTransitionTime:time 4:reason:string:0 5:message:string:0',
@@ -1212,6 +1220,8 @@ export interface Resources {
   'clusterproblems.kubus.io': ClusterProblem;
   'customkinds': CustomKind;
   'customkinds.kubus.io': CustomKind;
+  'guards': Guard;
+  'guards.kubus.io': Guard;
   'images': Image;
   'images.kubus.io': Image;
   'lastoutputs': LastOutput;
@@ -1329,6 +1339,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "admissionsubscribers", "AdmissionSubscriber", "kubus.io/v1", false, "AdmissionSubscriber", ["admissionsubscriber"]],
   ["kubus.io", "clusterproblems", "ClusterProblem", "kubus.io/v1", false, "ClusterProblem", ["clusterproblem"]],
   ["kubus.io", "customkinds", "CustomKind", "kubus.io/v1", false, "CustomKind", ["customkind"]],
+  ["kubus.io", "guards", "Guard", "kubus.io/v1", true, "Guard", ["guard"]],
   ["kubus.io", "images", "Image", "kubus.io/v1", false, "Image", ["image"]],
   ["kubus.io", "lastoutputs", "LastOutput", "kubus.io/v1", true, "LastOutput", ["lastoutput"]],
   ["kubus.io", "loadbalanceraddresses", "LoadBalancerAddress", "kubus.io/v1", false, "LoadBalancerAddress", ["loadbalanceraddress", "lba"]],

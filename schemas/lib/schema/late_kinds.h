@@ -1,0 +1,14 @@
+// Built-in kinds that are younger than CustomResourceDefinitions in Kubus.
+#pragma once
+
+#include "schemas/lib/schema/registry.h"
+
+namespace kubus::schema {
+
+// Whether a custom kind may have had the kind's names first. Then those names keep their meaning:
+// `guards` stays the custom kind, and the built-in one is `guards.kubus.io`.
+inline bool yields_to_custom_kinds(const KindInfo& kind) {
+  return kind.builtin_resource() == "guards";
+}
+
+}  // namespace kubus::schema

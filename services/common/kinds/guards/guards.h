@@ -1,0 +1,46 @@
+// The words of a Guard, which the store, its controller and the CLI share. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "schemas/lib/object.h"
+
+namespace kubus::guards {
+
+inline constexpr std::string_view kActor = "controllers";  // runs Guards
+inline constexpr std::string_view kConfirmedAnnotation = "kubus.io/confirmed";
+inline constexpr int64_t kMaxSeconds = 3600;
+
+// The values of status.state.
+inline constexpr std::string_view kPending = "Pending", kWatching = "Watching",
+                                  kReverting = "Reverting", kKept = "Kept", kReverted = "Reverted",
+                                  kFailed = "Failed";
+
+inline const schema::KindInfo& kind() {
+  static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "guards");
+  return kKind;
+}
+
+inline bool has_ended(std::string_view state) {
+  return state == kKept || state == kReverted || state == kFailed;
+}
+
+// The store runs a request of kActor that has this source with the rights of the Guard's writer.
+// Its events have that source too, and the writer as their user.
+inline constexpr std::string_view kSourcePrefix = "guard ";
+inline std::string source_of(const ObjectKey& guard) {
+  return std::string(kSourcePrefix) + guard.ns + "/" + guard.name;
+}
+
+// Returns the Guard for which a request was sent, if any.
+inline std::optional<ObjectKey> guard_behind(std::string_view actor, std::string_view source) {
+  if (actor != kActor || !source.starts_with(kSourcePrefix)) return std::nullopt;
+  source.remove_prefix(kSourcePrefix.size());
+  size_t slash = source.find('/');
+  return ObjectKey{&kind(), std::string(source.substr(0, slash)),
+                   std::string(slash == std::string_view::npos ? "" : source.substr(slash + 1))};
+}
+
+}  // namespace kubus::guards

@@ -1,0 +1,214 @@
+#include "services/store/guards/rights.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/value.hpp>
+#include <vector>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/store/auth/escalation.h"
+#include "services/store/errors/errors.h"
+#include "services/store/kinds/kinds.h"
+#include "services/store/state/batch.h"
+
+namespace kubus::store {
+namespace {
+
+namespace json = boost::json;
+
+constexpr uint64_t kMaxGuardsInNamespace = 1000;
+
+struct GuardedChange {
+  ObjectKey key;
+  wire::Verb reverse;  // the verb that reverts it
+};
+
+wire::Verb reverse_of(const wire::Event& event) {
+  if (event.type() == wire::EventType::Added) return wire::Verb::Delete;
+  bool deletes = event.type() == wire::EventType::Deleted ||
+                 std::ranges::count(strings_of(event.changed()), "metadata.deletionTimestamp") > 0;
+  return deletes ? wire::Verb::Create : wire::Verb::Patch;
+}
+
+// Leaves out what the store adds to a request: CustomKinds, and the first objects of a namespace.
+std::vector<GuardedChange> guarded_changes(Revision first, Revision last, const View& view) {
+  std::vector<GuardedChange> out;
+  for (uint64_t at = first.value(); first && at <= last.value(); ++at) {
+    Payload record = view.event(Revision(at));
+    if (record.empty()) continue;
+    const auto& event = *flatbuffers::GetRoot<wire::Event>(record.data());
+    const schema::KindInfo* kind =
+        view.kinds().ever_by_resource(text_of(event.group()), text_of(event.resource()));
+    if (kind == nullptr || text_of(event.actor()) == "store") continue;
+    GuardedChange change{{kind, string_of(event.namespace_()), string_of(event.name())},
+                         reverse_of(event)};
+    std::string_view resource = kind->builtin_resource(), name = change.key.name;
+    bool companion = (resource == "serviceaccounts" && name == "default") ||
+                     (resource == "configmaps" && name == kinds::kAuthorityMap);
+    if (!companion || change.reverse != wire::Verb::Delete) out.push_back(std::move(change));
+  }
+  return out;
+}
+
+// Returns the object before the guarded changes; empty if there was none, or it is unknown.
+Object version_before(const ObjectKey& key, Revision first, const View& view) {
+  auto found = view.find_at(*key.kind, key.ns, key.name, Revision(first.value() - 1));
+  return found && *found && !found->is_pruned() ? found->object(*key.kind) : Object();
+}
+
+bool decides_rights(const schema::KindInfo& kind) {
+  return kind.group == "rbac.authorization.k8s.io" || kind.builtin_resource() == "serviceaccounts";
+}
+
+Revision revision_at_key(const json::object& status, std::string_view key) {
+  return Revision(static_cast<uint64_t>(number_in(status, key)));
+}
+
+Error guard_refused(const ObjectWrite& write, std::string_view why) {
+  return kinds::forbidden(*write.kind, write.name, why);
+}
+
+Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
+                       const View& view) {
+  const ObjectWrite& write = guard.write;
+  if (view.count(*write.kind, std::string(write.ns)) >= kMaxGuardsInNamespace) {
+    return guard_refused(write, fmt::format("a namespace can have {} Guards; delete finished ones",
+                                            kMaxGuardsInNamespace));
+  }
+  json::object status{{"writer", recorded_writer(write, view)}, {"state", guards::kPending}};
+  Revision last(write.revision.value() - 1);
+  if (guard.request_start <= last) {
+    status["firstRevision"] = guard.request_start.value();
+    status["lastRevision"] = last.value();
+  }
+  for (const GuardedChange& change : guarded_changes(guard.request_start, last, view)) {
+    if (*change.key.kind == guards::kind())
+      return guard_refused(write, "its request writes another Guard");
+  }
+  if (Status st = GuardWriter(status).check_revert(authorizer, roles, view); !st) {
+    return guard_refused(
+        write, fmt::format("its writer couldn't revert the changes: {}", st.error().message));
+  }
+  // The current second has begun, so it doesn't count.
+  for (auto [length, end] :
+       {std::pair("watchSeconds", "watchUntil"), std::pair("confirmSeconds", "confirmBy")}) {
+    if (int64_t seconds = number_in(object_in(write.now, "spec"), length); seconds > 0)
+      status[end] = codec::format_time(guard.now_seconds + 1 + seconds);
+  }
+  write.now.get_object()["status"] = std::move(status);
+  return {};
+}
+
+std::string_view confirmation_in(const json::value& guard) {
+  return text_in(object_in(object_in(guard, "metadata"), "annotations"),
+                 guards::kConfirmedAnnotation);
+}
+
+// A confirmation proves that the writer still has access, so nobody else can give it.
+Status admit_confirmation(const GuardWrite& guard, const json::object& status, bool by_writer) {
+  const ObjectWrite& write = guard.write;
+  if (!by_writer) {
+    return guard_refused(write, fmt::format("only its writer \"{}\" can confirm it",
+                                            text_in(object_in(status, "writer"), "name")));
+  }
+  if (status.contains("confirmTime")) return {};
+  auto deadline = codec::parse_time(text_in(status, "confirmBy"));
+  if (!deadline) return conflict(*write.kind, write.name, "it needs no confirmation");
+  std::string_view state = text_in(status, "state");
+  if (state == guards::kReverting || guards::has_ended(state) || guard.now_seconds >= *deadline)
+    return conflict(*write.kind, write.name, "it is too late to confirm it");
+  make_object(write.now.get_object(), "status")["confirmTime"] =
+      codec::format_time(guard.now_seconds);
+  return {};
+}
+
+}  // namespace
+
+GuardWriter::GuardWriter(const json::object& status)
+    : writer_(object_in(status, "writer"), json::storage_ptr()),
+      identity_(writer_),
+      first_(revision_at_key(status, "firstRevision")),
+      last_(revision_at_key(status, "lastRevision")) {}
+
+std::string_view GuardWriter::name() const {
+  return text_in(writer_, "name");
+}
+
+Status GuardWriter::check_identity(const Roles& roles, const View& view) const {
+  return check_recorded_writer(writer_, roles, view);
+}
+
+Status GuardWriter::check_revert(const Authorizer& authorizer, const Roles& roles,
+                                 const View& view) const {
+  for (const auto& [key, reverse] : guarded_changes(first_, last_, view)) {
+    Access access = as_caller({.kind = key.kind, .ns = key.ns, .name = key.name, .past = true});
+    if (Status st = authorizer.authorize(access, view); !st) return st;
+    access.verb = reverse;
+    access.past = false;
+    if (Status st = authorizer.authorize(access, view); !st) return st;
+    Object before = access.identity != nullptr ? version_before(key, first_, view) : Object();
+    if (!before) continue;
+    if (Status st = check_escalation(*access.identity, view.find(key), before, roles, view); !st)
+      return st;
+  }
+  return {};
+}
+
+Roles::Loan GuardWriter::lend_former_rights(Roles& roles) const {
+  return lend_rights_before(roles, name(), first_, last_);
+}
+
+Roles::Loan lend_rights_before(Roles& roles, std::string_view user, Revision first, Revision last) {
+  return roles.lend(std::string(user), [first, last](const View& view) {
+    Roles::Substitutes former;
+    for (const GuardedChange& change : guarded_changes(first, last, view)) {
+      const ObjectKey& key = change.key;
+      if (decides_rights(*key.kind) && view.head({key.kind, key.ns, key.name, ""}) <= last)
+        former.emplace(key, version_before(key, first, view));
+    }
+    return former;
+  });
+}
+
+Result<std::shared_ptr<const GuardWriter>> writer_of_guard(const ObjectKey& guard,
+                                                           const View& view) {
+  bool valid = !guard.name.empty() && guard.name.size() <= kMaxName && guard.ns.size() <= kMaxNs;
+  Stored found = valid ? view.find(guard) : Stored();
+  if (!found) return not_found(*guard.kind, guard.name);
+  json::value status = codec::part_to_value(*guard.kind, found.bytes.view(), "status");
+  return std::make_shared<const GuardWriter>(kinds::object_of(status));
+}
+
+Status admit_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
+                   const View& view) {
+  const ObjectWrite& write = guard.write;
+  if (write.old.is_null()) return admit_new_guard(guard, authorizer, roles, view);
+  if (write.actor == guards::kActor && write.identity == nullptr) return {};
+  if (!guard.subresource.empty()) return guard_refused(write, "only the cluster writes its status");
+  const json::object &status = object_in(write.old, "status"),
+                     &writer = object_in(status, "writer");
+  json::object caller = recorded_writer(write, view);
+  bool by_writer = text_in(caller, "name") == text_in(writer, "name") &&
+                   flag_in(caller, "actor") == flag_in(writer, "actor");
+  std::string_view confirmation = guard.proposed ? confirmation_in(write.now) : "";
+  if (!confirmation.empty() && confirmation != confirmation_in(write.old))
+    return admit_confirmation(guard, status, by_writer);
+  // The changes can lie outside of the Guard's namespace, whose users must not end their guard.
+  Access everywhere{write.actor, write.identity, guard.verb, write.kind};
+  if (by_writer || guards::has_ended(text_in(status, "state")) ||
+      authorizer.authorize(everywhere, view))
+    return {};
+  return guard_refused(
+      write, fmt::format("until it ends, only its writer \"{}\" and administrators of the cluster "
+                         "can change or delete it",
+                         text_in(writer, "name")));
+}
+
+}  // namespace kubus::store
