@@ -63,7 +63,7 @@ std::vector<int64_t> sibling_penalties(const Snapshot& snapshot, const std::vect
 }  // namespace
 
 Row spread_siblings(const Snapshot& snapshot, const View& view, const Siblings& siblings,
-                    int64_t weight, bus::Random& random) {
+                    int64_t weight, bus::Random& random, bool* by_chance) {
   std::vector<Row> rows = sample_rows(view, snapshot.rows(), random);
   std::vector<int64_t> penalties = sibling_penalties(snapshot, rows, siblings);
   auto [min, max] = std::ranges::minmax(penalties);
@@ -75,6 +75,7 @@ Row spread_siblings(const Snapshot& snapshot, const View& view, const Siblings& 
     best = std::max(best, score);
     if (score == best) winners.push_back(rows[i]);
   }
+  if (winners.size() > 1 || rows.size() >= kSampledNodes) *by_chance = true;
   return winners[random.below(winners.size())];
 }
 

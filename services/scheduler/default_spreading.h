@@ -14,8 +14,9 @@ namespace kubus::scheduler {
 
 // Returns the node with the highest sum of its score in the view and `weight` times its score for
 // spreading, and a random one of those that tie. Of a large cluster it compares a random sample of
-// the nodes that fit, and some with the view's best score. The Pod must fit somewhere.
+// the nodes that fit, and some with the view's best score. The Pod must fit somewhere. Sets
+// `*by_chance` if other random numbers could give another node.
 Row spread_siblings(const Snapshot& snapshot, const View& view, const Siblings& siblings,
-                    int64_t weight, bus::Random& random);
+                    int64_t weight, bus::Random& random, bool* by_chance);
 
 }  // namespace kubus::scheduler

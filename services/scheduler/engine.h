@@ -70,6 +70,8 @@ class Engine {
   void preemption_failed(const Decision& decision, bus::Instant at);
   // The victims were evicted, and the Pod's status has its nomination from this revision on.
   void preempted(const Decision& decision, Revision written);
+  // See Planner.
+  uint64_t random_choices() const { return planner_.random_choices(); }
   // Whether the Pod has a node and its event hasn't arrived yet.
   bool assumed(const std::string& key) const { return assumed_.contains(key); }
   // What plugins reserved for such a Pod; nullptr: nothing.

@@ -66,9 +66,15 @@ std::optional<Row> Planner::place(const DemandPtr& demand, SiblingsId siblings) 
   }
   View& view = updated_view(demand);
   if (!view.fits_somewhere()) return std::nullopt;
-  if (const Siblings* placed = snapshot_.siblings(siblings); placed && demand->spread.empty())
-    return spread_siblings(snapshot_, view, *placed, profile_.pod_topology_spread_weight, random_);
+  if (const Siblings* placed = snapshot_.siblings(siblings); placed && demand->spread.empty()) {
+    bool by_chance = false;
+    Row row = spread_siblings(snapshot_, view, *placed, profile_.pod_topology_spread_weight,
+                              random_, &by_chance);
+    random_choices_ += by_chance;
+    return row;
+  }
   uint32_t ties = view.ties();
+  random_choices_ += ties > 1;
   return view.winner(ties > 1 ? static_cast<uint32_t>(random_.below(ties)) : 0);
 }
 
@@ -113,6 +119,7 @@ std::optional<Preemption> Planner::preempt(const DemandPtr& demand, const Budget
   Row first = static_cast<Row>(random_.below(rows));
   std::optional<Preemption> best;
   Cost least;
+  bool tied = false;
   // Beyond enough nodes, only one without a violation is still searched for.
   for (Row i = 0; i < rows && (enough > 0 || least.violations > 0); ++i) {
     Row row = (first + i) % rows;
@@ -121,11 +128,16 @@ std::optional<Preemption> Planner::preempt(const DemandPtr& demand, const Budget
     if (!victims) continue;
     if (enough > 0) --enough;
     Cost cost = cost_of(*victims);
-    if (best && !(cost < least)) continue;
+    if (best && !(cost < least)) {
+      tied |= !(least < cost);
+      continue;
+    }
+    tied = false;
     least = cost;
     best = Preemption{row, *std::move(victims)};
     if (least.count == 0) break;
   }
+  random_choices_ += best && (tied || enough == 0 || least.count == 0);
   return best;
 }
 

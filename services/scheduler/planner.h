@@ -47,6 +47,8 @@ class Planner {
   std::string why_no_preemption(const DemandPtr& demand);
   // The score of a node; nullopt: a filter rejects it. For tests.
   std::optional<int64_t> score_on(const DemandPtr& demand, Row row);
+  // Returns how many results of place() and preempt() could have been others by chance.
+  uint64_t random_choices() const { return random_choices_; }
   // Drops all results.
   void reset();
 
@@ -58,6 +60,7 @@ class Planner {
   const Snapshot& snapshot_;
   const Profile& profile_;
   bus::Random& random_;
+  uint64_t random_choices_ = 0;
   std::list<std::unique_ptr<View>> views_;  // most recently used first
   std::unordered_map<const Demand*, std::list<std::unique_ptr<View>>::iterator> by_demand_;
 };
