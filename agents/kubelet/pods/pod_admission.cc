@@ -1,5 +1,7 @@
 // PodWorkers: whether a new Pod fits on the node. A Pod that names its node has passed no
 // scheduler.
+#include "agents/kubelet/pods/pod_admission.h"
+
 #include <algorithm>
 
 #include "agents/kubelet/node/machine.h"
@@ -17,32 +19,10 @@ const core::v1::NodeSelector* required_affinity(const core::v1::PodSpec& spec) {
   return affinity ? affinity->required_during_scheduling_ignored_during_execution() : nullptr;
 }
 
-// `node` may be empty: then it has no labels.
-std::optional<Eviction> label_mismatch(const Object& pod, const Object& node,
-                                       const std::string& name) {
-  const auto* spec = pod.as<core::v1::Pod>()->spec();
-  if (!spec) return std::nullopt;
-  auto label = [&](std::string_view key) -> std::optional<std::string_view> {
-    return node ? node.label(key) : std::nullopt;
-  };
-  std::string why;
-  if (!storage::selects(required_affinity(*spec), {name, label}))
-    why = "the node doesn't match the Pod's required node affinity";
-  if (spec->node_selector()) {
-    for (const auto* e : *spec->node_selector()) {
-      if (label(text_of(e->key())) == text_of(e->value())) continue;
-      why = "spec.nodeSelector requires the label " + string_of(e->key()) + "=" +
-            string_of(e->value()) + ", which the node lacks";
-    }
-  }
-  if (why.empty()) return std::nullopt;
-  return Eviction{.message = why, .reason = "NodeAffinity"};
-}
-
 // Returns the ports of the node that the Pod occupies while it runs.
-std::vector<PortMapping> occupied_ports(const Object& pod, const DesiredPod& desired) {
+std::vector<PortMapping> occupied_ports(const Object& pod) {
   std::vector<PortMapping> out;
-  for (const DesiredContainer& c : desired.containers) {
+  for (const DesiredContainer& c : read_pod(pod).containers) {
     if (!c.init || c.sidecar) add_host_ports(*container_of(pod, c.name), &out);
   }
   return out;
@@ -64,6 +44,49 @@ std::optional<Eviction> shortage_of(const char* reason, const std::string& resou
 }
 
 }  // namespace
+
+std::optional<Eviction> label_mismatch(const Object& pod, const Object& node,
+                                       const std::string& name) {
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  if (!spec) return std::nullopt;
+  auto label = [&](std::string_view key) -> std::optional<std::string_view> {
+    return node ? node.label(key) : std::nullopt;
+  };
+  std::string why;
+  if (!storage::selects(required_affinity(*spec), {name, label}))
+    why = "the node doesn't match the Pod's required node affinity";
+  if (spec->node_selector()) {
+    for (const auto* e : *spec->node_selector()) {
+      if (label(text_of(e->key())) == text_of(e->value())) continue;
+      why = "spec.nodeSelector requires the label " + string_of(e->key()) + "=" +
+            string_of(e->value()) + ", which the node lacks";
+    }
+  }
+  if (why.empty()) return std::nullopt;
+  return Eviction{.message = why, .reason = "NodeAffinity"};
+}
+
+std::optional<Eviction> conflict_with(const Object& pod, const std::vector<const Object*>& others,
+                                      const Room& allocatable, int64_t max_pods) {
+  std::vector<PortMapping> ports = occupied_ports(pod);
+  Room wanted = requests_of(pod), used;
+  for (const Object* other : others) {
+    if (wanted.cpu > 0 || wanted.memory > 0) used.add(requests_of(*other));
+    if (ports.empty()) continue;
+    std::vector<PortMapping> taken = occupied_ports(*other);
+    auto port =
+        std::find_first_of(ports.begin(), ports.end(), taken.begin(), taken.end(), ports_collide);
+    if (port == ports.end()) continue;
+    return Eviction{.message = "another Pod of the node has the hostPort " +
+                               std::to_string(port->host_port) + "/" + port->protocol,
+                    .reason = "NodePorts"};
+  }
+  if (is_critical(pod)) return std::nullopt;
+  if (auto full = shortage_of("OutOfpods", "pods", 1, std::ssize(others), max_pods)) return full;
+  if (auto full = shortage_of("OutOfcpu", "cpu", wanted.cpu, used.cpu, allocatable.cpu))
+    return full;
+  return shortage_of("OutOfmemory", "memory", wanted.memory, used.memory, allocatable.memory);
+}
 
 void PodWorkers::retry_admissions() {
   if (!arrivals_.empty()) step_soon();
@@ -102,30 +125,15 @@ void PodWorkers::decide_admission(const std::string& uid, Worker& worker) {
 }
 
 std::optional<Eviction> PodWorkers::conflict_of(const Worker& arrival, bool with_ending) const {
-  std::vector<PortMapping> ports = occupied_ports(*arrival.pod, arrival.desired);
-  Room wanted = requests_of(*arrival.pod), used;
-  int64_t pods = 0, now = ports_.clock.wall_ns();
+  std::vector<const Object*> others;
+  int64_t now = ports_.clock.wall_ns();
   for (const auto& [uid, other] : workers_) {
     if (!other.pod || other.admission != Admission::kAdmitted || other.desired.finished) continue;
-    if (!with_ending && must_end(other.desired, other.memory, now)) continue;
-    ++pods;
-    if (wanted.cpu > 0 || wanted.memory > 0) used.add(requests_of(*other.pod));
-    if (ports.empty()) continue;
-    std::vector<PortMapping> taken = occupied_ports(*other.pod, other.desired);
-    auto port =
-        std::find_first_of(ports.begin(), ports.end(), taken.begin(), taken.end(), ports_collide);
-    if (port == ports.end()) continue;
-    return Eviction{.message = "another Pod of the node has the hostPort " +
-                               std::to_string(port->host_port) + "/" + port->protocol,
-                    .reason = "NodePorts"};
+    if (with_ending || !must_end(other.desired, other.memory, now)) others.push_back(&*other.pod);
   }
-  if (is_critical(*arrival.pod)) return std::nullopt;
-  if (auto full = shortage_of("OutOfpods", "pods", 1, pods, kMaxPods)) return full;
-  if (auto full =
-          shortage_of("OutOfcpu", "cpu", wanted.cpu, used.cpu, identity_.allocatable_cpu_milli))
-    return full;
-  return shortage_of("OutOfmemory", "memory", wanted.memory, used.memory,
-                     identity_.allocatable_memory_bytes);
+  return conflict_with(*arrival.pod, others,
+                       {identity_.allocatable_cpu_milli, identity_.allocatable_memory_bytes},
+                       kMaxPods);
 }
 
 void PodWorkers::reject(const std::string& uid, Eviction why) {

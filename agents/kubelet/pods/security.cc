@@ -207,6 +207,17 @@ std::optional<Resources> pod_resources_of(const Object& pod) {
   return out;
 }
 
+Status refusal_on_any_node(const PodSpec& spec) {
+  return check_pod(spec);
+}
+
+Status check_user(const PodSpec& spec, const Container& c, const Image& image) {
+  Security security;
+  add_pod(spec, &security);
+  if (c.security_context()) add_own(*c.security_context(), &security);
+  return set_user(spec, c, image, &security);
+}
+
 Status refusal_of(const Object& pod) {
   const PodSpec* spec = pod.as<core::v1::Pod>()->spec();
   if (!spec) return refused("the Pod has no spec");

@@ -36,4 +36,9 @@ std::optional<Resources> pod_resources_of(const Object& pod);
 // are checked later, when they are prepared.
 Status refusal_of(const Object& pod);
 
+// Returns the errors of refusal_of() and security_of() that are the same on every node.
+Status refusal_on_any_node(const core::v1::PodSpec& spec);
+Status check_user(const core::v1::PodSpec& spec, const core::v1::Container& container,
+                  const Image& image);
+
 }  // namespace kubus::kubelet

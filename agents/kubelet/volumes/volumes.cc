@@ -118,6 +118,16 @@ class Files {
     return {};
   }
 
+  Status add_volume(const Volume& v) {
+    if (const auto* c = v.config_map())
+      return add({"configmaps", string_of(c->name())}, c->items(), c->optional().value_or(false));
+    if (const auto* c = v.secret())
+      return add({"secrets", string_of(c->secret_name())}, c->items(),
+                 c->optional().value_or(false));
+    if (v.downward_api()) return add_fields(v.downward_api()->items());
+    return v.projected() ? add_sources(*v.projected()) : Status();
+  }
+
   const VolumeFiles& files() const { return files_; }
 
  private:
@@ -237,15 +247,7 @@ class Preparation {
 
   Status fill(const Volume& v, const std::string& path) {
     Files files(pod_, facts_, lookup_, tokens_, path, mode_of(v));
-    Status s;
-    if (const auto* c = v.config_map())
-      s = files.add({"configmaps", string_of(c->name())}, c->items(),
-                    c->optional().value_or(false));
-    if (const auto* c = v.secret())
-      s = files.add({"secrets", string_of(c->secret_name())}, c->items(),
-                    c->optional().value_or(false));
-    if (v.downward_api()) s = files.add_fields(v.downward_api()->items());
-    if (v.projected()) s = files.add_sources(*v.projected());
+    Status s = files.add_volume(v);
     if (s && secrets_in_memory_ && has_secrets(v)) s = create_in_memory(path);
     return s ? write_files(path, files.files(), fs_group_of(pod_)) : s;
   }
@@ -405,6 +407,20 @@ Result<std::map<std::string, std::string>> prepare_volumes(
     out[string_of(v->name())] = *std::move(path);
   }
   return out;
+}
+
+Status check_volume_sources(const Object& pod, const PodFacts& facts, const Lookup& lookup) {
+  if (!volumes_of(pod)) return {};
+  const TokenLookup tokens = [](const TokenKey&) { return Result<std::string>(std::string()); };
+  const std::string no_directory;
+  for (const Volume* v : *volumes_of(pod)) {
+    if (is_persistent(*v) || v->host_path() || v->image() || v->empty_dir()) continue;
+    Status s = shows_texts(*v) ? Files(pod, facts, lookup, tokens, no_directory, 0).add_volume(*v)
+                               : no_support("this kind of volume");
+    if (!s)
+      return Error(s.error().code, "volume \"" + string_of(v->name()) + "\": " + s.error().message);
+  }
+  return {};
 }
 
 bool follows_sources(const Object& pod) {

@@ -49,6 +49,9 @@ Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
     const TokenLookup& tokens, bool secrets_in_memory = false, const std::string& state_dir = "");
 
+// Returns the errors of prepare_volumes() that follow from objects alone. Uses no file.
+Status check_volume_sources(const Object& pod, const PodFacts& facts, const Lookup& lookup);
+
 // Returns the mounts of one container; volumes with generated content are read-only. kInvalid: a
 // subPath leads out of its volume; one that doesn't exist becomes a directory like the volume's
 // own. A path "" stands for a volume without files. `environment`: the variables that subPathExpr
