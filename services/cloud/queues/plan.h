@@ -10,6 +10,8 @@
 
 namespace kubus::cloud {
 
+inline constexpr const char* kFinalizerOfQueue = "kubus.io/queue";
+
 // Settings of JetStream.
 boost::json::object stream_settings(const Object& queue);
 

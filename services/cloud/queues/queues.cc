@@ -12,7 +12,6 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr const char* kFinalizerOfQueue = "kubus.io/queue";
 // The key under which the Service of all Queues is reconciled.
 constexpr const char* kServiceKey = "";
 constexpr size_t kPasswordLength = 32;

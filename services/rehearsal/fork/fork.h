@@ -38,8 +38,8 @@ struct Skipped {
 
 class Fork {
  public:
-  // `event` is committed. `previous` is the object before it, and empty for an addition. Both have
-  // only the metadata of a Secret. The callback must not call the fork.
+  // `event` is committed. `previous` is the object before it, and empty for an addition. The values
+  // of Secrets are in neither. The callback must not call the fork.
   using OnEvent = std::function<void(const kit::EventView& event, const Object& previous)>;
 
   // Starts the components and lets them finish the work that was under way in the snapshot, such as
@@ -56,7 +56,7 @@ class Fork {
   Revision start() const;
 
   // The calls of a source run the virtual time until the answer arrives. Sources must not outlive
-  // the fork. Secrets have their keys, with empty values.
+  // the fork. Secrets have their keys, with concealed values.
   inquiry::Source& admin();                                               // with all permissions
   std::unique_ptr<inquiry::Source> as_user(const wire::IdentityT& user);  // as through a gateway
   std::unique_ptr<inquiry::Source> as_actor(const Actor& actor);          // as on the bus
@@ -64,7 +64,7 @@ class Fork {
   // Sets the callback for all later changes, in order of revision.
   void on_event(OnEvent callback);
 
-  // The machine of the node dies: it stops reporting and answers no probe. kNotFound: no such node.
+  // The machine of the node dies: it stops reporting. kNotFound: no such node.
   Status lose(const std::string& node);
 
   // Runs until no more changes are to be expected, including the late ones: evictions from lost

@@ -10,6 +10,10 @@
 #include "services/history/inquiry/source.h"
 #include "services/rehearsal/fork/limits.h"
 
+namespace kubus::store {
+class MemoryTables;
+}
+
 namespace kubus::rehearsal {
 
 class Snapshot {
@@ -25,15 +29,20 @@ class Snapshot {
   Revision revision() const;
   // The source's time when it was read, in Unix nanoseconds. The time of a fork starts there.
   int64_t time_ns() const;
+  size_t size() const;  // the number of objects
   // The built-in and custom kinds.
   const schema::Registry& kinds() const;
-  // Returns the objects of a kind, ordered by namespace and name.
+  // Returns the objects of a kind, ordered by namespace and name. There are no Events and no
+  // LastOutputs, and no Problems about certificates that are concealed.
   const std::vector<Object>& objects(const schema::KindInfo& kind) const;
+  // Returns an empty Object if there is none.
+  Object find(const ObjectKey& key) const;
 
-  struct Contents;  // for this folder
-  const Contents& contents() const { return *contents_; }
+  // Returns the tables of a store with these objects. Writing them changes no other copy.
+  std::shared_ptr<store::MemoryTables> copy_of_tables() const;
 
  private:
+  struct Contents;
   explicit Snapshot(std::unique_ptr<Contents> contents);
   std::unique_ptr<Contents> contents_;
 };

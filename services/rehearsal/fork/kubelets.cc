@@ -1,0 +1,306 @@
+#include "services/rehearsal/fork/kubelets.h"
+
+#include "agents/kubelet/pods/desired.h"
+#include "agents/kubelet/pods/status.h"
+#include "agents/kubelet/volumes/volume_keeper.h"
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/storage.h"
+
+namespace kubus::rehearsal {
+namespace {
+
+namespace json = boost::json;
+using core::v1::PodSpec;
+
+// The node lifecycle counts a node as unhealthy after 20 s of silence.
+constexpr bus::Duration kHeartbeatInterval = std::chrono::seconds(15);
+// To start a Pod, to do the work of a Job's Pod, and to end a Pod.
+constexpr bus::Duration kStepTime = std::chrono::seconds(1);
+constexpr int kExitAfterTerm = 143;
+
+const PodSpec& spec_of_pod(const Object& pod) {
+  return *pod.as<core::v1::Pod>()->spec();
+}
+
+std::string_view node_name_of(const Object& pod) {
+  return text_of(spec_of_pod(pod).node_name());
+}
+
+bool belongs_to_job(const Object& pod) {
+  const auto* owner = controller_reference(pod);
+  return owner != nullptr && text_of(owner->kind()) == "Job";
+}
+
+bool have_same_images(const Object& a, const Object& b) {
+  auto image = [](const core::v1::Container* c) { return text_of(c->image()); };
+  return std::ranges::equal(kubelet::containers_of(a), kubelet::containers_of(b), {}, image, image);
+}
+
+std::vector<std::string> reported_addresses(const Object& pod) {
+  std::vector<std::string> out;
+  for (ip::Family family : ip::kFamilies) {
+    std::string_view address = pods::reported_address(pod, family);
+    if (!address.empty()) out.emplace_back(address);
+  }
+  return out;
+}
+
+}  // namespace
+
+struct Kubelets::Node {
+  std::string name;
+  bus::Subject heartbeat;
+  bool alive = false, ready = false;
+  std::map<std::pair<std::string, std::string>, Object> pods;
+  std::set<std::string> addresses;  // that Pods have got in the fork
+  // These are created when they are needed.
+  std::unique_ptr<kit::Client> client;
+  std::unique_ptr<kit::Recorder> recorder;
+  std::unique_ptr<kubelet::VolumeKeeper> volumes;
+};
+
+Kubelets::Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present)
+    : ports_(ports),
+      subjects_(cluster),
+      cluster_(cluster),
+      present_(present),
+      precedents_(present) {
+  const Snapshot& snapshot = present.snapshot();
+  for (const Object& node : snapshot.objects(schema::builtin_kind("", "nodes"))) {
+    const auto* status = node.as<core::v1::Node>()->status();
+    std::string_view ready = status_of_condition(status, "Ready");
+    bool alive = (ready == "True" || ready == "False") &&
+                 status_of_condition(status, "MachineUnreachable") != "True";
+    nodes_.emplace(node.name(),
+                   new Node{std::string(node.name()), subjects_.heartbeat("node", node.name()),
+                            alive, ready == "True"});
+  }
+  for (const Object& pod : snapshot.objects(schema::builtin_kind("", "pods"))) adopt(pod);
+  for (const Object& volume : snapshot.objects(schema::builtin_kind("", "persistentvolumes")))
+    on_volume(volume);
+  heartbeat_timer_ = ports_.clock.after(kStepTime, [this] { send_heartbeats(); });
+}
+
+Kubelets::~Kubelets() = default;
+
+// A Pod that is starting continues, and one that waits for an object starts once that exists.
+void Kubelets::adopt(const Object& pod) {
+  Node* node = working_node(node_name_of(pod));
+  if (node == nullptr) return;
+  node->pods.emplace(std::pair(pod.ns(), pod.name()), pod);
+  for (const auto* gate : Elements(spec_of_pod(pod).readiness_gates())) {
+    std::string_view type = text_of(gate->condition_type());
+    if (status_of_condition(pod.as<core::v1::Pod>()->status(), type) == "True")
+      open_gates_.emplace(type);
+  }
+  diagnosis::Moment moment{.now = ports_.clock.wall_seconds()};
+  diagnosis::PodState state = diagnosis::state_of(pod, moment);
+  if (pod.terminating() && !state.reason) step_soon(pod.key());
+  if (!state.live || state.working) return;
+  if (precedents_.fails(pod)) {
+    // Otherwise its present run would last, and end the Problem.
+    if (auto status = status_at_next_crash(state)) report(*node, pod, *status);
+    return;
+  }
+  Obstacles obstacles = obstacles_of(pod, present_);
+  if (state.reason && obstacles.empty()) return;
+  if (state.reason) work_[pod.key()].obstacles = std::move(obstacles);
+  step_soon(pod.key());
+}
+
+// The heartbeats are those of earlier releases, which need not come each second.
+void Kubelets::send_heartbeats() {
+  heartbeat_timer_ = ports_.clock.after(kHeartbeatInterval, [this] { send_heartbeats(); });
+  for (const auto& [name, node] : nodes_) {
+    if (node->alive) ports_.bus.publish(node->heartbeat, {});
+  }
+}
+
+void Kubelets::stop(const std::string& node) {
+  auto found = nodes_.find(node);
+  if (found == nodes_.end()) return;
+  found->second->alive = false;
+  found->second->volumes.reset();
+}
+
+Kubelets::Node* Kubelets::working_node(std::string_view name) {
+  auto found = nodes_.find(name);
+  bool works = found != nodes_.end() && found->second->alive && found->second->ready;
+  return works ? found->second.get() : nullptr;
+}
+
+kit::Client& Kubelets::client_of(Node& node) {
+  if (!node.client) {
+    node.client = std::make_unique<kit::Client>(
+        ports_, kit::ClientOptions{cluster_, Actor("kubelet:" + node.name)});
+  }
+  return *node.client;
+}
+
+// ---- changes ----
+
+void Kubelets::on_change(const Object& before, const Object& now) {
+  const Object& any = now ? now : before;
+  std::string_view resource = any.kind().builtin_resource();
+  if (resource == "pods") return on_pod(before, now);
+  if (resource == "nodes" && !now) return stop(std::string(any.name()));
+  if (resource == "persistentvolumes" && now) return on_volume(now);
+  if (resource == "configmaps" || resource == "secrets" || resource == "persistentvolumeclaims")
+    retry_waiting(any.ns());
+}
+
+void Kubelets::on_pod(const Object& before, const Object& now) {
+  const Object& any = now ? now : before;
+  if (!now || now.terminating()) precedents_.drop(any);
+  Node* node = working_node(node_name_of(any));
+  if (!now) {
+    work_.erase(any.key());
+    waiting_.erase(any.key());
+    if (node != nullptr) node->pods.erase({std::string(any.ns()), std::string(any.name())});
+    return;
+  }
+  if (node == nullptr) return;
+  bool arrives =
+      node->pods.insert_or_assign({std::string(now.ns()), std::string(now.name())}, now).second;
+  if (arrives) return admit(*node, now);
+  if (now.terminating() && !before.terminating()) return step_soon(now.key());
+  if (before.generation() == now.generation() || have_same_images(before, now)) return;
+  precedents_.drop(now);
+  work_[now.key()] = {};
+  step_soon(now.key());
+}
+
+// Without a directory of state, the real keeper only releases deleted volumes.
+void Kubelets::on_volume(const Object& volume) {
+  Node* node = working_node(volume.label(storage::kHostname).value_or(""));
+  if (node == nullptr || node->volumes || !volume.terminating()) return;
+  node->recorder = std::make_unique<kit::Recorder>(
+      ports_, client_of(*node), kit::RecorderOptions{.component = "kubelet", .host = node->name});
+  node->volumes = std::make_unique<kubelet::VolumeKeeper>(ports_, *node->client, *node->recorder,
+                                                          node->name, "");
+  node->volumes->start();
+}
+
+void Kubelets::retry_waiting(std::string_view ns) {
+  ObjectKey first{&schema::builtin_kind("", "pods"), std::string(ns), ""};
+  for (auto at = waiting_.lower_bound(first); at != waiting_.end() && at->ns == ns; ++at)
+    step_soon(*at);
+}
+
+// ---- the life of a Pod ----
+
+void Kubelets::step_soon(const ObjectKey& pod) {
+  work_[pod].timer = ports_.clock.after(kStepTime, [this, pod] { step(pod); });
+}
+
+void Kubelets::step(const ObjectKey& key) {
+  Object pod = present_.find(key);
+  Node* node = working_node(node_name_of(pod));
+  if (node == nullptr) return;
+  Work& work = work_[key];
+  waiting_.erase(key);
+  if (pod.terminating()) return end(*node, pod, work);
+  if (pods::is_finished(pod) || work.stage == Work::Stage::kEnded) return;
+  if (work.stage != Work::Stage::kRunning) return start(*node, pod, work);
+  work.stage = Work::Stage::kEnded;
+  report(*node, pod, status_on(*node, pod, {.exit_code = 0}));
+}
+
+// A rejection takes no time, so the Pod's controller sees no progress.
+void Kubelets::admit(Node& node, const Object& pod) {
+  std::vector<const Object*> others;
+  for (const auto& [name, other] : node.pods) {
+    if (other.uid() == pod.uid() || other.terminating() || pods::is_finished(other)) continue;
+    auto known = work_.find(other.key());
+    if (known == work_.end() || known->second.stage != Work::Stage::kEnded)
+      others.push_back(&other);
+  }
+  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  auto rejection = rejection_of(pod, object, others);
+  if (!rejection) return step_soon(pod.key());
+  work_[pod.key()].stage = Work::Stage::kEnded;
+  report(node, pod, status_on(node, pod, {.rejection = std::move(rejection)}));
+}
+
+void Kubelets::start(Node& node, const Object& pod, Work& work) {
+  PodRun run{.obstacles = obstacles_of(pod, present_)};
+  precedents_.add_image_obstacles(pod, &run.obstacles);
+  bool waits = !run.obstacles.empty();
+  work.stage = waits ? Work::Stage::kWaiting : Work::Stage::kRunning;
+  if (waits) waiting_.insert(pod.key());
+  if (std::exchange(work.obstacles, run.obstacles) == run.obstacles && waits) return;
+  run.addresses = addresses_for(node, pod);
+  json::object status = status_on(node, pod, run);
+  if (auto failure = waits ? std::nullopt : precedents_.follow(pod)) {
+    for (const char* field : {"phase", "conditions", "initContainerStatuses", "containerStatuses"})
+      status[field] = (*failure)[field];
+  } else if (!waits && belongs_to_job(pod)) {
+    step_soon(pod.key());
+  }
+  report(node, pod, status);
+}
+
+// Only the owner of a finalizer, such as a Job, can see the last status.
+void Kubelets::end(Node& node, const Object& pod, Work& work) {
+  if (!Elements(pod.meta().finalizers()).empty() && !pods::is_finished(pod))
+    report(node, pod, status_on(node, pod, {.exit_code = kExitAfterTerm}));
+  work.stage = Work::Stage::kEnded;
+  client_of(node).remove(pod.key(), 0, {.uid = std::string(pod.uid())}, [](const Status&) {});
+}
+
+std::vector<std::string> Kubelets::addresses_for(Node& node, const Object& pod) {
+  std::vector<std::string> out = reported_addresses(pod);
+  if (!out.empty()) return out;
+  for (const auto& [name, other] : node.pods) {
+    for (std::string& address : reported_addresses(other))
+      node.addresses.insert(std::move(address));
+  }
+  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  for (const json::value& cidr : array_in(spec, "podCIDRs")) {
+    auto range = ip::parse_range(cidr.as_string());
+    if (!range) continue;
+    // The first two addresses are those of the network and of its gateway.
+    ip::Address address = range->first + 2;
+    while (!node.addresses.insert(ip::text_of(address)).second) address = address + 1;
+    out.push_back(ip::text_of(address));
+  }
+  return out;
+}
+
+json::object Kubelets::status_on(const Node& node, const Object& pod, const PodRun& run) const {
+  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  if (open_gates_.empty() || Elements(spec_of_pod(pod).readiness_gates()).empty())
+    return status_of(pod, object, run, ports_.clock.wall_ns());
+  // The controller of such a gate doesn't run in a fork, but is known to work.
+  json::value value = codec::to_value(pod.kind(), pod.bytes());
+  json::array& conditions = make_array(make_object(value.as_object(), "status"), "conditions");
+  for (const auto* gate : *spec_of_pod(pod).readiness_gates()) {
+    std::string_view type = text_of(gate->condition_type());
+    if (open_gates_.contains(type) &&
+        status_of_condition(pod.as<core::v1::Pod>()->status(), type).empty())
+      conditions.push_back(json::object{{"type", type}, {"status", "True"}});
+  }
+  auto bytes = codec::from_value(pod.kind(), value, nullptr);
+  Object gated = bytes ? Object::trusted(pod.kind(), Payload(*std::move(bytes))) : pod;
+  return status_of(gated, object, run, ports_.clock.wall_ns());
+}
+
+// A status that the store refuses leaves the Pod as it is, as with a real kubelet.
+void Kubelets::report(Node& node, const Object& pod, const json::object& status) {
+  auto patch = kubelet::status_patch(pod, status);
+  if (!patch || patch->empty()) return;
+  client_of(node).merge_patch(
+      pod.key(), *std::move(patch),
+      {.subresource = "status", .uid = std::string(pod.uid()), .return_object = false},
+      [](const Result<Object>&) {});
+}
+
+}  // namespace kubus::rehearsal
