@@ -27,6 +27,7 @@
   X(tokens)                  \
   X(certificates)            \
   X(problems)                \
+  X(guard)                   \
   X(disruption)
 
 namespace kubus::controllers {

@@ -75,9 +75,10 @@ bool drop_addresses(UndoStep* step) {
 
 class Sender {
  public:
-  Sender(Source& source, UndoPlan* plan, bool dry_run)
+  Sender(Source& source, UndoPlan* plan, bool dry_run, const UndoCompanion* companion = nullptr)
       : source_(source),
         plan_(*plan),
+        companion_(companion),
         dry_run_(dry_run),
         group_(fmt::format("undo-{}-{}", plan->revision, source.now_ns())) {}
 
@@ -90,7 +91,7 @@ class Sender {
       Code code = sent.error().code;
       bool outdated =
           code == Code::kConflict || code == Code::kNotFound || code == Code::kAlreadyExists;
-      if (!outdated || attempt == kMaxPlans) return sent;
+      if (!outdated || attempt == kMaxPlans || companion_ != nullptr) return sent;
       replanned_ = true;
       auto again = plan_.scope == UndoScope::kAuthor
                        ? plan_undo_all(source_, plan_.request)
@@ -126,12 +127,17 @@ class Sender {
       auto part = part_from(steps, next);
       if (!part) return part.error();
       if (part->steps.empty()) return {};
+      if (companion_ != nullptr)
+        part->request.operations.push_back(companion_->operation(part->end == steps->size()));
       auto answer = source_.call(std::move(part->request));
       if (!answer) {
-        size_t failed = std::min(take_failed_operation(&answer.error()), part->steps.size() - 1);
-        if (!refuse(answer.error(), part->steps[failed], steps)) return answer.error();
+        size_t failed = take_failed_operation(&answer.error());
+        if (failed >= part->steps.size() || !refuse(answer.error(), part->steps[failed], steps))
+          return answer.error();
         continue;
       }
+      if (companion_ != nullptr)
+        companion_->written(Revision(answer->outcome(part->steps.size()).revision()));
       for (size_t i = 0; i < part->steps.size(); ++i) {
         if (Status s = check_outcome(*answer, i, part->steps[i]); !s) return s;
       }
@@ -176,7 +182,8 @@ class Sender {
       if (waits) break;
       if (is_definition(step.key) && step.action == StepAction::kCreate)
         defined.insert(step.key.name);
-      auto fits = append(&step, repeats ? kMaxOperations / 4 : kMaxOperations, &part);
+      size_t room = kMaxOperations - (companion_ != nullptr ? 1 : 0);
+      auto fits = append(&step, repeats ? room / 4 : room, &part);
       if (!fits) return fits.error();
       if (!*fits) break;
     }
@@ -266,6 +273,7 @@ class Sender {
 
   Source& source_;
   UndoPlan& plan_;
+  const UndoCompanion* companion_;
   bool dry_run_, replanned_ = false;
   std::string group_;
 };
@@ -279,6 +287,10 @@ bool has_steps(const UndoPlan& plan) {
 
 Status dry_run_undo(Source& source, UndoPlan* plan) {
   return Sender(source, plan, true).run();
+}
+
+Status execute_undo_once(Source& source, UndoPlan* plan, const UndoCompanion& companion) {
+  return Sender(source, plan, false, &companion).run();
 }
 
 Status execute_undo(Source& source, UndoPlan* plan) {

@@ -47,7 +47,7 @@ class Planner {
   Planner(Source& source, UndoPlan* plan)
       : source_(source), plan_(*plan), start_(plan->request.front().revision().value() - 1) {}
 
-  Status run() {
+  Status run(const UndoReview& review = {}) {
     // Edits come late: searching for dependents takes a request for each kind, and any change of an
     // edited object after it was read outdates the plan.
     for (auto stage : {&Planner::find_namespaces, &Planner::find_changes, &Planner::add_deletions,
@@ -58,8 +58,9 @@ class Planner {
     }
     for (UndoStep& step : plan_.steps) {
       if (Status s = link_owners(source_, &step); !s) return s;
-      plan_.conflicts |= !step.conflicts.empty();
     }
+    if (Status s = review ? review(&plan_.steps) : Status(); !s) return s;
+    for (const UndoStep& step : plan_.steps) plan_.conflicts |= !step.conflicts.empty();
     if (Status s = spare_namespaces(source_, &plan_.steps); !s) return s;
     if (Status s = spare_definitions(source_, &plan_.steps); !s) return s;
     if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
@@ -398,6 +399,15 @@ Result<UndoPlan> plan_undo(Source& source, uint64_t revision, UndoScope scope) {
   out.scope = scope;
   out.request = *std::move(request);
   if (Status s = Planner(source, &out).run(); !s) return s.error();
+  return out;
+}
+
+Result<UndoPlan> plan_undo_of(Source& source, Events changes, const UndoReview& review) {
+  UndoPlan out;
+  out.revision = changes.front()->revision();
+  out.scope = UndoScope::kRequest;
+  out.request = std::move(changes);
+  if (Status s = Planner(source, &out).run(review); !s) return s.error();
   return out;
 }
 

@@ -1,6 +1,7 @@
 // The plan of an undo: the changes of a command, and the steps that undo them.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -37,5 +38,10 @@ Result<UndoPlan> plan_undo(Source& source, uint64_t revision,
 // The same for the result of changes_by(). What others changed between these changes stays; it is a
 // conflict if they overwrote one of them.
 Result<UndoPlan> plan_undo_all(Source& source, Events changes);
+
+// The same for known changes of one request. `review` can turn steps into lost ones, before the
+// plan decides whether namespaces and definitions can be deleted.
+using UndoReview = std::function<Status(std::vector<UndoStep>*)>;
+Result<UndoPlan> plan_undo_of(Source& source, Events changes, const UndoReview& review);
 
 }  // namespace kubus::inquiry

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "services/history/undo/plan.h"
@@ -31,6 +33,15 @@ Status dry_run_undo(Source& source, UndoPlan* plan);
 // is one atomic request if it fits into one. After an error, a new plan has the remaining steps.
 // Success doesn't mean that everything returned: call check_complete().
 Status execute_undo(Source& source, UndoPlan* plan);
+
+// A write that succeeds or fails together with each request of an undo.
+struct UndoCompanion {
+  // `ends`: no step is left for a later request.
+  std::function<std::unique_ptr<wire::OperationT>(bool ends)> operation;
+  std::function<void(Revision)> written;
+};
+// As execute_undo(), but returns the store's error if the plan is outdated or the companion fails.
+Status execute_undo_once(Source& source, UndoPlan* plan, const UndoCompanion& companion);
 
 // Returns kConflict if a step is `lost`. The message is `outcome` and a line for each such step.
 Status check_complete(const UndoPlan& plan, const std::string& outcome);

@@ -1,0 +1,214 @@
+// Runs a round for each Guard when its time has come or a Problem opens, and deletes Guards an hour
+// after their end. Loop thread only.
+#include "services/common/kinds/guards/guards.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+
+#include "bus/host/coroutine.h"
+#include "bus/kit/requests.h"
+#include "schemas/guards/v1/guards_generated.h"
+#include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/object_meta.h"
+#include "services/controllers/controller.h"
+#include "services/controllers/guards/round.h"
+
+namespace kubus::controllers::guard {
+namespace {
+
+constexpr int64_t kKeepEndedSeconds = 3600;
+constexpr size_t kMaxRounds = 16;  // at once; each has a thread
+constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(50),
+                        kMaxRetry = std::chrono::seconds(5);
+
+// Runs one blocking function. Its requests suspend it until they are answered.
+class BlockingRun : public inquiry::Source {
+ public:
+  BlockingRun(Shared& shared, std::optional<kit::Fence> fence,
+              std::function<void(inquiry::Source&)> body, std::function<void()> done)
+      : shared_(shared),
+        fence_(std::move(fence)),
+        done_(std::move(done)),
+        coroutine_([this, body = std::move(body)] { body(*this); }) {}
+
+  // Runs the function up to its next request. `done` may destroy this object.
+  void resume() {
+    coroutine_.resume();
+    if (coroutine_.done()) return std::exchange(done_, nullptr)();
+    shared_.client.call(std::move(request_),
+                        [this, alive = std::weak_ptr(answer_)](Result<kit::Answer> answer) {
+                          if (alive.expired()) return;
+                          answer_->emplace(std::move(answer));
+                          resume();
+                        });
+  }
+
+  Result<kit::Answer> call(wire::RequestT request) override {
+    request_ = std::move(request);
+    if (fence_) {
+      request_.lease = fence_->lease;
+      request_.epoch = fence_->epoch;
+    }
+    if (!coroutine_.suspend()) return Error(Code::kUnavailable, "this process no longer leads");
+    Result<kit::Answer> answer = *std::exchange(*answer_, std::nullopt);
+    for (size_t i = 0; answer && i < answer->reply().outcomes()->size(); ++i) {
+      if (Status s = kit::status_of(answer->outcome(i)); !s) return s.error();
+    }
+    return answer;
+  }
+  const schema::Registry& kinds() const override { return shared_.ports.kinds; }
+  int64_t now_ns() override { return shared_.ports.clock.wall_ns(); }
+
+ private:
+  Shared& shared_;
+  std::optional<kit::Fence> fence_;
+  std::function<void()> done_;
+  wire::RequestT request_;
+  std::shared_ptr<std::optional<Result<kit::Answer>>> answer_ =
+      std::make_shared<std::optional<Result<kit::Answer>>>();
+  bus::Coroutine coroutine_;  // last: its destructor runs the rest of the function
+};
+
+// Returns when the Guard can be deleted, in Unix seconds; nullopt: it hasn't ended.
+std::optional<int64_t> expiry_of(const Object& guard) {
+  const auto* status = guard.as<guards::v1::Guard>()->status();
+  if (status == nullptr || !guards::has_ended(text_of(status->state()))) return std::nullopt;
+  return status->end_time().value_or(0) + kKeepEndedSeconds;
+}
+
+}  // namespace
+
+class Guards : public Controller {
+ public:
+  explicit Guards(Shared& shared)
+      : shared_(shared),
+        guards_(shared.informers.of("kubus.io", "guards")),
+        all_kinds_(shared.informers.all_kinds()) {
+    guards_.on_change([this](const kit::Informer::Change& c) {
+      if (c.now) return wake(c.now.key(), {});
+      jobs_.erase(c.before.key());
+    });
+    for (const char* resource : {"problems", "clusterproblems"}) {
+      shared.informers.of("kubus.io", resource).on_change([this](const kit::Informer::Change& c) {
+        if (c.now && (!c.before || c.before.uid() != c.now.uid())) on_problem(c.now.key());
+      });
+    }
+  }
+
+  void set_fence(std::optional<kit::Fence> fence) override {
+    jobs_.clear();
+    leads_ = fence.has_value();
+    fence_ = std::move(fence);
+    for (const auto& [name, guard] : guards_.all()) wake(guard.key(), {});
+  }
+
+ private:
+  struct Job {
+    Findings findings;
+    Result<int64_t> next = 0;
+    bool again = false;  // something has happened during the run
+    bus::Duration retry = kFirstRetry;
+    std::unique_ptr<bus::Timer> timer;
+    std::unique_ptr<BlockingRun> run;  // last: it uses the others
+  };
+
+  void on_problem(const ObjectKey& problem) {
+    for (auto& [key, job] : jobs_) {
+      if (job.run || job.findings.subjects.contains(problem)) wake(key, {});
+    }
+  }
+
+  void wake(const ObjectKey& key, bus::Duration delay) {
+    if (!leads_) return;
+    Job& job = jobs_[key];
+    job.again = job.run != nullptr;
+    if (!job.run)
+      job.timer = shared_.ports.clock.after(delay, [this, key] { start(ObjectKey(key)); });
+  }
+
+  // The wall clock can be set meanwhile, so a long wait has several parts.
+  void wake_at(const ObjectKey& key, int64_t seconds, bus::Duration longest) {
+    bus::Duration left =
+        std::chrono::seconds(seconds) - bus::Duration(shared_.ports.clock.wall_ns());
+    wake(key, std::clamp(left, bus::Duration(0), longest));
+  }
+
+  // Replaces the timer that calls it, so `key` must not lie in that.
+  void start(const ObjectKey& key) {
+    Job& job = jobs_.at(key);
+    Object guard = guards_.find(key.ns, key.name);
+    std::optional<int64_t> expiry = guard ? expiry_of(guard) : std::nullopt;
+    if (expiry) job.findings = {};
+    if (expiry && guard.terminating()) return;
+    if (expiry && shared_.ports.clock.wall_seconds() < *expiry)
+      return wake_at(key, *expiry, std::chrono::seconds(kKeepEndedSeconds));
+    if (std::ranges::count_if(jobs_, [](const auto& j) { return j.second.run != nullptr; }) >=
+        static_cast<ptrdiff_t>(kMaxRounds))
+      return wake(key, kFirstRetry);
+    std::string expired(expiry ? guard.uid() : "");
+    auto body = [this, key, &job, expired](inquiry::Source& cluster) {
+      Status ran = contain([&] {
+        job.next = expired.empty()
+                       ? run_round({cluster, [this] { return dependents(); }}, key, &job.findings)
+                       : remove(cluster, key, expired);
+      });
+      if (!ran) job.next = ran.error();
+    };
+    job.run = std::make_unique<BlockingRun>(shared_, fence_, body, [this, key] { finish(key); });
+    job.run->resume();
+  }
+
+  void finish(const ObjectKey& key) {
+    Job& job = jobs_.at(key);
+    job.run.reset();
+    if (!job.next) {
+      if (job.retry == kMaxRetry)
+        shared_.ports.log.warn(key.str() + ": " + job.next.error().message);
+      return wake(key, std::exchange(job.retry, backoff_delay(job.retry, kMaxRetry, 1)));
+    }
+    job.retry = kFirstRetry;
+    if (job.again) return wake(key, {});
+    // These rounds also end a Guard whose writer has lost a right.
+    if (*job.next != 0) wake_at(key, *job.next, std::chrono::seconds(10));
+  }
+
+  static Result<int64_t> remove(inquiry::Source& cluster, const ObjectKey& key,
+                                const std::string& uid) {
+    auto answer = cluster.call(kit::delete_request(key, std::nullopt, {.uid = uid}));
+    if (!answer && answer.error().code != Code::kNotFound) return answer.error();
+    return 0;
+  }
+
+  Result<std::vector<Object>> dependents() const {
+    std::vector<const kit::Informer*> informers(all_kinds_.begin(), all_kinds_.end());
+    for (const auto& [number, informer] : shared_.informers.custom())
+      informers.push_back(informer.get());
+    std::vector<Object> out;
+    for (const kit::Informer* informer : informers) {
+      const schema::KindInfo& kind = *informer->options().kind;
+      if (!informer->synced())
+        return Error(Code::kUnavailable, kind.qualified_resource() + " aren't listed yet");
+      bool all = kind == guards::kind() || kind.builtin_resource() == "persistentvolumeclaims";
+      for (const auto& [name, object] : informer->all()) {
+        if (all || object.meta().owner_references() != nullptr) out.push_back(object);
+      }
+    }
+    return out;
+  }
+
+  Shared& shared_;
+  kit::Informer& guards_;
+  std::vector<kit::Informer*> all_kinds_;
+  bool leads_ = true;
+  std::optional<kit::Fence> fence_;
+  std::map<ObjectKey, Job> jobs_;
+};
+
+std::unique_ptr<Controller> create(Shared& shared) {
+  return std::make_unique<Guards>(shared);
+}
+
+}  // namespace kubus::controllers::guard

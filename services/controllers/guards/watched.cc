@@ -1,0 +1,368 @@
+#include "services/controllers/guards/watched.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <cctype>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/field_path.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/selectors/selectors.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/references/references.h"
+#include "services/history/undo/past.h"
+#include "services/history/undo/request.h"
+
+namespace kubus::controllers::guard {
+namespace {
+
+namespace json = boost::json;
+using diagnosis::Reason;
+using references::Use;
+
+constexpr std::string_view kRoleGroup = "rbac.authorization.k8s.io";
+constexpr std::pair<const char*, const char*> kDependentKinds[] = {
+    {"apps", "deployments"},
+    {"apps", "statefulsets"},
+    {"apps", "daemonsets"},
+    {"apps", "replicasets"},
+    {"batch", "cronjobs"},
+    {"batch", "jobs"},
+    {"", "replicationcontrollers"},
+    {"", "pods"},
+    {"", "services"},
+    {"", "persistentvolumeclaims"},
+    {"networking.k8s.io", "ingresses"},
+    {"gateway.networking.k8s.io", "httproutes"},
+};
+
+bool is_kind(const ObjectKey& key, std::initializer_list<std::string_view> resources) {
+  return std::ranges::count(resources, key.kind->builtin_resource()) > 0;
+}
+
+bool is_configuration(const ObjectKey& key) {
+  return is_kind(key, {"configmaps", "secrets"});
+}
+
+// One object of the command.
+struct CommandChange {
+  ObjectKey key;
+  kit::EventView event;
+  std::vector<json::object> versions;  // before and after, as far as they exist
+
+  bool is_creation() const { return event->type() == wire::EventType::Added; }
+  bool changes(const std::string& field) const {
+    if (event->type() != wire::EventType::Modified) return true;
+    return std::ranges::any_of(strings_of(event->changed()), [&](const std::string& path) {
+      return path == "…" || field_path::within(path, field) || field_path::within(field, path);
+    });
+  }
+  bool changes_data(const std::vector<std::string>& keys) const {
+    if (keys.empty()) return changes("data") || changes("binaryData");
+    return std::ranges::any_of(keys, [&](const std::string& name) {
+      return changes(field_path::member("data", name)) ||
+             changes(field_path::member("binaryData", name));
+    });
+  }
+};
+
+const json::object& pod_labels(const ObjectKey& key, const json::object& object) {
+  const json::object &spec = object_in(object, "spec"),
+                     &job = object_in(object_in(spec, "jobTemplate"), "spec");
+  const json::object& pod =
+      is_kind(key, {"pods"}) ? object : object_in(job.empty() ? spec : job, "template");
+  return object_in(object_in(pod, "metadata"), "labels");
+}
+
+bool runs_pods(const ObjectKey& key, const json::object& object) {
+  return references::pod_spec_of(*key.kind, object).contains("containers");
+}
+
+bool selector_matches(const json::value& selector, const json::object& labels) {
+  auto parsed = selectors::LabelSelector::from_value(selector);
+  return parsed && parsed->matches([&](std::string_view name) -> std::optional<std::string_view> {
+    if (!labels.contains(name)) return std::nullopt;
+    return text_in(labels, name);
+  });
+}
+
+bool service_selects(const json::object& service, const json::object& labels) {
+  const json::object& selector = object_in(object_in(service, "spec"), "selector");
+  return !selector.empty() && selector_matches(json::object{{"matchLabels", selector}}, labels);
+}
+
+// Whether the host name of a Service is in the arguments or variables of a container.
+bool calls_service(const json::object& pod_spec, std::string_view service) {
+  std::string text = " ";
+  for (const char* list : {"initContainers", "containers"}) {
+    for (const json::value& container : array_in(pod_spec, list)) {
+      text += json::serialize(array_in(container, "command"));
+      text += json::serialize(array_in(container, "args"));
+      for (const json::value& variable : array_in(container, "env"))
+        text.append(text_in(variable, "value")).push_back(' ');
+    }
+  }
+  auto in_name = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '-'; };
+  for (size_t at = text.find(service); at != std::string::npos; at = text.find(service, at + 1)) {
+    if (!in_name(text[at - 1]) && text[at - 1] != '.' && !in_name(text[at + service.size()]))
+      return true;
+  }
+  return false;
+}
+
+bool binds_account(const json::object& binding, const ObjectKey& workload,
+                   const json::object& pod_spec) {
+  std::string_view account = text_in(pod_spec, "serviceAccountName");
+  return std::ranges::any_of(array_in(binding, "subjects"), [&](const json::value& subject) {
+    std::string_view ns = text_in(subject, "namespace");
+    return text_in(subject, "kind") == "ServiceAccount" &&
+           text_in(subject, "name") == (account.empty() ? "default" : account) &&
+           (ns.empty() ? text_in(object_in(binding, "metadata"), "namespace") : ns) == workload.ns;
+  });
+}
+
+// Returns no objects if the reader may not list them.
+Result<std::vector<Object>> readable_objects(inquiry::Source& source, const schema::KindInfo& kind,
+                                             const std::string& ns, Revision at) {
+  auto objects = inquiry::read_objects(source, {&kind, ns, {}}, "", "", at);
+  if (!objects && objects.error().code == Code::kForbidden) return std::vector<Object>();
+  return objects;
+}
+
+class WatchFinder {
+ public:
+  WatchFinder(inquiry::Source& source, const inquiry::Events& command)
+      : source_(source), command_(command), after_(command.back().revision()) {}
+
+  Result<WatchList> run() && {
+    if (Status s = read_changes(); !s) return s.error();
+    if (Status s = read_candidates(); !s) return s.error();
+    for (const CommandChange& change : changes_) {
+      watch_changed(change);
+      for (const auto& [key, object] : candidates_) watch_affected(change, key, object);
+    }
+    watch_references();
+    watch_callers();
+    return std::move(out_);
+  }
+
+ private:
+  Status read_changes() {
+    for (const kit::EventView& event : command_) {
+      CommandChange change{key_of_change(event), event, {}};
+      for (Revision at : {Revision(event.revision().value() - 1), event.revision()}) {
+        if (is_configuration(change.key)) break;
+        auto value = inquiry::past_value(source_, change.key, at);
+        if (!value) return value.error();
+        if (value->is_object()) change.versions.push_back(std::move(value->get_object()));
+      }
+      if (is_kind(change.key, {"roles", "clusterroles"})) {
+        if (Status s = replace_by_bindings(&change); !s) return s;
+      }
+      changes_.push_back(std::move(change));
+    }
+    return {};
+  }
+
+  // A role affects the accounts of its bindings.
+  Status replace_by_bindings(CommandChange* role) {
+    role->versions.clear();
+    for (const char* resource : {"rolebindings", "clusterrolebindings"}) {
+      const schema::KindInfo& kind = schema::builtin_kind(kRoleGroup, resource);
+      if (role->is_creation() || (!kind.namespaced && !role->key.ns.empty())) continue;
+      auto bindings = readable_objects(source_, kind, role->key.ns, after_);
+      if (!bindings) return bindings.error();
+      for (const Object& binding : *bindings) {
+        json::value value = codec::to_value(kind, binding.bytes());
+        const json::object& ref = object_in(value, "roleRef");
+        if (text_in(ref, "kind") == role->key.kind->kind && text_in(ref, "name") == role->key.name)
+          role->versions.push_back(std::move(value.get_object()));
+      }
+    }
+    return {};
+  }
+
+  Status read_candidates() {
+    std::set<std::string> namespaces;
+    for (const CommandChange& change : changes_)
+      namespaces.insert(is_kind(change.key, {"namespaces"}) ? change.key.name : change.key.ns);
+    for (const std::string& ns : namespaces) {
+      auto found = dependent_objects(source_, ns, after_);
+      if (!found) return found.error();
+      candidates_.merge(*found);
+    }
+    return {};
+  }
+
+  Watched& watch(const ObjectKey& key, const json::object& object,
+                 std::initializer_list<Reason> reasons = {}) {
+    Watched& watched = out_[key];
+    watched.revision = inquiry::revision_in(object);
+    watched.any_reason |= reasons.size() == 0;
+    watched.reasons.insert(reasons);
+    return watched;
+  }
+
+  void watch_changed(const CommandChange& change) {
+    const ObjectKey& key = change.key;
+    if (inquiry::deletes(change.event)) return;
+    if (is_kind(key, {"secrets"})) {
+      out_[key] = {.revision = change.event.revision(), .reasons = {Reason::kCertificateExpired}};
+    } else if (!change.versions.empty() &&
+               (candidates_.contains(key) || diagnosis::is_custom(*key.kind) ||
+                runs_pods(key, change.versions.back()) ||
+                is_kind(key, {"nodes", "horizontalpodautoscalers", "services", "ingresses"}))) {
+      watch(key, change.versions.back()).gets_new_pods = change.changes("spec.template");
+    }
+  }
+
+  void watch_affected(const CommandChange& change, const ObjectKey& key,
+                      const json::object& object) {
+    const ObjectKey& changed = change.key;
+    bool near = changed.ns == key.ns;
+    auto any_version = [&](const auto& test) { return std::ranges::any_of(change.versions, test); };
+    if (is_kind(key, {"services"})) {
+      auto is_backend = [&](const json::object& v) {
+        return runs_pods(changed, v) && service_selects(object, pod_labels(changed, v));
+      };
+      if (!near || !any_version(is_backend)) return;
+      watch(key, object);
+      if (!change.is_creation()) services_.insert(key);
+    }
+    if (!runs_pods(key, object)) return;
+    const json::object& labels = pod_labels(key, object);
+    if (is_admission_kind(*changed.kind) ||
+        (is_kind(changed, {"namespaces"}) && changed.name == key.ns)) {
+      watch(key, object, {Reason::kPodsRefused});
+    } else if (is_kind(changed, {"nodes"})) {
+      watch(key, object, {Reason::kUnschedulable});
+    } else if (near && is_kind(changed, {"resourcequotas"})) {
+      watch(key, object, {Reason::kQuotaExceeded, Reason::kPodsRefused});
+    } else if (near && is_kind(changed, {"limitranges"})) {
+      watch(key, object,
+            {Reason::kPodsRefused, Reason::kQuotaExceeded, Reason::kOutOfMemory,
+             Reason::kUnschedulable});
+    } else if (near && is_kind(changed, {"networkpolicies"})) {
+      auto selects = [&](const json::object& v) {
+        return selector_matches(object_in(object_in(v, "spec"), "podSelector"), labels);
+      };
+      if (any_version(selects)) watch_with_services(key, object);
+    } else if (near && is_kind(changed, {"horizontalpodautoscalers"})) {
+      auto scales = [&](const json::object& v) {
+        const json::object& target = object_in(object_in(v, "spec"), "scaleTargetRef");
+        return text_in(target, "kind") == key.kind->kind && text_in(target, "name") == key.name;
+      };
+      if (any_version(scales)) watch(key, object);
+    } else if (changed.kind->group == kRoleGroup) {
+      const json::object& pod = references::pod_spec_of(*key.kind, object);
+      if (any_version([&](const json::object& v) { return binds_account(v, key, pod); }))
+        watch(key, object);
+    }
+  }
+
+  void watch_with_services(const ObjectKey& workload, const json::object& object) {
+    watch(workload, object);
+    for (const auto& [key, service] : candidates_) {
+      if (is_kind(key, {"services"}) && key.ns == workload.ns &&
+          service_selects(service, pod_labels(workload, object)))
+        services_.insert(key);
+    }
+  }
+
+  void watch_references() {
+    std::map<ObjectKey, const CommandChange*> changed;
+    for (const CommandChange& change : changes_) changed[change.key] = &change;
+    for (const auto& [key, object] : candidates_) {
+      auto all = references::references_of(*key.kind, object);
+      // The revert brings back the former template, and what that reads.
+      if (auto own = changed.find(key); own != changed.end() && own->second->versions.size() > 1) {
+        auto former = references::references_of(*key.kind, own->second->versions.front());
+        all.insert(all.end(), former.begin(), former.end());
+      }
+      for (const references::Reference& reference : all) {
+        auto found = changed.find(reference.target);
+        if (found == changed.end()) continue;
+        const CommandChange& change = *found->second;
+        if (is_configuration(change.key) && !change.changes_data(reference.keys)) continue;
+        Watched& watched = watch(key, object);
+        // Containers wait for configuration that they require.
+        bool read_at_start = reference.use == Use::kEnvironment || reference.use == Use::kFiles;
+        if (read_at_start && (reference.optional || !change.is_creation()))
+          watched.configuration.insert(change.key);
+      }
+    }
+  }
+
+  // No field says which Services a program calls, but most programs get their names as a setting.
+  void watch_callers() {
+    for (const CommandChange& change : changes_) {
+      if (is_kind(change.key, {"services"}) && !change.is_creation()) services_.insert(change.key);
+    }
+    for (const auto& [key, object] : candidates_) {
+      const json::object& pod = references::pod_spec_of(*key.kind, object);
+      auto calls = [&, &ns = key.ns](const ObjectKey& service) {
+        return service.ns == ns && calls_service(pod, service.name);
+      };
+      if (std::ranges::any_of(services_, calls))
+        watch(key, object, {Reason::kCrashing, Reason::kProbeFailing, Reason::kJobFailed});
+    }
+  }
+
+  inquiry::Source& source_;
+  const inquiry::Events& command_;
+  Revision after_;
+  std::vector<CommandChange> changes_;
+  std::map<ObjectKey, json::object> candidates_;
+  std::set<ObjectKey> services_;  // whose callers may notice the command
+  WatchList out_;
+};
+
+}  // namespace
+
+Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command) {
+  return WatchFinder(source, command).run();
+}
+
+Result<std::map<ObjectKey, json::object>> dependent_objects(inquiry::Source& source,
+                                                            const std::string& ns, Revision at) {
+  std::map<ObjectKey, json::object> out;
+  for (auto [group, resource] : kDependentKinds) {
+    const schema::KindInfo* kind = source.kinds().by_resource(group, resource);
+    if (kind == nullptr || (ns.empty() && kind->builtin_resource() == "pods")) continue;
+    auto objects = readable_objects(source, *kind, ns, at);
+    if (!objects) return objects.error();
+    for (const Object& object : *objects) {
+      if (!object.terminating() && diagnosis::controller_uid(object).empty())
+        out.emplace(object.key(), codec::to_value(object.kind(), object.bytes()).as_object());
+    }
+  }
+  return out;
+}
+
+ObjectKey key_of_change(const kit::EventView& event) {
+  return {event.kind(), string_of(event->namespace_()), string_of(event->name())};
+}
+
+bool is_admission_kind(const schema::KindInfo& kind) {
+  return kind.builtin_resource() == "admissionsubscribers" ||
+         (!kind.custom && kind.group == "admissionregistration.k8s.io");
+}
+
+bool can_restart(const schema::KindInfo& kind) {
+  return is_kind({&kind, "", ""}, {"deployments", "statefulsets", "daemonsets"});
+}
+
+json::object restart_patch(int64_t now_ns) {
+  json::object patch;
+  json::object& metadata =
+      make_object(make_object(make_object(patch, "spec"), "template"), "metadata");
+  // With whole seconds, a quick revert would repeat the time of the first restart.
+  make_object(metadata, "annotations")["kubectl.kubernetes.io/restartedAt"] =
+      codec::format_micro_time(now_ns / 1000);
+  return patch;
+}
+
+}  // namespace kubus::controllers::guard

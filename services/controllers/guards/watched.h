@@ -1,0 +1,43 @@
+// Finds the objects that a guarded command affects.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/history/diagnosis/finding.h"
+#include "services/history/inquiry/events.h"
+
+namespace kubus::controllers::guard {
+
+struct Watched {
+  Revision revision;  // of a version of the object
+  // The reasons that the command can cause, unless `any_reason` is set.
+  std::set<diagnosis::Reason> reasons;
+  bool any_reason = false;
+  std::set<ObjectKey> configuration;  // the changed ConfigMaps and Secrets that its containers read
+  bool gets_new_pods = false;         // the command has created it or changed its template
+};
+using WatchList = std::map<ObjectKey, Watched>;
+
+// Judges by the state right after the command, so the result is the same at any later time. Leaves
+// out what the reader may not list.
+Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command);
+
+// Returns the workloads, Services, routes and claims of a namespace; "": of all, without Pods.
+// `at` 0: now.
+Result<std::map<ObjectKey, boost::json::object>> dependent_objects(inquiry::Source& source,
+                                                                   const std::string& ns,
+                                                                   Revision at);
+
+ObjectKey key_of_change(const kit::EventView& event);
+// Whether the kind configures admission: webhooks, policies and admission subscribers.
+bool is_admission_kind(const schema::KindInfo& kind);
+// Whether a new template makes objects of the kind replace their Pods.
+bool can_restart(const schema::KindInfo& kind);
+// Returns the merge patch that restarts such a workload.
+boost::json::object restart_patch(int64_t now_ns);
+
+}  // namespace kubus::controllers::guard

@@ -1,0 +1,363 @@
+// The controller of Guards. The tests write the Problems; tests/sim and tests/incidents have real
+// ones.
+#include <gmock/gmock.h>
+
+#include "bus/kit/feed.h"
+#include "schemas/bus/event_generated.h"
+#include "services/controllers/testing/process.h"
+#include "services/history/inquiry/people.h"
+#include "tests/components/guards/commands.h"
+
+namespace kubus::store::testing {
+namespace {
+
+using std::chrono::seconds;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::UnorderedElementsAre;
+
+constexpr const char* kConfirm = R"({"confirmSeconds":20})";
+
+struct GuardedCluster : GuardWorld {
+  GuardedCluster() {
+    start_controllers();
+    put({config("web", "good"), app("web", "web:1"), app("other", "other:1")});
+  }
+  void start_controllers() {
+    process = std::make_unique<controllers::testing::Process>(
+        host("controllers").ports(), client_options("controllers"),
+        std::vector<std::string_view>{"guard", "gc", "namespaces"});
+  }
+  void kill_controllers() {
+    host("controllers").set_connected(false);
+    process.reset();
+    host("controllers").set_connected(true);
+  }
+  void run(int time = 1) { world.run_for(seconds(time)); }
+  uint64_t revision() { return store().state().committed().revision().value(); }
+
+  // A workload that reads the ConfigMap of its name. `spec` and `container` add members.
+  static GuardedWrite app(const std::string& name, const char* image, const char* spec = "",
+                          const char* resource = "deployments", const char* container = "") {
+    return {resource, name,
+            fmt::format(R"({{"spec":{{{2}"selector":{{"matchLabels":{{"app":"{0}"}}}},
+        "template":{{"metadata":{{"labels":{{"app":"{0}"}}}},"spec":{{"containers":[{{{3}"name":"c",
+        "image":"{1}","envFrom":[{{"configMapRef":{{"name":"{0}"}}}}]}}]}}}}}}}})",
+                        name, image, spec, container)};
+  }
+  static GuardedWrite service(const char* name, const char* selected) {
+    return {"services", name,
+            fmt::format(R"({{"spec":{{"selector":{{"app":"{}"}},"ports":[{{"port":80}}]}}}})",
+                        selected)};
+  }
+  static GuardedWrite claim(const char* ns = "shop", const std::string& metadata = "{}") {
+    return {"persistentvolumeclaims", "data", R"({"metadata":)" + metadata + R"(,"spec":{
+        "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})",
+            ns};
+  }
+  std::string owned_by(const char* resource, const char* name) {
+    const schema::KindInfo& of = kind(resource);
+    return fmt::format(
+        R"({{"ownerReferences":[{{"apiVersion":"{}","kind":"{}","name":"{}","uid":"{}"}}]}})",
+        of.api_version(), of.kind, name, get(resource, "shop", name).text("metadata.uid"));
+  }
+
+  void open(const std::string& problem, const char* reason = "Crashing") {
+    ASSERT_TRUE(create(
+        "problems", "shop",
+        fmt::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"reason":"{}"}}}})", problem, reason),
+        "controllers"));
+  }
+  void close(const std::string& problem) { ASSERT_TRUE(remove("problems", "shop", problem)); }
+
+  std::string state() { return guard().text("status.state") + " " + guard().text("status.reason"); }
+  std::string mode(const char* name = "web") {
+    return get("configmaps", "shop", name).text("data.mode");
+  }
+  std::string image(const char* name = "web") {
+    return string_in(get("deployments", "shop", name).at("spec.template.spec.containers").at(0),
+                     "image");
+  }
+  boost::json::value restarts(const char* name = "web") {
+    return get("deployments", "shop", name).at("spec.template.metadata.annotations");
+  }
+  std::vector<std::string> listed(const char* field, const char* member = "name") {
+    std::vector<std::string> out;
+    boost::json::value status = guard().at("status");
+    for (const auto& entry : array_in(status, field)) out.push_back(string_in(entry, member));
+    return out;
+  }
+  kit::EventView event(uint64_t at) {
+    Payload bytes = Payload::copy_of(store().state().committed().event(Revision(at)).view());
+    return kit::EventView::from(bytes, schema::builtin_registry()).value();
+  }
+
+  std::unique_ptr<controllers::testing::Process> process;
+};
+
+struct GuardController : ::testing::Test, GuardedCluster {};
+
+TEST_F(GuardController, RestartsReadersAndRevertsTheCommandWithItsStatus) {
+  put(guarded({config("web", "bad"), config("new", "x")}), "bob");
+  run();
+  EXPECT_EQ(state(), "Watching ");
+  EXPECT_THAT(listed("watched"), ElementsAre("deployment/web"));
+  EXPECT_THAT(listed("restarted"), ElementsAre("deployment/web"));
+  boost::json::value first = restarts();
+  EXPECT_FALSE(first.is_null());
+  open("deployment.web");
+  run();
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_EQ(guard().text("status.message"),
+            "it reverted the changes, because deployment/web got the Problem Crashing");
+  EXPECT_EQ(mode(), "good");
+  EXPECT_FALSE(get("configmaps", "shop", "new"));
+  EXPECT_NE(restarts(), first);
+  EXPECT_TRUE(restarts("other").is_null());
+  kit::EventView undo = event(get("configmaps", "shop", "web").revision());
+  EXPECT_EQ(inquiry::author_name(undo), "bob's guard/g");
+  EXPECT_EQ(event(guard().revision())->request_id()->str(), undo->request_id()->str());
+}
+
+TEST_F(GuardController, KeepsTheCommandDespiteOldAndForeignProblemsAndThenDisappears) {
+  open("deployment.web");
+  put(guarded({app("web", "web:2")}), "bob");
+  run();
+  EXPECT_THAT(listed("restarted"), ElementsAre());
+  open("deployment.other");
+  close("deployment.web");
+  open("deployment.web", "OutOfMemory");  // the same loop of restarts
+  run(58);
+  EXPECT_EQ(state(), "Watching ");
+  run(4);
+  EXPECT_EQ(state(), "Kept NoProblem");
+  EXPECT_EQ(image(), "web:2");
+  uint64_t quiet = revision();
+  run(3590);
+  EXPECT_EQ(revision(), quiet);
+  run(20);
+  EXPECT_FALSE(guard());
+}
+
+TEST_F(GuardController, WatchesWhatSelectorsPoliciesQuotasAndBindingsAffect) {
+  put({service("web", "web"),
+       app("caller", "c:1", "", "deployments",
+           R"("env":[{"name":"URL","value":"http://web:80"}],)"),
+       {"ingresses", "front",
+        R"({"spec":{"defaultBackend":{"service":{"name":"web","port":{"number":80}}}}})"}});
+  auto watched = [&](GuardedWrite write) {
+    put(guarded({std::move(write)}));
+    run();
+    std::vector<std::string> names = listed("watched");
+    put({{"guards", "g", ""}});
+    return names;
+  };
+  EXPECT_THAT(watched({"networkpolicies", "n",
+                       R"({"spec":{"podSelector":{"matchLabels":{"app":"web"}}}})"}),
+              UnorderedElementsAre("deployment/web", "deployment/caller"));
+  EXPECT_THAT(watched(app("web", "web:2")),
+              UnorderedElementsAre("deployment/web", "service/web", "deployment/caller"));
+  EXPECT_THAT(watched(service("web", "typo")),
+              UnorderedElementsAre("service/web", "ingress/front", "deployment/caller"));
+  EXPECT_THAT(watched(binding("x", "view", "carol")), ElementsAre());
+  EXPECT_EQ(watched({"rolebindings", "y", R"({"roleRef":{"kind":"ClusterRole","name":"view"},
+      "subjects":[{"kind":"ServiceAccount","name":"default","namespace":"shop"}]})"})
+                .size(),
+            3U);
+  put(guarded({{"resourcequotas", "q", R"({"spec":{"hard":{"pods":"1"}}})"}}));
+  open("deployment.web");  // no quota makes it crash
+  run();
+  EXPECT_EQ(state(), "Watching ");
+  open("deployment.other", "QuotaExceeded");
+  run();
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_FALSE(get("resourcequotas", "shop", "q"));
+}
+
+TEST_F(GuardController, LeavesWhatOthersHaveChangedSince) {
+  put({config("a", "1"), config("b", "1")});
+  put(guarded({config("a", "2"), config("b", "2"), config("c", "2"), app("web", "web:2")}), "bob");
+  put({config("a", "3"), config("b", "3"), config("c", "3")}, "ann");
+  put({config("b", "2")}, "ann");
+  ASSERT_TRUE(patch("deployments", "shop", "web", R"({"spec":{"replicas":7}})"));
+  open("deployment.web");
+  run();
+  EXPECT_THAT(guard().text("status.message"), HasSubstr("in part"));
+  EXPECT_THAT(listed("left"), UnorderedElementsAre("configmap/a", "configmap/b", "configmap/c"));
+  EXPECT_EQ(mode("a") + mode("b") + mode("c"), "323");
+  EXPECT_EQ(image(), "web:1");
+  EXPECT_EQ(get("deployments", "shop", "web").at("spec.replicas"), 7);
+}
+
+TEST_F(GuardController, DeletesNoClaimAndNoObjectOfAnotherWriter) {
+  const char* retention = R"("persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"},
+      "volumeClaimTemplates":[{"metadata":{"name":"d"},"spec":{"accessModes":["ReadWriteOnce"],
+      "resources":{"requests":{"storage":"1Gi"}}}}],)";
+  put({app("db", "db:1", retention, "statefulsets")});
+  put(guarded(
+      {{"namespaces", "full", "{}"},
+       claim("full"),
+       {"configmaps", "c", "{}", "full"},
+       {"namespaces", "empty", "{}"},
+       app("new", "n:1"),
+       config("new", "x"),
+       config("owner", "x"),
+       config("late", "x"),
+       app("db", "db:1", fmt::format(R"({}"replicas":3,)", retention).c_str(), "statefulsets")},
+      kConfirm));
+  put({claim("shop", owned_by("deployments", "new")),
+       app("late", "l:1"),
+       {"secrets", "s", R"({"metadata":)" + owned_by("configmaps", "owner") + "}"}},
+      "ann");
+  run(25);
+  EXPECT_EQ(state(), "Reverted NotConfirmed");
+  // Readers of the Guard don't learn the names of objects outside of its namespace.
+  EXPECT_THAT(listed("left"),
+              UnorderedElementsAre("", "", "deployment/new", "configmap/new", "configmap/owner",
+                                   "configmap/late", "statefulset/db"));
+  EXPECT_THAT(boost::json::serialize(guard().object), ::testing::Not(HasSubstr("full")));
+  EXPECT_TRUE(get("persistentvolumeclaims", "full", "data"));
+  EXPECT_TRUE(get("secrets", "shop", "s"));
+  EXPECT_FALSE(get("configmaps", "full", "c"));
+  EXPECT_FALSE(get("namespaces", "", "empty"));
+}
+
+TEST_F(GuardController, KeepsAConfirmedCommandButGoesOnWatching) {
+  put(guarded({config("web", "new")}, kConfirm), "bob");
+  run();
+  EXPECT_TRUE(restarts().is_null());
+  EXPECT_TRUE(confirm("bob"));
+  run();
+  EXPECT_EQ(state(), "Kept Confirmed");
+  put({{"guards", "g", ""}});
+  put(guarded({config("web", "bad")}, R"({"confirmSeconds":20,"watchSeconds":60})"), "bob");
+  EXPECT_TRUE(confirm("bob"));
+  run(30);
+  EXPECT_EQ(state(), "Watching ");
+  open("deployment.web");
+  run();
+  EXPECT_EQ(mode(), "new");
+}
+
+TEST_F(GuardController, RescuesAWriterFromTheirOwnBinding) {
+  put(guarded({config("web", "bad"), {"rolebindings", "ann", ""}}, kConfirm), "ann");
+  EXPECT_EQ(confirm("ann").code(), Code::kForbidden);
+  run(25);
+  EXPECT_EQ(state(), "Reverted NotConfirmed");
+  EXPECT_EQ(mode(), "good");
+  EXPECT_TRUE(may("ann", wire::Verb::List, "roles", "shop"));
+}
+
+constexpr const char* kEverything =
+    R"([{"apiGroups":["*"],"apiVersions":["*"],"operations":["*"],"resources":["*/*"]}])";
+
+std::vector<GuardedWrite> denying_policy() {
+  return {{"validatingadmissionpolicies", "no",
+           fmt::format(R"({{"spec":{{"matchConstraints":
+              {{"resourceRules":{}}},"validations":[{{"expression":"false"}}]}}}})",
+                       kEverything)},
+          {"validatingadmissionpolicybindings", "no",
+           R"({"spec":{"policyName":"no","validationActions":["Deny"]}})"}};
+}
+
+// No gateway runs that could call it.
+GuardedWrite dead_webhook() {
+  return {"validatingwebhookconfigurations", "dead",
+          fmt::format(R"({{"webhooks":[{{
+      "name":"dead.example.com","admissionReviewVersions":["v1"],"sideEffects":"None","timeoutSeconds":1,
+      "clientConfig":{{"service":{{"namespace":"shop","name":"none"}}}},"rules":{}}}]}})",
+                      kEverything)};
+}
+
+TEST_F(GuardController, RescuesAWriterFromTheirOwnPolicyAndWebhook) {
+  grant("root", "", "root", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+  std::vector<GuardedWrite> command = denying_policy();
+  command.insert(command.end(), {dead_webhook(), config("web", "bad")});
+  put(guarded(command, kConfirm), "root");
+  EXPECT_FALSE(confirm("root"));
+  run(25);
+  EXPECT_EQ(guard().text("status.message"),
+            "it reverted the changes, because they weren't confirmed in time");
+  EXPECT_EQ(mode(), "good");
+  EXPECT_TRUE(send({config("web", "next")}, "bob"));
+}
+
+TEST_F(GuardController, ObeysTheAdmissionOfOthers) {
+  put(guarded({config("web", "bad")}, kConfirm), "bob");
+  put(denying_policy());
+  run(25);
+  EXPECT_EQ(state(), "Failed NotConfirmed");
+  EXPECT_THAT(listed("left"), ::testing::Contains("configmap/web"));
+  EXPECT_EQ(mode(), "bad");
+}
+
+TEST_F(GuardController, WaitsForTheDeadWebhookOfOthers) {
+  put(guarded({config("web", "bad")}, kConfirm), "bob");
+  put({dead_webhook()});
+  run(60);
+  EXPECT_EQ(state(), "Reverting NotConfirmed");
+  EXPECT_EQ(mode(), "bad");
+  put({{"validatingwebhookconfigurations", "dead", ""}});
+  run(15);
+  EXPECT_EQ(state(), "Reverted NotConfirmed");
+  EXPECT_EQ(mode(), "good");
+}
+
+TEST_F(GuardController, EndsIfSomebodyElseRemovesTheRights) {
+  put(guarded({config("web", "bad")}), "bob");
+  run();
+  put({{"rolebindings", "bob", ""}}, "ann");
+  open("deployment.web");
+  run();
+  EXPECT_EQ(state(), "Failed Forbidden");
+  EXPECT_EQ(mode(), "bad");
+}
+
+TEST_F(GuardController, SeesAProblemThatCameAndWentWhileNoControllerRan) {
+  put(guarded({app("web", "web:2")}), "bob");
+  run();
+  kill_controllers();
+  open("deployment.web");
+  close("deployment.web");
+  run(100);
+  restart();
+  start_controllers();
+  run(5);
+  EXPECT_EQ(image(), "web:1");
+}
+
+TEST(GuardKills, RevertOnceWhereverTheControllerDies) {
+  for (int ms = 0;; ms += 3) {
+    GuardedCluster c;
+    c.run();
+    c.put(c.guarded({c.config("web", "bad"), c.app("other", "other:2")}), "bob");
+    c.open("deployment.other");
+    c.world.run_for(std::chrono::milliseconds(ms));
+    bool ended = c.state() == "Reverted Problem";
+    c.kill_controllers();
+    c.run();
+    bool reverted = c.mode() == "good";
+    ASSERT_EQ(c.state() == "Reverted Problem", reverted) << ms;
+    if (reverted) c.put({c.config("web", "bad")}, "bob");
+    c.start_controllers();
+    c.run(5);
+    ASSERT_EQ(c.mode(), reverted ? "bad" : "good") << ms;
+    ASSERT_EQ(c.get("deployments", "shop", "web").at("metadata.generation"), 3) << ms;
+    if (ended) break;
+    ASSERT_LT(ms, 500);
+  }
+}
+
+TEST_F(GuardController, RevertsTheLargestCommand) {
+  std::vector<GuardedWrite> command{config("web", "bad")};
+  for (int i = 1; i < 511; ++i) command.push_back(config(fmt::format("c{}", i), "x"));
+  put(guarded(command), "bob");
+  run(5);
+  open("deployment.web");
+  run(20);
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_EQ(list("configmaps", "shop").items.size(), 1U);
+}
+
+}  // namespace
+}  // namespace kubus::store::testing
