@@ -11,6 +11,7 @@
 #include "services/store/operation/input.h"
 #include "services/store/operation/kind_context.h"
 #include "services/store/operation/kind_form.h"
+#include "services/store/operation/open_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -24,7 +25,7 @@ bool has_phases(const Scope& s) {
 Target review_target(const Scope& s, std::string_view operation, std::string_view name) {
   std::string_view version = text_of(s.op.api_version());
   const KindInfo* asked =
-      version.empty() ? nullptr : s.env.ports.kinds.by_api_version(version, s.kind->kind);
+      version.empty() ? nullptr : registry_of(s, *s.kind).by_api_version(version, s.kind->kind);
   const KindInfo& kind = asked != nullptr && *asked == *s.kind ? *asked : *s.kind;
   return {kind, s.ns, s.subresource, operation, name};
 }

@@ -17,6 +17,7 @@
 #include "services/store/admission/review_request.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/kind_form.h"
+#include "services/store/operation/open_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -125,7 +126,8 @@ class ReviewChain {
   bool has_own_body() const { return what_.body != nullptr && *what_.body == what_.version; }
 
   void add_step(const std::shared_ptr<const Reviewer>& reviewer) {
-    const schema::KindInfo* kind = reviewer->match(what_.target, s_.env.ports.kinds);
+    const schema::KindInfo* kind =
+        reviewer->match(what_.target, registry_of(s_, what_.target.kind));
     if (kind == nullptr || !reviewer->selects({what_.target, p_.object, p_.old_object, namespace_}))
       return;
     auto review = std::make_shared<Review>(
@@ -258,7 +260,9 @@ class ReviewChain {
 }  // namespace
 
 bool phase_matches(const Scope& s, Phase phase, const Target& target) {
-  auto matches = [&](const auto& r) { return r->match(target, s.env.ports.kinds) != nullptr; };
+  auto matches = [&](const auto& r) {
+    return r->match(target, registry_of(s, target.kind)) != nullptr;
+  };
   return std::ranges::any_of(s.admission->catalog().reviewers(phase), matches) &&
          !is_exempt(s, target);
 }

@@ -15,6 +15,7 @@
 #include "services/store/custom/forms.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/meta.h"
+#include "services/store/operation/open_kinds.h"
 #include "services/store/operation/side_work.h"
 
 namespace kubus::store {
@@ -127,7 +128,7 @@ class CustomObjectForm final : public DefinedForm {
     const KindInfo& version = stored_as(s, *draft);
     if (version.version != kind_.version) return encode_pruned(s, version, draft);
     if (version.stored || !can_convert(s)) return KindForm::encode(s, draft);
-    return encode_converted(s, s.env.ports.kinds.storage_version(kind_), draft);
+    return encode_converted(s, registry_of(s, kind_).storage_version(kind_), draft);
   }
 
   void default_after(json::object& object) const override {
@@ -145,7 +146,7 @@ class CustomObjectForm final : public DefinedForm {
       return Error(Code::kBadRequest,
                    fmt::format("{} are stored as {}; write it in that version, or through the "
                                "Kubernetes API (kubectl), which converts it",
-                               name, s_.env.ports.kinds.storage_version(kind_).api_version()));
+                               name, registry_of(s_, kind_).storage_version(kind_).api_version()));
     }
     bool terminating = kind_.custom->terminating;
     if (s_.view().revision_of(custom_kinds(), "", name) != kind_.custom->revision.get()) {

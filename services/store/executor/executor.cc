@@ -20,6 +20,7 @@
 #include "services/store/guards/rights.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
+#include "services/store/operation/open_kinds.h"
 #include "services/store/verbs/verbs.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/quota_status.h"
@@ -110,6 +111,20 @@ OutcomeData conversion_needed(OutcomeData partial) {
 bool has_connect(const wire::Request& request) {
   return std::any_of(request.operations()->begin(), request.operations()->end(),
                      [](const wire::Operation* op) { return op->verb() == wire::Verb::Connect; });
+}
+
+bool is_on_namespace(const wire::Operation& op) {
+  return text_of(op.resource()) == "namespaces" && text_of(op.group()).empty();
+}
+
+// The writes of an atomic request see the definitions that it has written.
+const schema::Registry& kinds_for_operation(Environment& env, const Transaction* tx,
+                                            const wire::Request& request,
+                                            const wire::Operation& op) {
+  if (tx == nullptr || !wire::is_write(op.verb()) || !may_define_own_kinds(request))
+    return env.ports.kinds;
+  std::string definition = string_of(op.resource()).append(".").append(text_of(op.group()));
+  return kinds_defined_by(env, tx->view(), definition);
 }
 
 Error reply_is_full() {
@@ -503,7 +518,11 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
   side_work_.begin(incoming);
   if (tx_) env_.request_start = tx_->next_revision();
   bool waits = false;
+  const wire::Operation* awaited_home = nullptr;
   for (const wire::Operation* op : *request.operations()) {
+    // Admission would review the others without their namespace's labels or their schema.
+    if (awaited_home != nullptr && text_of(op->resource()) != text_of(awaited_home->resource()))
+      break;
     if (incoming.reviews) incoming.reviews->begin_operation(reply->outcomes.size());
     OutcomeData& out = reply->outcomes.emplace_back();
     RollbackPoint here(env_, tx_ ? &*tx_ : nullptr);
@@ -515,6 +534,8 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
     waits |= incoming.reviews && incoming.reviews->has_questions();
     if (step) continue;
     here.roll_back();
+    if (waits && request.atomic() && (is_on_definition(*op) || is_on_namespace(*op)))
+      awaited_home = op;
     if (waits) continue;  // the rest of this run only collects jobs and questions
     if (const Error* why = step.refusal()) {
       ++stats_.refused;
@@ -549,10 +570,10 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
                              const Origin& origin, OutcomeData* out) {
   // On the heap: every thread of the process touches a whole array in thread-local storage.
   static thread_local const auto scratch = std::make_unique<unsigned char[]>(kScratchBytes);
-  auto kind = kind_of(op, env_.ports.kinds);
+  const wire::Request& request = *incoming.request;
+  auto kind = kind_of(op, kinds_for_operation(env_, tx_ ? &*tx_ : nullptr, request, op));
   if (!kind) return kind.error();
   json::monotonic_resource memory(scratch.get(), kScratchBytes);
-  const wire::Request& request = *incoming.request;
   bool on_own_guard = incoming.guard && schema::same_kind(*kind, &guards::kind());
   Caller caller = on_own_guard ? Caller{incoming.actor} : caller_of(incoming);
   // Reads don't see the open batch: their replies leave before it is durable.
@@ -562,6 +583,7 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   s.name = text_of(op.name());
   s.subresource = text_of(op.subresource());
   s.same_numbers = s.admission = incoming.reviews.get();
+  if (request.atomic()) s.atomic = &request;
   if (Status st = check_form(s); !st) return st;
   // A Guard follows the changes that it guards, and these may have locked their writer out.
   Roles::Loan loan;

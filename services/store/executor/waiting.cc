@@ -11,6 +11,7 @@
 #include "services/store/admission/reviews.h"
 #include "services/store/executor/executor.h"
 #include "services/store/operation/access.h"
+#include "services/store/operation/open_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -63,7 +64,8 @@ void Executor::begin_reviews(Incoming* incoming, const std::string& key) {
   if (incoming->reply_to.empty()) return;  // the store's own
   admission_.refresh(env_.state.latest());
   if (!incoming->reviews) {
-    if (admission_.empty()) return;
+    // A compiled schema is found by its definition's uid, which must be the same in each run.
+    if (admission_.empty() && !may_define_own_kinds(*incoming->request)) return;
     incoming->reviews = kept_reviews(*incoming);
     if (!incoming->reviews)
       incoming->reviews = std::make_shared<Reviews>(admission_, env_.ports.random);

@@ -2,13 +2,14 @@
 
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/structural/structural.h"
+#include "services/store/operation/open_kinds.h"
 
 namespace kubus::store {
 
 const schema::KindInfo& KindForm::stored_as(const Scope& s, const Draft& draft) const {
   const schema::KindInfo& kind = *draft.kind;
   if (!kind.custom) return kind;
-  if (!kind.custom->conversion) return s.env.ports.kinds.storage_version(kind);
+  if (!kind.custom->conversion) return registry_of(s, kind).storage_version(kind);
   if (!draft.before) return kind;
   // A delete changes the metadata alone, which needs no conversion.
   const schema::KindInfo* written = version_named(s, kind, draft.before.object(kind).api_version());
@@ -31,7 +32,7 @@ const schema::TypeInfo& type_of(const Scope& s, const schema::KindInfo& kind) {
 
 const schema::KindInfo* version_named(const Scope& s, const schema::KindInfo& kind,
                                       std::string_view api_version) {
-  const schema::KindInfo* found = s.env.ports.kinds.by_api_version(api_version, kind.kind);
+  const schema::KindInfo* found = registry_of(s, kind).by_api_version(api_version, kind.kind);
   return schema::same_kind(found, &kind) ? found : nullptr;
 }
 

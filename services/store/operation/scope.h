@@ -24,6 +24,7 @@ class Verifier;
 namespace kubus::wire {
 struct Operation;
 struct Identity;
+struct Request;
 }  // namespace kubus::wire
 
 namespace kubus::store {
@@ -64,6 +65,7 @@ struct Environment {
   SideWork* side = nullptr;
   std::shared_ptr<Definitions> definitions = nullptr;
   Revision request_start = {};  // that the first change of the running request gets
+  std::shared_ptr<schema::Registry> open_kinds = nullptr;  // see open_kinds.h
 };
 
 // The changes of the open batch and the allocator's claims, at one moment.
@@ -105,10 +107,11 @@ struct Scope {
   OutcomeData* out;
 
   std::string_view ns, name, subresource;
-  Reviews* admission = nullptr;         // null: nobody reviews the request
-  bus::Random* same_numbers = nullptr;  // the same in each run of a reviewed request
-  bool aggregates = false;              // writes the rules of an aggregated ClusterRole
-  const KindForm* form = nullptr;       // of a kind that has a definition; read it by form_of()
+  Reviews* admission = nullptr;           // null: nobody reviews the request
+  bus::Random* same_numbers = nullptr;    // the same in each run of a reviewed request
+  bool aggregates = false;                // writes the rules of an aggregated ClusterRole
+  const KindForm* form = nullptr;         // of a kind that has a definition; read it by form_of()
+  const wire::Request* atomic = nullptr;  // the request, if it is atomic
 
   View view() const { return tx != nullptr ? tx->view() : env.state.committed(); }
   bool writes_status() const { return subresource == "status" || subresource == "approval"; }

@@ -117,7 +117,10 @@ void BatchBuilder::rollback(const Transaction::Savepoint& to) {
   context_.tables.overlay().undo(open.batch.get(), to.puts);
   while (open.lane_undo.size() > to.lanes) {
     auto& [lane, entry] = open.lane_undo.back();
-    open.lanes.find(lane)->second.entry = entry;
+    auto touched = open.lanes.find(lane);
+    touched->second.entry = entry;
+    // Its kind may have been rolled back too, and another one may get the number.
+    if (entry.revision < open.batch->first.value()) open.lanes.erase(touched);
     open.lane_undo.pop_back();
   }
   open.changes.resize(to.changes);

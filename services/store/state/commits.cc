@@ -95,13 +95,21 @@ void Commits::finish_front(const Durable& durable, Finished* finished) {
   context_.committed = {p.batch->number, durable.last, p.batch->time_ns};
   ++context_.stats.batches;
   context_.stats.changes += p.changes.size();
-  for (const ChangeNote& c : p.changes) {
+  // An object that was written together with its definition has a provisional KindInfo.
+  auto settle = [&](const schema::KindInfo** kind) {
+    if (*kind != nullptr && (*kind)->custom)
+      *kind = context_.ports.kinds.by_number((*kind)->number);
+  };
+  for (ChangeNote& c : p.changes) {
     if (!c.request.empty()) requests_.commit(c.request);
+    settle(&c.kind);
     if (format_of_kind(c.kind->number) == kKindsFormat && !c.kind->custom)
       learn_from_change(context_.ports, c.kind->number, decode_record(c.record)->event);
   }
-  for (auto& [key, touched] : p.lanes)
+  for (auto& [key, touched] : p.lanes) {
+    settle(&touched.lane.kind);
     moved_[key] = {std::move(touched.lane), Revision(touched.entry.revision)};
+  }
   finished->emplace_back(std::move(p.done), committed_of(*p.batch, p.changes));
   applier_.add(std::move(p.batch));
 }

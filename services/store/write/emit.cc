@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/indexed.h"
+#include "services/store/operation/open_kinds.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -120,7 +121,7 @@ Step emit(Scope& s, Draft* written) {
   KUBUS_CHECK(!draft.before || encoded.uid() == draft.before.object(kind).uid());
   Change c;
   c.type = type;
-  c.kind = kind.custom ? &s.env.ports.kinds.storage_version(kind) : &kind;
+  c.kind = kind.custom ? &registry_of(s, kind).storage_version(kind) : &kind;
   c.ns = draft.ns;
   c.name = draft.name;
   c.uid = text_in(object_in(value, "metadata"), "uid");

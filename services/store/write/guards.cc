@@ -7,9 +7,35 @@
 #include "services/store/auth/escalation.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/kinds/indexed.h"
+#include "services/store/kinds/kinds.h"
+#include "services/store/operation/open_kinds.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
+namespace {
+
+// The ledger counts the objects of a kind only once its definition is committed.
+Status check_count_of_new_kind(const Scope& s, const Draft& draft) {
+  static const schema::KindInfo& kQuotas = schema::builtin_kind("", "resourcequotas");
+  const schema::KindInfo& kind = *draft.kind;
+  for (const Object& object : s.env.lookups.in(s.view(), kQuotas, draft.ns)) {
+    Quota quota(object, registry_of(s, kind));
+    if (quota.has_scopes()) continue;
+    std::vector<Quantity> added;
+    for (Quota::Limit& limit : quota.limits()) {
+      bool counts = *limit.kind == kind;
+      added.push_back(Quantity::of(counts ? 1 : 0));
+      if (counts)
+        limit.used =
+            Quantity::of(static_cast<int64_t>(s.view().count(kind, std::string(draft.ns))));
+    }
+    if (std::string why = quota.refusal(added); !why.empty())
+      return kinds::forbidden(kind, draft.name, why);
+  }
+  return {};
+}
+
+}  // namespace
 
 Step check_sizes(Scope&, Draft* draft) {
   std::string_view node = kinds::node_of(*draft->kind, draft->name, draft->now.get_object());
@@ -60,6 +86,9 @@ Step check_node_restriction(Scope& s, Draft* draft) {
 
 Step charge_quotas(Scope& s, Draft* draft) {
   if (!draft->kind->namespaced) return {};
+  if (!draft->before && is_uncommitted(*draft->kind)) {
+    if (Status st = check_count_of_new_kind(s, *draft); !st) return st;
+  }
   bool deleted = draft->type == ChangeType::kDeleted;
   return s.env.quotas.charge(*s.tx, {.kind = *draft->kind,
                                      .ns = draft->ns,

@@ -10,6 +10,7 @@
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/operation/input.h"
+#include "services/store/operation/open_kinds.h"
 #include "services/store/write/own_status.h"
 
 namespace kubus::store {
@@ -66,9 +67,10 @@ uint16_t number_of(const Stored& custom_kind) {
 // Returns the kind whose objects end with the definition, as the open batch has it. A built-in kind
 // that it has taken over keeps its objects.
 const schema::KindInfo* own_kind(const Scope& s, const json::object& definition) {
-  Stored entry = s.find(custom_kinds(), "", text_in(object_in(definition, "metadata"), "name"));
+  std::string_view name = text_in(object_in(definition, "metadata"), "name");
+  Stored entry = s.find(custom_kinds(), "", name);
   if (!entry || number_of(entry) < schema::kFirstCustomNumber) return nullptr;
-  return s.env.ports.kinds.by_number(number_of(entry));
+  return kinds_defined_by(s.env, s.view(), name).by_number(number_of(entry));
 }
 
 // The store's own writes, which follow from one of a client.

@@ -1,9 +1,14 @@
 #include "services/store/write/write.h"
 
+#include <algorithm>
+
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "services/store/admission/phases.h"
 #include "services/store/admission/policies/policy_write.h"
 #include "services/store/admission/without_phase.h"
+#include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
 #include "services/store/write/kind_table.h"
 #include "services/store/write/new_kinds.h"
@@ -20,18 +25,30 @@ Step check_given_version(Scope& s, Draft* draft) {
   return {};
 }
 
+// Whether another operation of the request may be refused without the companion.
+bool is_needed_at_once(const Scope& s, const kinds::Companion& companion) {
+  if (s.atomic == nullptr || companion.kind->builtin_resource() != "serviceaccounts") return false;
+  const auto& all = *s.atomic->operations();
+  return std::any_of(all.begin(), all.end(), [&](const wire::Operation* op) {
+    auto kind = kind_of(*op, s.env.ports.kinds);
+    return kind && *kind != nullptr && (*kind)->builtin_resource() == "pods" &&
+           text_of(op->namespace_()) == companion.ns;
+  });
+}
+
 Step create_companions(Scope& s, Draft* created) {
   const json::object& object = created->now.get_object();
   for (kinds::Companion& c : kinds::companions(*s.kind, object, !s.env.cluster_ca.empty())) {
-    std::string_view name = text_in(object_in(c.object, "metadata"), "name");
+    std::string name = string_in(object_in(c.object, "metadata"), "name");
     if (s.find(*c.kind, c.ns, name)) continue;
     OutcomeData ignored;
     Scope inner{s.env, s.tx, s.caller, s.origin, s.op, c.kind, s.dry_run, s.memory, &ignored};
     inner.ns = c.ns;
+    inner.name = name;
     inner.admission = s.admission;
     inner.same_numbers = s.same_numbers;
     // A controller creates it then, so that a webhook for it neither delays nor refuses its owner.
-    if (is_reviewed(inner, "CREATE")) continue;
+    if (is_reviewed(inner, "CREATE") && !is_needed_at_once(s, c)) continue;
     Draft draft(s.memory);
     draft.kind = c.kind;
     draft.ns = inner.ns;

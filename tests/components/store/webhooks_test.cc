@@ -139,6 +139,28 @@ struct Webhooks : ::testing::Test {
   std::vector<std::unique_ptr<bus::Timer>> timers;
 };
 
+TEST_F(Webhooks, ReviewAPodThatComesWithItsNamespace) {
+  add(kValidating, "all", "*", always(allow()));
+  add(kMutating, "marks", "*", always(set("/metadata/annotations", R"({"seen":"yes"})")),
+      R"({"namespaceSelector":{"matchLabels":{"mesh":"on"}}})");
+  wire::RequestT all;
+  all.atomic = true;
+  auto create = [&](const char* resource, const char* ns, std::string_view object) {
+    auto op = std::move(w.request(wire::Verb::Create, resource, ns, "").operations.front());
+    op->object = w.encode(resource, parse(object));
+    all.operations.push_back(std::move(op));
+  };
+  create("namespaces", "", R"({"metadata":{"name":"shop","labels":{"mesh":"on"}}})");
+  create("configmaps", "shop", R"({"metadata":{"name":"m"}})");
+  create("pods", "shop",
+         R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"i"}]}})");
+  Got got = w.call(std::move(all));
+  ASSERT_TRUE(got) << got.message();
+  EXPECT_EQ(w.get("configmaps", "shop", "m").text("metadata.annotations.seen"), "yes");
+  EXPECT_EQ(w.get("pods", "shop", "p").text("metadata.annotations.seen"), "yes");
+  EXPECT_EQ(w.get("serviceaccounts", "shop", "default").text("metadata.annotations.seen"), "yes");
+}
+
 TEST_F(Webhooks, MutateBeforeValidationAndValidateTheFinalObject) {
   add(kValidating, "check", "pods", always(allow()));
   add(kMutating, "b", "pods", always(set("/spec/containers/-", R"({"name":"side","image":"s"})")));
