@@ -97,7 +97,12 @@ int run(const Verb& verb, const std::vector<std::string>& arguments) {
     return refer_to_kubectl(fmt::format("kubus has no `{}`", part), verb.name, arguments);
   int exit_code = 0;
   Status status = run_on_cluster(verb, arguments, *options, &exit_code);
-  return status ? exit_code : report(status.error());
+  if (status) return exit_code;
+  int failed = report(status.error());
+  // There, 1 means that the manifests differ.
+  bool compares =
+      verb.name == "diff" && (options->given("filename") || options->given("kustomize"));
+  return compares ? kBadUsage : failed;
 }
 
 }  // namespace

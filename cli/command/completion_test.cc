@@ -89,7 +89,7 @@ TEST(CommandLine, OptionsMayPrecedeTheVerb) {
 }
 
 TEST(Kubectl, ItsCommandCanBePasted) {
-  EXPECT_TRUE(kubectl_has_option("get", "--sort-by"));
+  EXPECT_TRUE(kubectl_has_option("get", "--show-kind"));
   EXPECT_FALSE(kubectl_has_option("history", "--as"));
   EXPECT_EQ(kubectl_command({"run", "--state", "/no such", "x", "--", "it's", "--state"}),
             "kubectl --kubeconfig '/no such/kubeconfig' run x -- 'it'\\''s' --state");

@@ -17,7 +17,7 @@ namespace {
 // The lists are of kubectl 1.34, with spaces between their words.
 constexpr std::string_view kKubectlVerbs =
     "alpha api-resources api-versions attach auth autoscale certificate cluster-info config cp "
-    "debug edit explain expose kustomize plugin proxy replace run set";
+    "debug explain expose kustomize plugin proxy replace run";
 constexpr std::string_view kKubectlGlobalOptions =
     "--as --as-group --as-uid --cache-dir --certificate-authority --client-certificate "
     "--client-key --cluster --insecure-skip-tls-verify -n --namespace --request-timeout -s "
@@ -26,25 +26,28 @@ constexpr std::string_view kKubectlGlobalOptions =
 // Options that several verbs have, and those verbs.
 const std::map<std::string_view, std::string_view>& kubectl_options() {
   static const std::map<std::string_view, std::string_view> kAll = {
-      {"-f --filename", "annotate delete describe diff exec get label patch rollout scale wait"},
-      {"-k --kustomize -R --recursive",
-       "annotate apply create delete describe diff get label patch rollout scale"},
+      {"-f --filename",
+       "annotate delete describe diff edit exec get label patch rollout scale set wait"},
+      {"-k --kustomize -R --recursive", "annotate describe edit get label patch rollout scale set"},
       {"-o --output --template --show-managed-fields --allow-missing-template-keys",
-       "annotate apply create delete events get label patch rollout scale taint version wait"},
-      {"--dry-run", "annotate cordon delete drain label rollout scale taint uncordon"},
-      {"--field-manager", "annotate create diff label patch rollout taint"},
-      {"-l --selector", "apply create rollout scale"},
+       "annotate apply create delete edit events get label patch rollout scale set taint version "
+       "wait"},
+      {"--dry-run", "annotate cordon drain label rollout scale set taint uncordon"},
+      {"--field-manager", "annotate create edit label patch rollout set taint"},
+      {"-l --selector", "create rollout scale"},
       {"--all --timeout", "apply delete scale"},
       {"--chunk-size", "describe drain events get"},
-      {"--local", "annotate label patch wait"},
+      {"--local", "annotate label patch set wait"},
       {"--list --resource-version", "annotate label scale"},
-      {"--no-headers", "events get top"},
-      {"--sort-by", "get top"},
-      {"--validate", "apply create taint"},
+      {"--no-headers", "events top"},
+      {"--sort-by", "top"},
+      {"--validate", "apply create edit taint"},
       {"--raw", "create delete get"},
       {"-w --watch", "events rollout"},
       {"--pod-running-timeout", "exec logs port-forward"},
-      {"--force-conflicts --prune --prune-allowlist --server-side", "apply diff"},
+      {"--output-patch --save-config --subresource --windows-line-endings", "edit"},
+      {"-c --containers -e --env --from --keys --limits --list --overwrite --prefix --requests",
+       "set"},
       {"--cascade --force --grace-period --overwrite --subresource --wait", "apply"},
       {"--edit --save-config", "create"},
       {"-i --interactive", "delete"},
@@ -53,7 +56,7 @@ const std::map<std::string_view, std::string_view>& kubectl_options() {
       {"--for --types", "events"},
       {"-q --quiet", "exec"},
       {"--ignore-not-found -L --label-columns --output-watch-events --server-print --show-kind "
-       "--show-labels --subresource --watch-only",
+       "--subresource --watch-only",
        "get"},
       {"--all-containers --all-pods --ignore-errors --max-log-requests --since-time", "logs"},
       {"--field-selector --show-capacity --show-swap --sum", "top"}};
@@ -86,7 +89,10 @@ std::string kubectl_only_part(std::string_view verb, const OptionValues& options
   const std::vector<std::string>& words = options.words();
   if (verb == "create" && !words.empty() && lists(kGenerators, words[0]) && !exists(words[0]))
     return fmt::format("create {}", words[0]);
-  if (verb != "get") return "";
+  if (verb == "set" && !words.empty() &&
+      lists("env resources sa selector serviceaccount subject", words[0]))
+    return fmt::format("set {}", words[0]);
+  if (verb != "get" && verb != "apply") return "";
   std::string format = options.text("output").substr(0, options.text("output").find('='));
   constexpr std::string_view kFormats =
       "custom-columns custom-columns-file go-template go-template-file template templatefile "

@@ -250,7 +250,7 @@ class Importer {
   bool lacks_storage_ = false;
 };
 
-Result<Inventory> read_dump(Session& session, const std::vector<std::string>& files) {
+Result<Inventory> read_dump(Session& session, const ManifestFiles& files) {
   auto documents = read_documents(files);
   if (!documents) return documents.error();
   if (documents->empty()) return Error(Code::kBadRequest, "the dump has no objects");

@@ -7,12 +7,13 @@
 
 #include "cli/import/old_cluster.h"
 #include "cli/import/plan.h"
+#include "cli/objects/manifests.h"
 
 namespace kubus::cli::moving {
 
 struct ImportRequest {
   OldCluster old;
-  std::vector<std::string> files;  // a dump, instead of `old`
+  ManifestFiles files;  // a dump, instead of `old`
   PlanOptions options;
   bool names_all = false;  // in the plan
   bool confirmed = false;  // otherwise it only prints the plan

@@ -9,10 +9,15 @@
 
 namespace kubus::cli {
 
-// Sends a write as part of the command that this process runs.
-inline Result<kit::Answer> call_in_command(Session& session, wire::RequestT request) {
+// Returns a new id for a request of the command that this process runs.
+inline std::string id_in_command(Session& session) {
   static const std::string kGroup = session.host().ports().random.uuid();
-  request.id = kit::id_in_group(kGroup);
+  return kit::id_in_group(kGroup);
+}
+
+// Sends a write as part of that command.
+inline Result<kit::Answer> call_in_command(Session& session, wire::RequestT request) {
+  request.id = id_in_command(session);
   return session.call(std::move(request));
 }
 

@@ -11,6 +11,8 @@
 #include <iostream>
 
 #include "cli/command/session.h"
+#include "cli/objects/printer.h"
+#include "cli/objects/private_file.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
@@ -19,6 +21,7 @@
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
+#include "services/common/host/os/programs.h"
 #include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli {
@@ -36,15 +39,25 @@ bool is_manifest(const fs::path& path) {
   return e == ".yaml" || e == ".yml" || e == ".json";
 }
 
-Result<std::vector<std::string>> files_of(const std::string& path) {
-  if (path == "-" || !fs::is_directory(path)) return std::vector<std::string>{path};
-  std::vector<std::string> out;
-  for (const auto& entry : fs::directory_iterator(path)) {
-    if (entry.is_regular_file() && is_manifest(entry.path())) out.push_back(entry.path().string());
+// Doesn't follow links to folders, which could form a cycle.
+Result<std::vector<std::string>> files_in(const std::string& path, bool recursive) {
+  std::error_code error;
+  if (path == "-" || !fs::is_directory(path, error)) return std::vector<std::string>{path};
+  std::vector<fs::path> found;
+  fs::recursive_directory_iterator entry(path, error);
+  std::string current = path;
+  for (; !error && entry != fs::recursive_directory_iterator(); entry.increment(error)) {
+    if (!recursive) entry.disable_recursion_pending();
+    current = entry->path().string();
+    std::error_code dangling;
+    if (entry->is_regular_file(dangling) && is_manifest(entry->path()))
+      found.push_back(entry->path());
   }
-  std::sort(out.begin(), out.end());
-  if (out.empty()) return Error(Code::kBadRequest, path + " contains no .yaml, .yml or .json file");
-  return out;
+  if (error) return Error(Code::kBadRequest, "cannot read " + current + ": " + error.message());
+  std::sort(found.begin(), found.end());
+  if (found.empty())
+    return Error(Code::kBadRequest, path + " contains no .yaml, .yml or .json file");
+  return std::vector<std::string>(found.begin(), found.end());
 }
 
 Result<std::string> content_of(const std::string& file) {
@@ -66,6 +79,24 @@ Result<std::string> content_of(const std::string& file) {
   return out;
 }
 
+Result<std::string> kustomized(const std::string& folder) {
+  std::vector<std::string> command{find_program("kustomize"), "build"};
+  if (command[0].empty()) command = {find_program("kubectl"), "kustomize"};
+  if (command[0].empty())
+    return Error(Code::kUnavailable,
+                 "-k needs the program kustomize or kubectl; neither is on PATH");
+  auto file = create_private_file("kustomize");
+  if (!file) return file.error();
+  command.insert(command.end(), {"-o", *file, "--", folder});
+  auto ended = run_program(command, Capture::kBoth, "");
+  auto content = content_of(*file);
+  std::remove(file->c_str());
+  if (!ended) return ended.error();
+  if (!ended->output.empty()) std::fprintf(stderr, "%s\n", ended->output.c_str());
+  if (ended->succeeded()) return content;
+  return Error(Code::kInvalid, command[0] + " couldn't build " + printable(folder));
+}
+
 std::string unknown_kind(const std::string& api_version, const std::string& kind,
                          const schema::Registry& kinds) {
   std::string out = "no matches for kind \"" + kind + "\" in version \"" + api_version + "\"";
@@ -85,28 +116,52 @@ class Reader {
   // Its manifests have no keys.
   Reader() : Reader("", Names::kRequired, schema::builtin_registry(), {}) { interprets_ = false; }
 
-  Result<std::vector<Manifest>> read_all(const std::vector<std::string>& paths) {
-    if (paths.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
-    for (const std::string& path : paths) {
-      auto files = files_of(path);
+  Result<std::vector<Manifest>> read_all(const ManifestFiles& given, Definitions definitions) {
+    if (given.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
+    if (!given.kustomization.empty()) {
+      if (!given.paths.empty() || given.recursive)
+        return Error(Code::kBadRequest, "-k can't be combined with -f or -R");
+      auto content = kustomized(given.kustomization);
+      if (!content) return content.error();
+      read("output of -k " + given.kustomization, content);
+    }
+    for (const std::string& path : given.paths) {
+      auto files = files_in(path, given.recursive);
       if (!files) return files.error();
-      for (const std::string& file : *files) read(file);
+      for (const std::string& file : *files)
+        read(file == "-" ? "standard input" : file, content_of(file));
+    }
+    if (definitions == Definitions::kAnywhere) {
+      for (const Entry& entry : entries_) note_definition(entry.value);
+    }
+    for (Entry& entry : entries_) {
+      if (definitions == Definitions::kBeforeObjects) note_definition(entry.value);
+      interpret(std::move(entry));
     }
     return take();
   }
 
  private:
-  void read(const std::string& file) {
-    std::string shown = file == "-" ? "standard input" : file;
-    auto content = content_of(file);
-    if (!content) return problem("", content.error().message);
+  // An object, or what is wrong in its place.
+  struct Entry {
+    std::string where;
+    json::value value;
+    std::string problem;
+  };
+
+  void read(const std::string& shown, const Result<std::string>& content) {
+    if (!content) return malformed("", content.error().message);
     auto documents = codec::parse_yaml(*content);
-    if (!documents) return problem(shown, documents.error().message);
+    if (!documents) return malformed(shown, documents.error().message);
     for (auto& d : *documents) {
       std::string where = shown + ":" + std::to_string(d.line);
-      for (const codec::Problem& p : d.problems) problem(where, p.message);
+      for (const codec::Problem& p : d.problems) malformed(where, p.message);
       add(std::move(d.value), where);
     }
+  }
+
+  void malformed(const std::string& where, const std::string& what) {
+    entries_.push_back({where, nullptr, what});
   }
 
   Result<std::vector<Manifest>> take() {
@@ -121,18 +176,26 @@ class Reader {
   }
 
   void add(json::value value, const std::string& where) {
-    if (!value.is_object()) return problem(where, "a manifest must be a mapping");
+    if (!value.is_object()) return malformed(where, "a manifest must be a mapping");
     std::string api_version = string_in(&value, "apiVersion"), kind = string_in(&value, "kind");
     if (api_version.empty() || kind.empty())
-      return problem(where, "apiVersion and kind are required");
+      return malformed(where, "apiVersion and kind are required");
     const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
     bool is_list = !info && kind.ends_with(kList) && value.as_object().contains("items");
     if (is_list) return add_items(std::move(value.as_object()), where);
+    entries_.push_back({where, std::move(value), ""});
+  }
+
+  void interpret(Entry entry) {
+    const std::string& where = entry.where;
+    json::value& value = entry.value;
+    if (value.is_null()) return problem(where, entry.problem);
     if (!interprets_) return manifests_.push_back({where, {}, std::move(value)});
+    std::string api_version = string_in(&value, "apiVersion"), kind = string_in(&value, "kind");
+    const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
     if (!info || info->type->body != 0) info = custom_kind(api_version, kind);
     if (!info || !info->served())
       return problem(where, unknown_kind(api_version, kind, more_kinds_ ? more_kinds_() : kinds_));
-    if (info->builtin_name() == "CustomResourceDefinition") note_definition(value);
     if (json::serialize(value).size() > kMaxManifestBytes)
       return problem(where, "the object is too large; the limit is 3 MiB");
     if (!info->stored && !info->custom) info = to_storage_version(*info, &value.as_object());
@@ -149,7 +212,7 @@ class Reader {
     manifests_.push_back({where, {info, std::move(ns), std::move(name)}, std::move(value)});
   }
 
-  // A definition in an earlier manifest will be there when this one is sent.
+  // A definition among the manifests will be there when this one is sent.
   const schema::KindInfo* custom_kind(const std::string& api_version, const std::string& kind) {
     for (const schema::KindInfo* defined : defined_) {
       if (defined->kind == kind && defined->api_version() == api_version) return defined;
@@ -158,6 +221,9 @@ class Reader {
   }
 
   void note_definition(const json::value& definition) {
+    if (!interprets_ || text_in(definition, "kind") != "CustomResourceDefinition" ||
+        text_in(definition, "apiVersion") != "apiextensions.k8s.io/v1")
+      return;
     const json::value& spec = value_in(definition, "spec");
     const json::value& names = value_in(spec, "names");
     std::string_view group = text_in(spec, "group"), plural = text_in(names, "plural");
@@ -183,7 +249,7 @@ class Reader {
   void add_items(json::object list, const std::string& where) {
     json::value& items = list["items"];
     if (items.is_null()) return;
-    if (!items.is_array()) return problem(where, "items must be a list");
+    if (!items.is_array()) return malformed(where, "items must be a list");
     std::string kind(list["kind"].as_string());
     kind.resize(kind.size() - kList.size());
     size_t i = 0;
@@ -203,6 +269,7 @@ class Reader {
   const schema::Registry& kinds_;
   std::function<const schema::Registry&()> more_kinds_;
   std::vector<const schema::KindInfo*> defined_;
+  std::vector<Entry> entries_;
   std::vector<Manifest> manifests_;
   std::vector<Cause> problems_;
 };
@@ -210,30 +277,43 @@ class Reader {
 }  // namespace
 
 Result<std::vector<Manifest>> read_manifests(
-    const std::vector<std::string>& paths, const std::string& default_ns, Names names,
-    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds) {
-  return Reader(default_ns, names, kinds, more_kinds).read_all(paths);
+    const ManifestFiles& files, const std::string& default_ns, Names names,
+    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds,
+    Definitions definitions) {
+  return Reader(default_ns, names, kinds, more_kinds).read_all(files, definitions);
 }
 
-Result<std::vector<json::value>> read_documents(const std::vector<std::string>& paths) {
-  auto manifests = Reader().read_all(paths);
+Result<std::vector<json::value>> read_documents(const ManifestFiles& files) {
+  auto manifests = Reader().read_all(files, Definitions::kBeforeObjects);
   if (!manifests) return manifests.error();
   std::vector<json::value> out;
   for (Manifest& manifest : *manifests) out.push_back(std::move(manifest.value));
   return out;
 }
 
+void add_file_options(Options* options, std::string help) {
+  options->list("filename,f", "FILE", std::move(help));
+  options->flag("recursive,R", "Also read the folders within a folder of -f");
+  options->text("kustomize,k", "FOLDER", "Instead of -f: build this with kustomize or kubectl");
+}
+
+ManifestFiles files_of(const Invocation& call) {
+  return {call.options.list("filename"), call.options.flag("recursive"),
+          call.options.text("kustomize")};
+}
+
 void add_manifest_options(Options* options) {
-  options->list("filename,f", "FILE", "File or folder of manifests, or - for standard input");
+  add_file_options(options, "File or folder of manifests, or - for standard input");
   options->text("namespace,n", "NAME", "Namespace of manifests that name none", "default");
 }
 
-Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names) {
-  std::vector<std::string> paths = call.words;
-  const auto& named = call.options.list("filename");
-  paths.insert(paths.end(), named.begin(), named.end());
-  auto out = read_manifests(paths, call.options.text("namespace"), names, call.kinds,
-                            [&]() -> const schema::Registry& { return cluster_kinds(call); });
+Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names,
+                                           Definitions definitions) {
+  ManifestFiles files = files_of(call);
+  files.paths.insert(files.paths.begin(), call.words.begin(), call.words.end());
+  auto out = read_manifests(
+      files, call.options.text("namespace"), names, call.kinds,
+      [&]() -> const schema::Registry& { return cluster_kinds(call); }, definitions);
   if (out && out->empty())
     return Error(Code::kNotFound, std::string("no objects passed to ") + verb);
   return out;
@@ -251,18 +331,25 @@ bool is_client_dry_run(const Invocation& call) {
   return call.options.text("dry-run") == "client";
 }
 
-Status check_manifests(const std::vector<Manifest>& manifests) {
+Status check_manifests(const std::vector<Manifest>& manifests, ObjectPrinter* printer) {
+  std::vector<Object> objects;
   std::string report;
   for (const Manifest& m : manifests) {
     std::vector<codec::Problem> problems;
-    if (auto bytes = codec::from_value(*m.key.kind, m.value, &problems); !bytes)
-      problems.push_back({bytes.error().message, ""});
+    json::value value = m.value;
+    if (!m.key.ns.empty()) make_object(value.as_object(), "metadata")["namespace"] = m.key.ns;
+    auto bytes = codec::from_value(*m.key.kind, value, &problems);
+    if (!bytes) problems.push_back({bytes.error().message, ""});
     for (const codec::Problem& p : problems)
       report.append("\n  ").append(printable(m.source + ": " + p.message + did_you_mean(p.hint)));
-    if (problems.empty())
+    if (!problems.empty()) continue;
+    if (printer != nullptr) {
+      objects.push_back(Object::trusted(*m.key.kind, Payload(*std::move(bytes))));
+    } else {
       std::printf("%s checked (dry run)\n", display_name(*m.key.kind, m.key.name).c_str());
+    }
   }
-  if (report.empty()) return {};
+  if (report.empty()) return printer != nullptr ? printer->print(objects, true, 0) : Status();
   return Error(Code::kInvalid, "the manifests are invalid:" + report);
 }
 

@@ -11,6 +11,8 @@
 
 namespace kubus::cli {
 
+class ObjectPrinter;
+
 struct Manifest {
   std::string source;        // "web.yaml:12"
   ObjectKey key;             // without a name if the server generates it
@@ -22,30 +24,49 @@ enum class Names : uint8_t {
   kMayBeGenerated  // metadata.generateName is enough
 };
 
-// Reads every document of every path. "-" is standard input; of a folder, its .yaml, .yml and .json
-// files in the order of their names. Replaces lists (kind List, PodList, …) by their items, and
+// Where the manifests may define a custom kind.
+enum class Definitions : uint8_t { kBeforeObjects, kAnywhere };
+
+// What -f, -R and -k name.
+struct ManifestFiles {
+  // "-" is standard input; of a folder, its .yaml, .yml and .json files in the order of their
+  // names.
+  std::vector<std::string> paths;
+  bool recursive = false;
+  std::string kustomization = {};  // instead of paths: what kustomize or kubectl builds from it
+
+  bool empty() const { return paths.empty() && kustomization.empty(); }
+};
+
+// Reads every document. Replaces lists (kind List, PodList, …) by their items, and
 // converts objects of built-in kinds to the storage version. `more_kinds` is called only for
 // others.
 // kBadRequest names file and line of everything that is wrong, so that nothing is sent of a set
 // that can't be applied entirely.
 Result<std::vector<Manifest>> read_manifests(
-    const std::vector<std::string>& paths, const std::string& default_ns, Names names,
-    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds = {});
+    const ManifestFiles& files, const std::string& default_ns, Names names,
+    const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds = {},
+    Definitions definitions = Definitions::kBeforeObjects);
 
-// Reads the same paths without interpreting the objects, whose kinds may be unknown.
-Result<std::vector<boost::json::value>> read_documents(const std::vector<std::string>& paths);
+// Reads the same files without interpreting the objects, whose kinds may be unknown.
+Result<std::vector<boost::json::value>> read_documents(const ManifestFiles& files);
 
-// -f, and -n for manifests without a namespace.
+// -f with this help, -R and -k.
+void add_file_options(Options* options, std::string help);
+ManifestFiles files_of(const Invocation& call);
+
+// Those options, and -n for manifests without a namespace.
 void add_manifest_options(Options* options);
-// Reads the manifests that -f and the words name. kNotFound "no objects passed to VERB" if there is
-// none.
-Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names);
+// Reads the manifests that they and the words name. kNotFound "no objects passed to VERB" if there
+// is none.
+Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names,
+                                           Definitions definitions = Definitions::kBeforeObjects);
 
 // --dry-run, which the server runs, and --dry-run=client.
 void add_dry_run_option(Options* options);
 bool is_client_dry_run(const Invocation& call);
-// Checks the names and types of all fields without a cluster, and prints a line for each manifest.
-// kInvalid lists the problems.
-Status check_manifests(const std::vector<Manifest>& manifests);
+// Checks the names and types of all fields without a cluster, and prints a line for each manifest,
+// or the manifests with `printer`. kInvalid lists the problems.
+Status check_manifests(const std::vector<Manifest>& manifests, ObjectPrinter* printer = nullptr);
 
 }  // namespace kubus::cli

@@ -19,7 +19,8 @@ class ManifestsTest : public testing::Test {
 
   Result<std::vector<Manifest>> read(const std::string& text, Names names = Names::kRequired) {
     EXPECT_TRUE(write_file(folder_ + "/m.yaml", text));
-    return read_manifests({folder_ + "/m.yaml"}, "shop", names, schema::builtin_registry());
+    return read_manifests({.paths = {folder_ + "/m.yaml"}}, "shop", names,
+                          schema::builtin_registry());
   }
   // The messages of everything that is wrong, without the folder.
   std::vector<std::string> problems(const std::string& text) {
@@ -77,11 +78,40 @@ TEST_F(ManifestsTest, FoldersAreReadInTheOrderOfNames) {
         folder_ + "/" + file,
         R"({"apiVersion":"v1","kind":"Namespace","metadata":{"name":")" + name + "\"}}"));
   }
-  auto m = read_manifests({folder_}, "shop", Names::kRequired, schema::builtin_registry());
+  auto m =
+      read_manifests({.paths = {folder_}}, "shop", Names::kRequired, schema::builtin_registry());
   ASSERT_TRUE(m) << m.error().message;
   ASSERT_EQ(m->size(), 2u);
   EXPECT_EQ(m->at(0).key.name, "a");
   EXPECT_EQ(m->at(0).key.ns, "");
+}
+
+TEST_F(ManifestsTest, FoldersWithinFoldersAreReadOnlyOnRequest) {
+  std::filesystem::create_directory(folder_ + "/a");
+  std::filesystem::create_directory_symlink(folder_, folder_ + "/a/loop");
+  EXPECT_TRUE(
+      write_file(folder_ + "/a/z.yaml", "{apiVersion: v1, kind: Pod, metadata: {name: z}}"));
+  EXPECT_TRUE(write_file(folder_ + "/a.yaml", "{apiVersion: v1, kind: Pod, metadata: {name: a}}"));
+  for (bool recursive : {false, true}) {
+    auto m =
+        read_manifests({{folder_}, recursive}, "", Names::kRequired, schema::builtin_registry());
+    ASSERT_TRUE(m) << m.error().message;
+    EXPECT_EQ(m->size(), recursive ? 2u : 1u);
+    EXPECT_EQ(m->front().key.name, recursive ? "z" : "a");
+  }
+}
+
+TEST_F(ManifestsTest, ADefinitionMayFollowItsObjectsOnlyWhereTheVerbAllowsIt) {
+  EXPECT_FALSE(
+      read("{apiVersion: a.io/v1, kind: Widget, metadata: {name: w}}\n---\n"
+           "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,"
+           " metadata: {name: widgets.a.io}, spec: {group: a.io, scope: Namespaced,"
+           " names: {plural: widgets, kind: Widget}, versions: [{name: v1, served: true}]}}"));
+  auto m = read_manifests({.paths = {folder_}}, "shop", Names::kRequired,
+                          schema::builtin_registry(), {}, Definitions::kAnywhere);
+  ASSERT_TRUE(m) << m.error().message;
+  EXPECT_EQ(m->front().key.kind->qualified_resource(), "widgets.a.io");
+  EXPECT_EQ(m->front().key.ns, "shop");
 }
 
 TEST_F(ManifestsTest, CountsProblems) {
@@ -91,8 +121,8 @@ TEST_F(ManifestsTest, CountsProblems) {
 }
 
 TEST_F(ManifestsTest, NamesTheLimitsOfSize) {
-  auto endless =
-      read_manifests({"/dev/zero"}, "shop", Names::kRequired, schema::builtin_registry());
+  auto endless = read_manifests({.paths = {"/dev/zero"}}, "shop", Names::kRequired,
+                                schema::builtin_registry());
   ASSERT_FALSE(endless);
   EXPECT_NE(endless.error().message.find("64 MiB"), std::string::npos);
   auto large = read(R"({"apiVersion":"v1","kind":"ConfigMap","data":{"a":")" +

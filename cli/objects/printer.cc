@@ -32,22 +32,21 @@ bool is_unconverted(const Object& object) {
   return kind.custom && kind.custom->conversion && object.api_version() != kind.api_version();
 }
 
-json::value with_type(const Object& object) {
-  std::string version = is_unconverted(object) ? object.api_version() : object.kind().api_version();
-  json::object o{{"apiVersion", version}, {"kind", object.kind().kind}};
-  json::value fields = codec::to_value(object.kind(), object.bytes());
-  for (auto& member : fields.as_object())
-    o.insert_or_assign(member.key(), std::move(member.value()));
-  // `kubus history` shows better who changed which field.
-  if (json::value* m = o.if_contains("metadata"); m && m->is_object())
-    m->as_object().stable_erase("managedFields");
-  return o;
+std::string labels_cell(const Object& object) {
+  json::value metadata = codec::part_to_value(object.kind(), object.bytes(), "metadata");
+  std::map<std::string, std::string> sorted;
+  for (const auto& [key, value] : object_in(metadata, "labels"))
+    sorted.emplace(key, bare_text(value));
+  std::string out;
+  for (const auto& [key, value] : sorted)
+    out.append(out.empty() ? "" : ",").append(key).append("=").append(value);
+  return out.empty() ? "<none>" : out;
 }
 
 json::value document(const std::vector<Object>& objects, bool single) {
-  if (single && objects.size() == 1) return with_type(objects[0]);
+  if (single && objects.size() == 1) return document_of(objects[0]);
   json::array items;
-  for (const Object& o : objects) items.push_back(with_type(o));
+  for (const Object& o : objects) items.push_back(document_of(o));
   return json::object{{"apiVersion", "v1"}, {"kind", "List"}, {"items", std::move(items)}};
 }
 
@@ -71,6 +70,18 @@ std::string aligned(std::vector<std::vector<std::string>> rows, std::vector<size
 }
 
 }  // namespace
+
+json::value document_of(const Object& object) {
+  std::string version = is_unconverted(object) ? object.api_version() : object.kind().api_version();
+  json::object o{{"apiVersion", version}, {"kind", object.kind().kind}};
+  json::value fields = codec::to_value(object.kind(), object.bytes());
+  for (auto& member : fields.as_object())
+    o.insert_or_assign(member.key(), std::move(member.value()));
+  // `kubus history` shows better who changed which field.
+  if (json::value* m = o.if_contains("metadata"); m && m->is_object())
+    m->as_object().stable_erase("managedFields");
+  return o;
+}
 
 std::string cell_text(const json::value& cell) {
   return cell.is_null() ? "<none>" : bare_text(cell);
@@ -136,13 +147,15 @@ void ObjectPrinter::print_rows(const schema::KindInfo& kind, std::span<const Obj
   auto shown = [&](const schema::Column& c) { return format_ == Output::kWide || c.priority == 0; };
   std::vector<std::vector<std::string>> rows;
   if (!schema::same_kind(table_kind_, &kind)) {
-    if (std::exchange(table_kind_, &kind) != nullptr) std::cout << "\n";
+    if (std::exchange(table_kind_, &kind) != nullptr && columns_.with_headers) std::cout << "\n";
     widths_.clear();
     std::vector<std::string>& head = rows.emplace_back();
     if (with_ns) head.emplace_back("NAMESPACE");
     for (const schema::Column& c : kind.columns) {
       if (shown(c)) head.push_back(to_upper(c.name));
     }
+    if (columns_.with_labels) head.emplace_back("LABELS");
+    if (!columns_.with_headers) rows.clear();
   }
   table::RowBuilder builder(now);
   for (const Object& o : objects) {
@@ -156,6 +169,7 @@ void ObjectPrinter::print_rows(const schema::KindInfo& kind, std::span<const Obj
         cells[i] = "<unknown>";
       row.push_back(prefixed ? display_name(kind, o.name()) : cell_text(cells[i]));
     }
+    if (columns_.with_labels) row.push_back(labels_cell(o));
   }
   std::cout << aligned(std::move(rows), &widths_);
   if (std::ranges::any_of(objects, is_unconverted)) {

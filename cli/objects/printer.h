@@ -16,12 +16,17 @@ enum class Output : uint8_t { kTable, kWide, kYaml, kJson, kJsonPath, kName };
 // -o
 void add_output_option(Options* options);
 
+// Returns the object as -o yaml shows it: with apiVersion and kind, and without managedFields.
+boost::json::value document_of(const Object& object);
+
 // Prints objects in one format, at once or as they change.
 class ObjectPrinter {
  public:
   struct Columns {
     bool with_namespace = false;  // for kinds that have one
     bool with_kind = false;       // names are "pod/web"
+    bool with_labels = false;
+    bool with_headers = true;
   };
   // `format` must not be kJsonPath.
   ObjectPrinter(Output format, Columns columns) : format_(format), columns_(columns) {}

@@ -1,5 +1,7 @@
 #include "cli/objects/resources.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 
@@ -62,6 +64,15 @@ void add_selector_options(Options* options) {
   options->text("selector,l", "SELECTOR", "Select by labels: a=b,c!=d,e in (f,g),h,!i");
   options->text("field-selector", "SELECTOR",
                 "Select by fields: status.phase=Running,spec.nodeName!=n1");
+}
+
+Status refuse_options(const Invocation& call, std::initializer_list<const char*> names,
+                      std::string_view why) {
+  for (const char* name : names) {
+    if (call.options.given(name))
+      return Error(Code::kBadRequest, fmt::format("--{} {}", name, why));
+  }
+  return {};
 }
 
 Result<std::vector<Selection>> selections_of(const Invocation& call) {

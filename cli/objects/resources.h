@@ -15,6 +15,9 @@ namespace kubus::cli {
 void add_namespace_options(Options* options);
 // -l and --field-selector.
 void add_selector_options(Options* options);
+// Returns kBadRequest "--NAME WHY" if one of these options was given.
+Status refuse_options(const Invocation& call, std::initializer_list<const char*> names,
+                      std::string_view why);
 
 // Returns a Selection for each kind that the arguments name. kBadRequest: there are no arguments,
 // the kind is unknown, or names are combined with -A.

@@ -1,46 +1,196 @@
+#include <fmt/format.h>
+
 #include <cstdio>
 
 #include "cli/objects/applying.h"
+#include "cli/objects/dependent_steps.h"
+#include "cli/objects/printer.h"
+#include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
+#include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_apply {
 namespace {
 
 void declare(Options* options) {
-  add_manifest_options(options);
-  options->flag("force-conflicts", "Take over fields that other managers own");
+  add_apply_options(options);
+  options->flag("atomic", "Apply all manifests in one transaction, or none");
   add_dry_run_option(options);
-  options->text("field-manager", "NAME", "Owner of the applied fields", "kubus");
+  options->text("output,o", "FORMAT", "Print the objects: name, yaml, json or jsonpath=TEMPLATE");
+}
+
+// Prints a line for each step, or at the end the objects in the format of -o.
+class Report {
+ public:
+  Report(const Invocation& call, std::optional<ObjectPrinter> printer)
+      : call_(call), printer_(std::move(printer)) {}
+
+  bool is_dry_run() const { return call_.options.flag("dry-run"); }
+  bool needs_objects() const { return printer_.has_value(); }
+  bool has_refusals() const { return refused_ > 0; }
+
+  void accepted(const ApplyStep& step, StepOutcome outcome) {
+    if (!step.warning.empty()) fmt::print(stderr, "Warning: {}\n", printable(step.warning));
+    if (printer_ && outcome.object) return objects_.push_back(std::move(outcome.object));
+    std::string name = display_name(*step.manifest.key.kind, step.manifest.key.name);
+    if (printer_ && step.prunes && call_.options.text("output") != "name") return;
+    if (printer_) return names_.push_back(std::move(name));
+    if (!step.prunes && call_.options.flag("server-side")) outcome.verdict = "serverside-applied";
+    fmt::print("{} {}{}\n", name, outcome.verdict, is_dry_run() ? " (dry run)" : "");
+  }
+
+  void refused(const Manifest& manifest, const Error& why) {
+    ++refused_;
+    std::fflush(stdout);
+    fmt::print(stderr, "{}: {}{}\n", manifest.source, why.message, conflict_hint(why));
+  }
+
+  // Names what --prune is about to delete.
+  static void announce(const std::vector<ApplyStep>& steps) {
+    std::string list;
+    for (const ApplyStep& step : steps) {
+      const ObjectKey& key = step.manifest.key;
+      if (!step.prunes) continue;
+      list += fmt::format("  {}{}{}\n", printable(display_name(*key.kind, key.name)),
+                          key.ns.empty() ? "" : " -n ", key.ns);
+    }
+    std::fflush(stdout);
+    if (!list.empty()) fmt::print(stderr, "Not in the manifests, so --prune deletes:\n{}", list);
+  }
+
+  // `manifests`: how many were to be applied.
+  Status print_objects(size_t manifests) {
+    if (!printer_) return {};
+    Status printed = objects_.empty() ? Status() : printer_->print(objects_, manifests == 1, 0);
+    if (call_.options.text("output") == "name") {
+      for (const std::string& name : names_) fmt::print("{}\n", name);
+    } else if (printed && !names_.empty()) {
+      return Error(Code::kTooLarge,
+                   fmt::format("the manifests were accepted, but the answer had no room for {} of "
+                               "their objects",
+                               names_.size()));
+    }
+    return printed;
+  }
+
+  Status finish(size_t manifests) {
+    Status printed = print_objects(manifests);
+    if (refused_ == 0) return printed;
+    return Error(Code::kInvalid,
+                 fmt::format("{} of {} manifests were refused{}", refused_, manifests,
+                             call_.options.flag("prune") ? ", so nothing was pruned" : ""));
+  }
+
+ private:
+  const Invocation& call_;
+  std::optional<ObjectPrinter> printer_;
+  std::vector<Object> objects_;
+  std::vector<std::string> names_;  // of the steps without an object
+  size_t refused_ = 0;
+};
+
+Status apply_atomically(Session& session, const Invocation& call,
+                        const std::vector<Manifest>& manifests, Report* report) {
+  auto steps = steps_of(session, call, manifests);
+  if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
+  wire::RequestT request = transaction_of(session, *steps);
+  request.dry_run = report->is_dry_run();
+  for (const auto& op : request.operations) op->return_object = report->needs_objects();
+  if (!request.dry_run) Report::announce(*steps);
+  auto answer = send_steps(session, *steps, std::move(request));
+  if (!answer) return answer.error();
+  for (size_t i = 0; i < steps->size(); ++i) {
+    const ApplyStep& step = (*steps)[i];
+    StepOutcome outcome = outcome_of(step, answer->answer(), answer->outcome(i));
+    if (report->needs_objects() && !outcome.object && !step.prunes && !report->is_dry_run()) {
+      if (auto stored = session.get(step.manifest.key)) outcome.object = *std::move(stored);
+    }
+    report->accepted(step, std::move(outcome));
+  }
+  return report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
+}
+
+void send_each(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
+               Report* report) {
+  for (const Manifest& manifest : manifests) {
+    auto step = step_of(session, manifest, apply_options_of(call));
+    auto outcome = step ? send_step(session, *step, false) : step.error();
+    if (outcome) {
+      report->accepted(*step, *std::move(outcome));
+    } else {
+      report->refused(manifest, outcome.error());
+    }
+  }
+}
+
+void try_each(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
+              Report* report) {
+  std::vector<ApplyStep> steps;
+  std::vector<Status> prepared;
+  for (const Manifest& manifest : manifests) {
+    auto step = step_of(session, manifest, apply_options_of(call));
+    prepared.push_back(step ? Status() : Status(step.error()));
+    if (step) steps.push_back(*std::move(step));
+  }
+  auto outcomes = dry_run_steps(session, steps, report->needs_objects());
+  for (size_t i = 0, next = 0; i < manifests.size(); ++i) {
+    auto outcome = prepared[i] ? std::move(outcomes[next++]) : prepared[i].error();
+    if (outcome) {
+      report->accepted(steps[next - 1], *std::move(outcome));
+    } else {
+      report->refused(manifests[i], outcome.error());
+    }
+  }
+}
+
+Status prune(Session& session, const std::vector<ApplyStep>& deletions, Report* report) {
+  if (!report->is_dry_run()) Report::announce(deletions);
+  for (const ApplyStep& step : deletions) {
+    auto outcome = send_step(session, step, report->is_dry_run());
+    if (!outcome && outcome.error().code == Code::kNotFound) continue;
+    if (!outcome) return refusal_of(step.manifest, outcome.error());
+    report->accepted(step, *std::move(outcome));
+  }
+  return {};
 }
 
 // Applies every manifest, so that one refusal doesn't hide the next.
+Status apply_one_by_one(Session& session, const Invocation& call, const std::vector<Manifest>& all,
+                        Report* report) {
+  auto deletions = deletions_of(session, call, all);
+  if (!deletions) return deletions.error();
+  std::vector<Manifest> manifests = in_order_of_need(selected_manifests(call, all), session);
+  (report->is_dry_run() ? try_each : send_each)(session, call, manifests, report);
+  Status pruned = report->has_refusals() ? Status() : prune(session, *deletions, report);
+  Status finished = report->finish(manifests.size());
+  return pruned ? finished : pruned;
+}
+
+Result<std::optional<ObjectPrinter>> printer_of(const Invocation& call) {
+  const std::string& format = call.options.text("output");
+  if (format.empty()) return std::optional<ObjectPrinter>();
+  auto printer = ObjectPrinter::create(format, {});
+  if (printer && !printer->is_table()) return std::optional(*std::move(printer));
+  if (format.starts_with("jsonpath=")) return printer.error();
+  return Error(Code::kBadRequest,
+               fmt::format("-o must be name, yaml, json or jsonpath=TEMPLATE, not \"{}\"",
+                           printable(format)));
+}
+
 Status run(const Invocation& call) {
-  auto manifests = manifests_of(call, "apply", Names::kRequired);
+  auto printer = printer_of(call);
+  if (!printer) return printer.error();
+  if (is_client_dry_run(call) && call.options.flag("prune"))
+    return Error(Code::kBadRequest, "--prune needs the cluster; use --dry-run=server");
+  auto manifests = manifests_to_apply(call, "apply");
   if (!manifests) return manifests.error();
-  if (is_client_dry_run(call)) return check_manifests(*manifests);
+  if (is_client_dry_run(call))
+    return check_manifests(selected_manifests(call, *manifests), *printer ? &**printer : nullptr);
   auto session = open_session(call);
   if (!session) return session.error();
-  ApplyOptions options{.field_manager = call.options.text("field-manager"),
-                       .force = call.options.flag("force-conflicts"),
-                       .dry_run = call.options.flag("dry-run")};
-  size_t failed = 0;
-  for (const Manifest& m : *manifests) {
-    auto outcome = apply_manifest(**session, m, options);
-    if (outcome) {
-      std::printf("%s %s%s\n", display_name(*m.key.kind, m.key.name).c_str(), *outcome,
-                  options.dry_run ? " (dry run)" : "");
-      continue;
-    }
-    ++failed;
-    std::fflush(stdout);
-    std::fprintf(stderr, "%s: %s\n", m.source.c_str(), outcome.error().message.c_str());
-    const auto& causes = outcome.error().causes;
-    if (!causes.empty() && causes[0].reason == "FieldManagerConflict")
-      std::fputs("  to take over these fields, add --force-conflicts\n", stderr);
-  }
-  if (failed == 0) return {};
-  return Error(Code::kInvalid, std::to_string(failed) + " of " + std::to_string(manifests->size()) +
-                                   " manifests were refused");
+  Report report(call, *std::move(printer));
+  if (call.options.flag("atomic")) return apply_atomically(**session, call, *manifests, &report);
+  return apply_one_by_one(**session, call, *manifests, &report);
 }
 
 }  // namespace
@@ -49,14 +199,17 @@ extern const Verb kVerb{
     .name = "apply",
     .group = VerbGroup::kObjects,
     .summary = "Create or update objects from manifests (server-side apply)",
-    .usage = {"apply -f FILE|FOLDER|- [options]"},
+    .usage = {"apply -f FILE|FOLDER|- [options]", "apply -k FOLDER [options]"},
     .details =
-        "Applies each manifest, also if others are refused. `kubus undo` reverts the entire "
-        "command. The unedited output of `kubus get --at POINT -o yaml` restores the fields of "
-        "that version, whoever changed them since.",
+        "Applies each manifest, also if others are refused. With `--atomic` it applies all or "
+        "none, up to 512 objects and 4 MiB. A namespace or a definition may stand anywhere among "
+        "its objects. `kubus undo` reverts the entire command. The unedited output of `kubus get "
+        "--at POINT -o yaml` restores the fields of that version, whoever changed them since.",
     .examples = {{"kubus apply -f web.yaml"},
                  {"cat web.yaml | kubus apply -f -"},
-                 {"kubus apply -f manifests/ -n shop --dry-run"}},
+                 {"kubus apply -f manifests/ -n shop --dry-run"},
+                 {"kubus apply -R -f manifests/ --atomic", "all or nothing"},
+                 {"kubus apply -k overlays/prod --prune -l app=shop"}},
     .declare = declare,
     .run = run,
 };

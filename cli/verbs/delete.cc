@@ -14,7 +14,7 @@ void declare(Options* options) {
   add_namespace_options(options);
   add_selector_options(options);
   add_all_option(options);
-  options->list("filename,f", "FILE", "Delete the objects in these manifests");
+  add_file_options(options, "Delete the objects in these manifests");
   options
       ->number("grace-period", "SECONDS", "Time for containers to stop; -1: as each Pod specifies",
                -1)
@@ -24,6 +24,8 @@ void declare(Options* options) {
   options->text("cascade", "MODE", "Dependents: background, foreground or orphan", "background");
   options->on_by_default("wait", "Wait until the objects are gone");
   options->flag("ignore-not-found", "Succeed if an object doesn't exist");
+  options->flag("dry-run", "Check everything, delete nothing; client: only name the objects")
+      .value = "client|server";
 }
 
 Result<wire::Propagation> propagation(const std::string& cascade) {
@@ -35,10 +37,11 @@ Result<wire::Propagation> propagation(const std::string& cascade) {
 }
 
 Result<std::vector<ObjectKey>> targets(const Invocation& call, Session& session) {
-  if (!call.options.has("filename")) return selected_keys(session, call);
-  auto manifests = read_manifests(call.options.list("filename"), call.options.text("namespace"),
-                                  Names::kRequired, call.kinds,
-                                  [&]() -> const schema::Registry& { return cluster_kinds(call); });
+  ManifestFiles files = files_of(call);
+  if (files.empty()) return selected_keys(session, call);
+  auto manifests = read_manifests(
+      files, call.options.text("namespace"), Names::kRequired, call.kinds,
+      [&]() -> const schema::Registry& { return cluster_kinds(call); }, Definitions::kAnywhere);
   if (!manifests) return manifests.error();
   std::vector<ObjectKey> out;
   for (const Manifest& m : *manifests) out.push_back(m.key);
@@ -51,6 +54,7 @@ Result<std::vector<ObjectKey>> targets(const Invocation& call, Session& session)
 Result<std::optional<std::string>> remove(Session& session, const ObjectKey& key,
                                           const OptionValues& options, wire::Propagation how) {
   wire::RequestT request;
+  request.dry_run = options.flag("dry-run");
   auto op = std::make_unique<wire::OperationT>();
   op->verb = wire::Verb::Delete;
   op->group = key.kind->group;
@@ -64,7 +68,7 @@ Result<std::optional<std::string>> remove(Session& session, const ObjectKey& key
   request.operations.push_back(std::move(op));
   auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
-  if (answer->outcome().gone()) return std::optional<std::string>();
+  if (answer->outcome().gone() || options.flag("dry-run")) return std::optional<std::string>();
   // The answer to a repeated request may have no object.
   auto object = object_in(*answer, *key.kind, answer->outcome().object());
   return std::optional(std::string(object ? object->uid() : ""));
@@ -80,11 +84,13 @@ Status run(const Invocation& call) {
   // Waits afterwards: one object may wait for the deletion of another, as a claim for its Pod.
   std::vector<std::pair<ObjectKey, std::string>> terminating;
   for (const ObjectKey& key : *keys) {
-    auto uid = remove(**session, key, call.options, *how);
+    auto uid = is_client_dry_run(call) ? std::optional<std::string>()
+                                       : remove(**session, key, call.options, *how);
     bool missing = !uid && uid.error().code == Code::kNotFound;
     if (missing && call.options.flag("ignore-not-found")) continue;
     if (!uid) return uid.error();
-    std::printf("%s deleted\n", display_name(*key.kind, key.name).c_str());
+    std::printf("%s deleted%s\n", display_name(*key.kind, key.name).c_str(),
+                call.options.flag("dry-run") ? " (dry run)" : "");
     std::fflush(stdout);
     if (*uid && call.options.flag("wait")) terminating.emplace_back(key, **uid);
   }

@@ -6,6 +6,7 @@
 #include "bus/kit/informer.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
+#include "cli/objects/sorting.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "services/history/inquiry/object_reads.h"
 
@@ -20,6 +21,9 @@ void declare(Options* options) {
   add_output_option(options);
   add_at_option(options);
   options->flag("watch,w", "Also print each object when it changes, until Ctrl-C");
+  options->flag("show-labels", "Add a column with the labels");
+  options->flag("no-headers", "Print a table without its heading");
+  options->text("sort-by", "JSONPATH", "Sort by this field, as in .metadata.creationTimestamp");
 }
 
 Result<std::vector<Object>> read_all(Session& session, const Invocation& call,
@@ -31,6 +35,10 @@ Result<std::vector<Object>> read_all(Session& session, const Invocation& call,
     if (!objects) return objects.error();
     out.insert(out.end(), objects->begin(), objects->end());
   }
+  if (call.options.text("sort-by").empty()) return out;
+  auto field = parse_sort_field(call.options.text("sort-by"));
+  if (!field) return field.error();
+  if (Status s = sort_objects(*field, &out); !s) return s.error();
   return out;
 }
 
@@ -78,8 +86,13 @@ Status run(const Invocation& call) {
   const Selection& first = selections->front();
   bool all_namespaces = call.options.flag("all-namespaces"), follow = call.options.flag("watch");
   bool has_category = first.names.empty() && selections->size() > split(call.words[0], ',').size();
-  auto printer = ObjectPrinter::create(call.options.text("output"), {all_namespaces, has_category});
+  auto printer = ObjectPrinter::create(
+      call.options.text("output"), {all_namespaces, has_category, call.options.flag("show-labels"),
+                                    !call.options.flag("no-headers")});
   if (!printer) return printer.error();
+  if (call.options.flag("show-labels") && !printer->is_table())
+    return Error(Code::kBadRequest, "--show-labels needs a table: -o table or -o wide");
+  if (follow && call.options.has("sort-by")) std::fputs("Warning: -w ignores --sort-by\n", stderr);
   if (follow && (selections->size() > 1 || !first.kind->stored))
     return Error(Code::kBadRequest, "-w follows one kind; `kubus events -f` follows several");
   if (follow && (call.options.has("at") || call.options.has("file")))
@@ -119,6 +132,7 @@ extern const Verb kVerb{
                  {"kubus get pods,services -A -l app=web"},
                  {"kubus get all -n shop", "workloads and Services"},
                  {"kubus get pods -w"},
+                 {"kubus get pods --sort-by .status.startTime --show-labels"},
                  {"kubus get pods -o jsonpath='{.items[*].status.podIP}'"},
                  {"kubus get pod/web -o yaml --at -10m", "ten minutes ago"},
                  {"kubus get configmaps --at 1200", "at revision 1200"}},

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "cli/import/steps.h"
+#include "cli/objects/resources.h"
 #include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_import {
@@ -9,8 +10,8 @@ namespace {
 void declare(Options* options) {
   options->text("kubeconfig", "FILE", "Kubeconfig of the old cluster");
   options->text("context", "NAME", "Context of the old cluster in that kubeconfig");
-  options->list("filename,f", "FILE",
-                "Read a dump instead: a file or folder with the output of `kubectl get`, or -");
+  add_file_options(options,
+                   "Read a dump instead: a file or folder with the output of `kubectl get`, or -");
   options->flag("yes,y", "Import; without it only show the plan");
   options->flag("verbose,v", "Name every object in the plan");
   options->list("skip", "WHAT",
@@ -25,18 +26,10 @@ void declare(Options* options) {
                 "With --finish: use this directory without checking it, even if it is empty");
 }
 
-Status refuse_options(const Invocation& call, std::initializer_list<const char*> names,
-                      std::string_view why) {
-  for (const char* name : names) {
-    if (call.options.given(name))
-      return Error(Code::kBadRequest, fmt::format("--{} {}", name, why));
-  }
-  return {};
-}
-
 Status finish(const Invocation& call, const moving::OldCluster& old) {
-  Status valid = refuse_options(call, {"filename", "skip", "node", "verbose"},
-                                "can't be combined with --finish");
+  Status valid =
+      refuse_options(call, {"filename", "recursive", "kustomize", "skip", "node", "verbose"},
+                     "can't be combined with --finish");
   if (!valid) return valid;
   auto session = open_session(call);
   if (!session) return session.error();
@@ -50,7 +43,7 @@ Status run(const Invocation& call) {
     return Error(Code::kBadRequest, "name a dump with -f; `kubus image import` imports images");
   moving::ImportRequest request{
       .old = {call.options.text("kubeconfig"), call.options.text("context")},
-      .files = call.options.list("filename"),
+      .files = files_of(call),
       .options = {.skipped = call.options.list("skip")},
       .names_all = call.options.flag("verbose"),
       .confirmed = call.options.flag("yes")};

@@ -31,8 +31,8 @@ kubus -n shop wait deployment/web --for 'jsonpath={.status.conditions[?(@.type==
 
 say "kubectl's habits"
 kubectl="kubectl --kubeconfig $(realpath "$KUBUS_STATE")/kubeconfig"
-refuse "$kubectl edit -n shop deployment/web" kubus -n shop edit deployment/web
-refuse "$kubectl get pods --sort-by=.metadata.name" kubus get pods --sort-by=.metadata.name
+refuse "$kubectl expose -n shop deployment/web" kubus -n shop expose deployment/web
+refuse "$kubectl get pods --show-kind" kubus get pods --show-kind
 refuse "$kubectl create namespace x" kubus create namespace x
 expect "deployment.apps/web " kubus get all -n=shop
 expect '"kind": "Service"' kubus -n shop get svc/web -o=json

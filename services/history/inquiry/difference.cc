@@ -50,15 +50,6 @@ Result<ObjectsByName> compared_objects(Source& source, const Comparison& compari
   return out;
 }
 
-void hide_confidential_changes(std::vector<FieldChange>* changes) {
-  for (FieldChange& c : *changes) {
-    if (c.path.starts_with("metadata.") && c.path.find("last-applied") == std::string::npos)
-      continue;
-    if (c.before) c.before = "(hidden)";
-    if (c.after) c.after = "(hidden, changed)";
-  }
-}
-
 void report_changes(const ObjectsByName& before, const ObjectsByName& after, bool with_secrets,
                     const std::function<void(const ObjectChange&)>& report) {
   for (const auto& [key, object] : before) {
@@ -78,6 +69,15 @@ void report_changes(const ObjectsByName& before, const ObjectsByName& after, boo
 }
 
 }  // namespace
+
+void hide_confidential_changes(std::vector<FieldChange>* changes) {
+  for (FieldChange& c : *changes) {
+    if (c.path.starts_with("metadata.") && c.path.find("last-applied") == std::string::npos)
+      continue;
+    if (c.before) c.before = "(hidden)";
+    if (c.after) c.after = "(hidden, changed)";
+  }
+}
 
 Status resolve_points(Source& source, const NamedPoint& from, const NamedPoint& to,
                       Comparison* comparison, Notes* notes) {

@@ -31,6 +31,9 @@ struct ObjectChange {
   std::vector<FieldChange> fields;  // of a modification
 };
 
+// Replaces the values of a confidential object's fields, except those of its metadata.
+void hide_confidential_changes(std::vector<FieldChange>* changes);
+
 // Reports each difference, kind by kind. kNotFound: no named object existed at either point.
 Status compare_states(Source& source, const Comparison& comparison,
                       const std::function<void(const ObjectChange&)>& report, Notes* notes);

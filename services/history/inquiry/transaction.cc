@@ -23,7 +23,6 @@ enum class Rank : uint8_t {
   kPrerequisite,
   kOther,
   kDeletion,
-  kAdmission,
   kGuard,  // it covers the changes before it
 };
 
@@ -85,10 +84,25 @@ Status check_request_limits(const wire::RequestT& request) {
                            kMaxTransactionBytes >> 10, (bytes + 1023) >> 10));
 }
 
-Result<TransactionAnswer> send_transaction(Source& source, wire::RequestT request,
-                                           std::optional<size_t>* refused) {
+Result<kit::Answer> send_in_order(Source& source, wire::RequestT request,
+                                  std::optional<size_t>* refused) {
   refused->reset();
   if (Status s = check_request_limits(request); !s) return s.error();
+  size_t operations = request.operations.size();
+  request.atomic = true;
+  auto answer = source.call(std::move(request));
+  if (answer) return answer;
+  // The first operation's own error has no prefix, and neither has one of the entire request.
+  size_t index = take_refused_index(&answer.error()).value_or(0);
+  Code code = answer.error().code;
+  bool of_request =
+      code == Code::kTimeout || code == Code::kUnavailable || code == Code::kTooManyRequests;
+  if (index < operations && (index > 0 || !of_request)) *refused = index;
+  return answer;
+}
+
+Result<TransactionAnswer> send_transaction(Source& source, wire::RequestT request,
+                                           std::optional<size_t>* refused) {
   auto given = std::exchange(request.operations, {});
   std::vector<size_t> order(given.size()), positions(given.size());
   std::iota(order.begin(), order.end(), 0);
@@ -97,15 +111,9 @@ Result<TransactionAnswer> send_transaction(Source& source, wire::RequestT reques
     positions[index] = request.operations.size();
     request.operations.push_back(std::move(given[index]));
   }
-  request.atomic = true;
-  auto answer = source.call(std::move(request));
+  auto answer = send_in_order(source, std::move(request), refused);
   if (answer) return TransactionAnswer(*std::move(answer), std::move(positions));
-  // The first operation's own error has no prefix.
-  size_t position = take_refused_index(&answer.error()).value_or(0);
-  Code code = answer.error().code;
-  bool of_request =
-      code == Code::kTimeout || code == Code::kUnavailable || code == Code::kTooManyRequests;
-  if (position < order.size() && (position > 0 || !of_request)) *refused = order[position];
+  if (*refused) *refused = order[**refused];
   return answer.error();
 }
 

@@ -44,4 +44,8 @@ Status check_request_limits(const wire::RequestT& request);
 Result<TransactionAnswer> send_transaction(Source& source, wire::RequestT request,
                                            std::optional<size_t>* refused);
 
+// The same, but the operations keep their order.
+Result<kit::Answer> send_in_order(Source& source, wire::RequestT request,
+                                  std::optional<size_t>* refused);
+
 }  // namespace kubus::inquiry

@@ -1,0 +1,117 @@
+#!/usr/bin/env bash
+# Submitting manifests: transactions, dry runs, diff, prune, kustomize, edit and set image, here and through the gateway.
+source "$(dirname "$0")/lib.sh"
+command -v kubectl >/dev/null || { say "kubectl is not installed"; exit 77; }
+export TMPDIR=$work/tmp
+mkdir -p "$TMPDIR" "$work/shop/more"
+cd "$work"
+kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
+remote() { kubus "$@" --kubeconfig "$KUBUS_STATE/kubeconfig"; }
+# exits CODE COMMAND…
+exits() {
+  local rc=0
+  "${@:2}" >"$work/out" 2>&1 || rc=$?
+  ((rc == $1)) || { say "FAILED: ${*:2} ended with $rc, not $1: $(<"$work/out")"; exit 1; }
+}
+maps() { for i in $(seq "$1"); do echo "--- {apiVersion: v1, kind: ConfigMap, metadata: {name: m$i, namespace: many}}"; done; }
+
+# Every object stands before what it needs.
+cat >shop/a.yaml <<'Y'
+{apiVersion: example.com/v1, kind: Widget, metadata: {name: w, namespace: shop}, spec: {size: 1}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: web, namespace: shop, labels: {app: shop}}
+spec: {priorityClassName: high, containers: [{name: web, image: "web:1"}]}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop, labels: {app: shop}}, stringData: {k: sesame}}
+Y
+cat >shop/more/b.yaml <<'Y'
+{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 9}
+---
+{apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: widgets, kind: Widget}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, properties: {size: {type: integer, maximum: 5}}}}}}
+Y
+echo '{apiVersion: example.com/v1, kind: Widget, metadata: {name: big, namespace: shop}, spec: {size: 6}}' >big.yaml
+echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: Bad, namespace: shop}}' >bad.yaml
+
+say "dry runs and transactions"
+for how in kubus remote; do
+  expect "widget.example.com/w created (dry run)" "$how" apply -R -f shop --dry-run=server
+  expect "pod/web created (dry run)" "$how" apply -R -f shop --dry-run --atomic
+  refuse "2 of 8 manifests were refused" "$how" apply -f big.yaml -f bad.yaml -R -f shop --dry-run
+  exits 1 "$how" apply -R -f shop -f big.yaml --atomic
+  expect "big.yaml:1: widget.example.com/big: " cat out
+  expect "nothing was applied" cat out
+done
+{ maps 600; echo '--- {apiVersion: v1, kind: Namespace, metadata: {name: many}}'; } >many.yaml
+refuse "up to 512 objects, and these are 601" kubus apply -f many.yaml --atomic
+expect "configmap/m600 created (dry run)" kubus apply -f many.yaml --dry-run
+exits 1 kubus diff -R -f shop
+expect '+ spec.containers[name=web].image: "web:1"' cat out
+lacks sesame cat out
+lacks c2VzYW1l cat out
+exits 2 kubus diff -R -f shop -f bad.yaml
+lacks shop kubus get namespaces,crds -o name
+expect "widget.example.com/w created" remote apply -R -f shop --atomic
+equal "1" kubus get widget w -n shop -o 'jsonpath={.spec.size}'
+equal "" kubus diff -R -f shop
+expect "pod/web unchanged" kubus apply -R -f shop --atomic
+equal "sesame" bash -c "'$bin/kubus' apply -f shop -l app=shop -o 'jsonpath={.items[1].data.k}' | base64 -d"
+
+say "prune"
+kubus apply -n shop -f - >/dev/null <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: old, labels: {app: shop}}}'
+kubus apply -n shop -f - >/dev/null <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: unlabeled}, data: {a: b}}'
+kubus apply -n shop -f - --field-manager other >/dev/null <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: foreign, labels: {app: shop}}}'
+exits 2 kubus apply -f shop --prune
+refuse "no objects passed to apply" kubus apply -f - --prune --all </dev/null
+refuse "so nothing was pruned" kubus apply -f shop -f bad.yaml --prune --all
+exits 1 kubus diff -f shop --prune -l app=shop
+equal "- configmap/old -n shop" cat out
+expect "configmap/old pruned (dry run)" kubus apply -f shop --prune -l app=shop --dry-run
+expect "configmap/old pruned" kubus apply -f shop --prune -l app=shop --atomic
+expect "configmap/unlabeled pruned" remote apply -f shop --prune --all
+equal $'configmap/foreign\nconfigmap/kube-root-ca.crt' kubus get configmaps -n shop -o name
+
+say "kustomize"
+mkdir base
+printf 'namespace: shop\ngeneratorOptions: {disableNameSuffixHash: true}\nconfigMapGenerator: [{name: made, literals: [a=1, b=1]}]\n' >base/kustomization.yaml
+expect "configmap/made serverside-applied" kubus apply -k base --server-side
+refuse "couldn't build shop" kubus apply -k shop
+equal "configmap/made deleted (dry run)" kubus delete -k base --dry-run=server
+
+say "edit"
+data() { kubus get configmap made -n shop -o 'jsonpath={.data.a}{.data.b}'; }
+cat >editor <<SH
+#!/bin/sh
+sed -i "s/ a: .*/ a: \$MINE/" "\$1"
+'$bin/kubus' patch configmap made -n shop -p "{\"data\": {\$OTHERS}}" >/dev/null
+SH
+chmod +x editor
+export KUBE_EDITOR=$work/editor
+MINE=x OTHERS='"b":"y"' equal "configmap/made edited" remote edit configmap/made -n shop
+equal xy data
+equal "" ls "$TMPDIR"
+MINE=mine OTHERS='"a":"z"' refuse "changed while you edited them: data.a" kubus edit configmap made -n shop
+equal zy data
+expect " a: mine" cat "$TMPDIR"/kubus-edit-*
+KUBE_EDITOR="sed -i 's/size: 1/size: 7/'" refuse "spec.size" kubus edit widget w -n shop
+KUBE_EDITOR=true expect "no changes made" kubus edit widget w -n shop
+
+say "set image and get"
+equal "pod/web image updated" kubus set image pod/web web=web:2 -n shop
+equal "web:2" kubus get pod web -n shop -o 'jsonpath={.spec.containers[0].image}'
+table() { "$@" get configmaps -n shop --no-headers --show-labels --sort-by .metadata.resourceVersion | awk '{print $1, $4}'; }
+equal "$(table kubectl --kubeconfig "$KUBUS_STATE/kubeconfig")" table kubus
