@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "services/store/operation/access.h"
+#include "services/store/reads/reads.h"
 
 namespace kubus::store {
 namespace {
