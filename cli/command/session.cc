@@ -1,9 +1,10 @@
 #include "cli/command/session.h"
+#include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
 #include "schemas/lib/base/duration.h"
-#include "schemas/lib/schema/late_kinds.h" #include "agents/machine/state/control_plane.h"
+#include "schemas/lib/schema/late_kinds.h"
 
 namespace kubus::cli {
 
