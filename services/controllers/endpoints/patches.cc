@@ -11,7 +11,8 @@ namespace json = boost::json;
 
 json::object stored_form(const schema::KindInfo& kind, const json::object& object) {
   auto bytes = codec::from_value(kind, object, nullptr);
-  return bytes ? codec::to_value(kind, ByteView(*bytes)).as_object() : object;
+  if (!bytes) return object;
+  return std::move(codec::to_value(kind, ByteView(*bytes)).as_object());
 }
 
 std::string patch_to(const Object& old, const json::object& wanted, const char* field) {

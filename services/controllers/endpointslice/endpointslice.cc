@@ -11,6 +11,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/endpointslice/plan.h"
 #include "services/controllers/nodelifecycle/plan.h"
@@ -29,6 +30,13 @@ std::string label_key(std::string_view ns, std::string_view key, std::string_vie
 bool matches(const std::vector<std::pair<std::string, std::string>>& selector, const Object& pod) {
   return std::all_of(selector.begin(), selector.end(),
                      [&](const auto& l) { return pod.label(l.first) == l.second; });
+}
+
+// Other Pods are in no slice.
+bool has_address(const Object& pod) {
+  return std::ranges::any_of(ip::kFamilies, [&](ip::Family family) {
+    return !pods::reported_address(pod, family).empty();
+  });
 }
 
 }  // namespace
@@ -104,13 +112,13 @@ void EndpointSlices::on_pod(const kit::Informer::Change& change) {
   if (change.before) {
     for (const std::string& key : services_of(change.before)) {
       known_[key].pods.erase(name);
-      reconciler_.add(key, revision_of(change));
+      if (has_address(change.before)) reconciler_.add(key, revision_of(change));
     }
   }
   if (!change.now) return;
   for (const std::string& key : services_of(change.now)) {
     known_[key].pods.insert(name);
-    reconciler_.add(key, revision_of(change));
+    if (has_address(change.now)) reconciler_.add(key, revision_of(change));
   }
 }
 

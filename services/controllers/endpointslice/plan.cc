@@ -113,7 +113,7 @@ class Planner {
       if (s.terminating() || address_type_of(s) != ip::name_of(family_)) continue;
       json::value v = codec::to_value(s.kind(), s.bytes());
       Draft d{s,
-              array_in(v.as_object(), "endpoints"),
+              std::move(make_array(v.as_object(), "endpoints")),
               {},
               object_in(object_in(v.as_object(), "metadata"), "labels")};
       drafts[json::serialize(canonical_ports(array_in(v.as_object(), "ports")))].push_back(
@@ -130,12 +130,17 @@ class Planner {
   using Endpoints = std::map<std::string, json::object>;  // by the Pod's uid
 
   void build_endpoints() {
+    // Only named ports differ between Pods.
+    bool by_name = std::ranges::any_of(array_in(spec_, "ports"), [](const json::value& port) {
+      return !text_in(port.as_object(), "targetPort").empty();
+    });
+    Endpoints* endpoints = nullptr;
     for (const Object& p : o_.pods) {
       std::string_view address = pods::reported_address(p, family_);
       if (address.empty() || pods::is_finished(p)) continue;
-      json::array ports = canonical_ports(ports_for(spec_, p));
-      wanted_[json::serialize(ports)].emplace(p.uid(),
-                                              endpoint_of(p, address, o_.service.name(), spec_));
+      if (endpoints == nullptr || by_name)
+        endpoints = &wanted_[json::serialize(canonical_ports(ports_for(spec_, p)))];
+      endpoints->emplace(p.uid(), endpoint_of(p, address, o_.service.name(), spec_));
     }
     // A Service without endpoints has one empty slice.
     if (wanted_.empty()) wanted_[json::serialize(canonical_ports({}))];
@@ -239,14 +244,21 @@ class Planner {
 
   void change(const Draft& d) {
     json::object patch;
-    if (canonical(d.endpoints) != canonical(d.before)) patch["endpoints"] = d.endpoints;
+    if (!same_endpoints(d.endpoints, d.before)) patch["endpoints"] = d.endpoints;
     if (json::object changes = map_patch(d.labels, labels()); !changes.empty())
       patch["metadata"] = json::object{{"labels", std::move(changes)}};
     if (!patch.empty()) plan_.change.push_back({d.slice, json::serialize(patch)});
   }
 
+  bool same_endpoints(const json::array& a, const json::array& b) const {
+    return std::ranges::equal(a, b, [this](const json::value& x, const json::value& y) {
+      return x == y || canonical(x) == canonical(y);
+    });
+  }
+
   // The codec drops empty fields and sorts the others, so both sides pass through it.
-  std::string canonical(const json::array& endpoints) const {
+  std::string canonical(const json::value& endpoint) const {
+    json::array endpoints(1, endpoint);
     const schema::KindInfo& kind = schema::builtin_kind("discovery.k8s.io", "endpointslices");
     std::vector<codec::Problem> problems;
     json::object slice = {{"metadata", json::object{{"name", "x"}}},
