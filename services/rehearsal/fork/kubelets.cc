@@ -150,7 +150,9 @@ void Kubelets::on_change(const Object& before, const Object& now) {
   const Object& any = now ? now : before;
   std::string_view resource = any.kind().builtin_resource();
   if (resource == "pods") return on_pod(before, now);
-  if (resource == "nodes" && !now) return stop(std::string(any.name()));
+  // Without its credential, a machine is disconnected.
+  if ((resource == "nodes" || resource == "nodecredentials") && !now)
+    return stop(std::string(any.name()));
   if (resource == "persistentvolumes" && now) return on_volume(now);
   if (resource == "configmaps" || resource == "secrets" || resource == "persistentvolumeclaims")
     retry_waiting(any.ns());
