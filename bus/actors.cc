@@ -14,6 +14,18 @@ std::vector<Permit> gateway_permits() {
           {{"patch"}, {"apiservices/status"}, "", kRegistration}};
 }
 
+std::vector<Permit> cloud_permits(const Permit& events, const Permit& elections) {
+  return {events,
+          elections,
+          {{"*"}, {"loadbalanceraddresses/*"}},
+          {{"read", "patch"}, {"services/*", "nodes/*", "persistentvolumes/*", "queues/*"}},
+          {{"read"}, {"endpointslices", "persistentvolumeclaims/*", "storageclasses"}},
+          {{"delete"}, {"nodes"}},
+          {{"create"}, {"persistentvolumes"}},
+          {{"create", "patch"}, {"services", "endpointslices"}, "kube-system"},
+          {{"create", "events-after", "heads"}, {"secrets"}}};
+}
+
 }  // namespace
 
 const std::vector<ActorInfo>& actors() {
@@ -53,12 +65,7 @@ const std::vector<ActorInfo>& actors() {
        .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
-       .permits = {kEvents, kElections, {{"*"}, {"loadbalanceraddresses/*"}},
-                   {{"read", "patch"}, {"services/*", "nodes/*", "persistentvolumes/*", "queues/*"}},
-                   {{"read"}, {"endpointslices", "persistentvolumeclaims/*", "storageclasses"}},
-                   {{"delete"}, {"nodes"}}, {{"create"}, {"persistentvolumes"}},
-                   {{"create", "patch"}, {"services", "endpointslices"}, "kube-system"},
-                   {{"create", "events-after", "heads"}, {"secrets"}}}},
+       .permits = cloud_permits(kEvents, kElections)},
       // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
       {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()},
        .single = true},

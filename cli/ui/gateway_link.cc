@@ -62,6 +62,19 @@ void GatewayLink::get(const std::string& path,
   });
 }
 
+void GatewayLink::post(const std::string& path, std::string json, std::chrono::seconds timeout,
+                       const std::function<void(Result<http::ClientAnswer>)>& done) {
+  when_connected([this, path, json = std::move(json), timeout, done](const Status& connected) {
+    constexpr size_t kMaxBytes = 16 << 20;
+    if (!connected) return done(connected.error());
+    http::ClientRequest request = request_for("POST", path);
+    request.message.headers.emplace_back("Content-Type", "application/json");
+    request.message.body = json;
+    request.timeout = timeout;
+    client_->fetch(std::move(request), kMaxBytes, done);
+  });
+}
+
 void GatewayLink::when_connected(std::function<void(const Status&)> then) {
   if (client_) return then({});
   waiting_.push_back(std::move(then));

@@ -27,6 +27,9 @@ class GatewayLink {
   void pass(std::shared_ptr<http::Exchange> exchange);
   // For short answers.
   void get(const std::string& path, const std::function<void(Result<http::ClientAnswer>)>& done);
+  // Sends JSON, and waits for the answer for up to `timeout`.
+  void post(const std::string& path, std::string json, std::chrono::seconds timeout,
+            const std::function<void(Result<http::ClientAnswer>)>& done);
 
  private:
   struct Passage {

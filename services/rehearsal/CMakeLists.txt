@@ -1,2 +1,3 @@
 add_subdirectory(fork)
 add_subdirectory(report)
+add_subdirectory(program)

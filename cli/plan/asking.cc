@@ -1,0 +1,105 @@
+#include "cli/plan/asking.h"
+
+#include <boost/json.hpp>
+
+#include "bus/questions.h"
+#include "cli/command/private_replay.h"
+#include "cli/command/remote.h"
+#include "cli/ui/gateway_link.h"
+#include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+
+namespace kubus::cli {
+namespace {
+
+// A gateway ends a plan after 55 seconds.
+constexpr std::chrono::seconds kMaxPlanWait{60};
+
+boost::json::value json_or_null(std::string_view text) {
+  boost::system::error_code ignored;
+  return boost::json::parse(text, ignored);
+}
+
+// Publishes a question, and returns the first answer. kTimeout: none came in time.
+Result<std::string> ask_on_bus(Session& session, std::string_view gateway, std::string_view route,
+                               std::string_view body, bus::Duration patience) {
+  bus::Ports ports = session.host().ports();
+  const bus::Subjects& subjects = session.client().subjects();
+  const Actor& actor = session.client().options().actor;
+  bus::Subject inbox = subjects.reply(actor, ports.random.suffix(12));
+  std::optional<std::string> answer;
+  auto answers = ports.bus.subscribe(bus::Pattern::given(inbox.str()), [&](const bus::Message& m) {
+    if (!answer) answer = as_text(m.payload.view());
+  });
+  bool late = false;
+  auto timer = ports.clock.after(patience, [&] { late = true; });
+  session.run_until([&] { return late || ports.bus.connected(); });
+  ports.bus.publish(bus::question(subjects, actor.value(), gateway, route), as_bytes(body), &inbox);
+  session.run_until([&] { return late || answer; });
+  if (answer) return *std::move(answer);
+  return Error(Code::kTimeout,
+               session.interrupted() ? "interrupted" : "the gateway didn't answer; retry");
+}
+
+Result<std::string> plan_on_bus(Session& session, const std::string& body) {
+  constexpr int kSearches = 10;
+  for (int i = 0; i < kSearches && !session.interrupted(); ++i) {
+    auto found = ask_on_bus(session, "", "", "", std::chrono::seconds(1));
+    if (found)
+      return ask_on_bus(session, text_in(json_or_null(*found), "gateway"), "plan", body,
+                        kMaxPlanWait);
+  }
+  if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
+  return Error(Code::kUnavailable,
+               "no gateway answers: it is down, or the cluster runs a release without `kubus "
+               "plan`; see `kubus status`");
+}
+
+Result<std::string> plan_over_https(Session& session, const Remote& cluster, std::string body) {
+  GatewayLink link(session.host(), cluster.context);
+  auto answer = session.await<http::ClientAnswer>([&](const auto& done) {
+    link.post("/history/v1/plan", std::move(body), kMaxPlanWait, done);
+  });
+  if (!answer) return answer.error();
+  return std::move(answer->body);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Session>> open_planning_session(const Invocation& call) {
+  if (!call.options.has("file")) return open_session(call);
+  auto started = PrivateReplay::start(
+      {.file = call.options.text("file"), .api = "127.0.0.1:0", .standing = true});
+  if (!started) return started.error();
+  std::shared_ptr<PrivateReplay> replay = *std::move(started);
+  auto session = Session::open(replay->layout());
+  if (!session) return session;
+  (*session)->set_time([replay] { return replay->time_ns(); });
+  (*session)->ask_for_kinds();
+  return session;
+}
+
+Result<plan::Answer> ask_for_plan(Session& session, const Invocation& call,
+                                  const plan::Question& question, std::string* json) {
+  std::string body = boost::json::serialize(plan::question_json(question));
+  if (Status s = plan::check_limits(question.operations.size(), body.size()); !s) return s.error();
+  auto text = call.remote != nullptr ? plan_over_https(session, *call.remote, std::move(body))
+                                     : plan_on_bus(session, body);
+  if (!text) return text.error();
+  boost::json::value value = json_or_null(*text);
+  if (text_in(value, "status") == "Failure") {
+    Code code = code_of_reason(text_in(value, "reason"));
+    // The route itself reports a missing object as a refusal.
+    if (code != Code::kNotFound) return Error(code, printable(text_in(value, "message")));
+    return Error(Code::kUnavailable,
+                 "the cluster runs a release without `kubus plan`; upgrade it first");
+  }
+  auto answer = plan::parse_answer(*text);
+  if (!answer)
+    return Error(Code::kInternal, "the gateway's answer is malformed: " + answer.error().message);
+  *json = *std::move(text);
+  return answer;
+}
+
+}  // namespace kubus::cli

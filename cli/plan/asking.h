@@ -1,0 +1,18 @@
+// Asks a gateway for a plan.
+#pragma once
+
+#include "cli/command/session.h"
+#include "services/history/plan/answer.h"
+#include "services/history/plan/question.h"
+
+namespace kubus::cli {
+
+// As open_session(), but the replay of a file gets a gateway. Call it before cluster_kinds().
+Result<std::unique_ptr<Session>> open_planning_session(const Invocation& call);
+
+// Asks over the bus, or over HTTPS for a remote cluster. Also returns the answer's JSON, which can
+// have members of a later release. kUnavailable: the cluster runs a release without plans.
+Result<plan::Answer> ask_for_plan(Session& session, const Invocation& call,
+                                  const plan::Question& question, std::string* json);
+
+}  // namespace kubus::cli

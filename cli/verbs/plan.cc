@@ -1,0 +1,206 @@
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <cstdio>
+
+#include "cli/objects/applying.h"
+#include "cli/objects/changes.h"
+#include "cli/output/pretty_json.h"
+#include "cli/output/safe_output.h"
+#include "cli/output/style.h"
+#include "cli/plan/asking.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
+
+namespace kubus::cli::verb_plan {
+namespace {
+
+using plan::Operation;
+using plan::Question;
+
+constexpr int kRefused = 1, kOpensProblem = 3;
+
+void declare(Options* options) {
+  add_apply_options(options);
+  options->text("cascade", "MODE", "Dependents of a deletion: background, foreground or orphan",
+                "background");
+  options->flag("each", "With lose: the loss of each node, one at a time");
+  options->flag("ignore-daemonsets", "With drain: leave the Pods of DaemonSets running");
+  options->flag("force", "With drain: also evict Pods without a controller");
+  options->flag("delete-emptydir-data", "With drain: also evict Pods with emptyDir volumes");
+  options->text("pod-selector", "SELECTOR", "With drain: evict only Pods with these labels");
+  options->text("output,o", "FORMAT", "text, json or markdown", "text");
+}
+
+// An ignored option would plan another change than the user means.
+Status check_options(const Invocation& call, std::string_view form) {
+  struct Use {
+    std::string_view option, form, other_form = form;
+  };
+  static constexpr Use kUses[] = {{"filename", "-f", "delete"},
+                                  {"recursive", "-f", "delete"},
+                                  {"kustomize", "-f", "delete"},
+                                  {"selector", "-f", "delete"},
+                                  {"all", "-f", "delete"},
+                                  {"prune", "-f"},
+                                  {"prune-allowlist", "-f"},
+                                  {"force-conflicts", "-f"},
+                                  {"field-manager", "-f"},
+                                  {"cascade", "delete"},
+                                  {"each", "lose"},
+                                  {"ignore-daemonsets", "drain"},
+                                  {"force", "drain"},
+                                  {"delete-emptydir-data", "drain"},
+                                  {"pod-selector", "drain"}};
+  for (const Use& use : kUses) {
+    if (form == use.form || form == use.other_form || !call.options.given(use.option)) continue;
+    return Error(Code::kBadRequest,
+                 fmt::format("--{} belongs to `kubus plan {}`", use.option, use.form));
+  }
+  const std::string& format = call.options.text("output");
+  if (format == "text" || format == "json" || format == "markdown") return {};
+  return Error(Code::kBadRequest,
+               fmt::format("--output must be text, json or markdown, not \"{}\"", format));
+}
+
+bool has_manifests(const Invocation& call) {
+  return call.options.given("filename") || call.options.given("kustomize");
+}
+
+// Returns the question without its operations, which need the cluster.
+Result<Question> question_named(const Invocation& call, std::string_view form) {
+  Question out;
+  const OptionValues& o = call.options;
+  std::string word = call.words.size() == 1 ? call.words[0] : "";
+  if (form == "undo") {
+    out.type = Question::Type::kUndo;
+    out.revision = parse_integer<uint64_t>(word).value_or(0);
+    if (out.revision != 0) return out;
+    return Error(Code::kBadRequest, "name one revision, as in `kubus plan undo 1200`");
+  }
+  if (form != "drain" && form != "lose") return out;
+  out.type = form == "drain"  ? Question::Type::kDrain
+             : o.flag("each") ? Question::Type::kLoseEach
+                              : Question::Type::kLose;
+  out.node = word.starts_with("node/") ? word.substr(word.find('/') + 1) : word;
+  out.drain = {o.flag("ignore-daemonsets"), o.flag("force"), o.flag("delete-emptydir-data"),
+               o.text("pod-selector")};
+  if (o.flag("each") ? call.words.empty() : !out.node.empty()) return out;
+  return Error(Code::kBadRequest, fmt::format("name one node{}, as in `kubus plan {} n1`",
+                                              form == "lose" ? " or give --each" : "", form));
+}
+
+Operation operation_on(const ObjectKey& key, Operation::Verb verb) {
+  Operation op;
+  op.verb = verb;
+  op.api_version = key.kind->api_version();
+  op.kind = key.kind->kind;
+  op.ns = key.ns;
+  op.name = key.name;
+  op.propagation = Operation::Propagation::kBackground;
+  return op;
+}
+
+Status add_applies(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
+                   Question* question) {
+  auto steps = steps_of(session, call, manifests);
+  if (!steps) return steps.error();
+  for (ApplyStep& step : *steps) {
+    Operation& op = question->operations.emplace_back(operation_on(
+        step.manifest.key, step.prunes ? Operation::Verb::kDelete : Operation::Verb::kApply));
+    op.body = std::move(step.manifest.value);
+    op.field_manager = step.field_manager;
+    op.force = step.force;
+  }
+  return {};
+}
+
+Status add_deletions(Session& session, const Invocation& call,
+                     const std::vector<Manifest>& manifests, Question* question) {
+  const std::string& cascade = call.options.text("cascade");
+  if (cascade != "background" && cascade != "foreground" && cascade != "orphan") {
+    return Error(
+        Code::kBadRequest,
+        fmt::format("--cascade must be background, foreground or orphan, not \"{}\"", cascade));
+  }
+  auto keys = has_manifests(call) ? std::vector<ObjectKey>() : selected_keys(session, call);
+  if (!keys) return keys.error();
+  for (const Manifest& manifest : manifests) keys->push_back(manifest.key);
+  for (const ObjectKey& key : *keys) {
+    Operation& op = question->operations.emplace_back(operation_on(key, Operation::Verb::kDelete));
+    if (cascade == "foreground") op.propagation = Operation::Propagation::kForeground;
+    if (cascade == "orphan") op.propagation = Operation::Propagation::kOrphan;
+  }
+  return {};
+}
+
+void print(const Invocation& call, const plan::Answer& answer, const std::string& json) {
+  const std::string& format = call.options.text("output");
+  if (format == "json") {
+    std::printf("%s\n", pretty_json(boost::json::parse(json)).c_str());
+  } else {
+    write_unescaped(stdout, format == "markdown"
+                                ? plan::answer_markdown(answer)
+                                : plan::answer_text(answer, TextStyle::of_standard_output().color));
+  }
+}
+
+Status run(const Invocation& typed) {
+  Invocation call = typed;
+  std::string form = call.words.empty() ? "" : call.words[0];
+  if (form == "drain" || form == "lose" || form == "delete" || form == "undo") {
+    call.words.erase(call.words.begin());
+  } else if (has_manifests(call)) {
+    form = "-f";
+  } else {
+    return Error(Code::kBadRequest,
+                 "name a change: -f FILE, drain NODE, lose NODE, delete OBJECT or undo REVISION");
+  }
+  if (Status s = check_options(call, form); !s) return s;
+  auto question = question_named(call, form);
+  if (!question) return question.error();
+  auto session = open_planning_session(call);
+  if (!session) return session.error();
+  call.cluster_kinds->kinds = std::make_unique<schema::Registry>((*session)->kinds());
+  auto manifests = has_manifests(call) ? manifests_to_apply(call, "plan") : std::vector<Manifest>();
+  if (!manifests) return manifests.error();
+  Status added = form == "-f"       ? add_applies(**session, call, *manifests, &*question)
+                 : form == "delete" ? add_deletions(**session, call, *manifests, &*question)
+                                    : Status();
+  if (!added) return added;
+  std::string json;
+  auto answer = ask_for_plan(**session, call, *question, &json);
+  if (!answer) return answer.error();
+  print(call, *answer, json);
+  typed.exit_code = answer->verdict == plan::Verdict::kRefused    ? kRefused
+                    : answer->verdict == plan::Verdict::kProblems ? kOpensProblem
+                                                                  : 0;
+  return {};
+}
+
+}  // namespace
+
+extern const Verb kVerb{
+    .name = "plan",
+    .group = VerbGroup::kObjects,
+    .summary = "Show what a change would cause, without making it",
+    .usage = {"plan -f FILE", "plan drain NODE", "plan lose NODE", "plan lose --each",
+              "plan delete KIND NAME…", "plan delete KIND/NAME…", "plan undo REVISION"},
+    .details =
+        "Makes the change in a copy of the cluster, and runs the store's rules, the scheduler and "
+        "the controllers there until they rest. It starts no container and changes nothing. You "
+        "need the permissions for the change itself; for `lose`, those for a drain.\n\n"
+        "Exits with 0 if no Problem would open, with 3 if one would, and with 1 if the change "
+        "would be refused or the plan fails.",
+    .examples = {{"kubus plan -f shop/"},
+                 {"helm template shop ./chart | kubus plan -f - -o markdown"},
+                 {"kubus plan drain n1 --ignore-daemonsets"},
+                 {"kubus plan lose --each", "can any one machine fail?"},
+                 {"kubus plan delete configmap/settings -n shop"},
+                 {"kubus plan undo 1200"}},
+    .declare = declare,
+    .run = run,
+    .reads_history = true,
+};
+
+}  // namespace kubus::cli::verb_plan
