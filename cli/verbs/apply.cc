@@ -4,6 +4,7 @@
 
 #include "cli/objects/applying.h"
 #include "cli/objects/dependent_steps.h"
+#include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
@@ -15,6 +16,7 @@ namespace {
 void declare(Options* options) {
   add_apply_options(options);
   options->flag("atomic", "Apply all manifests in one transaction, or none");
+  add_guard_options(options);
   add_dry_run_option(options);
   options->text("output,o", "FORMAT", "Print the objects: name, yaml, json or jsonpath=TEMPLATE");
 }
@@ -90,12 +92,14 @@ class Report {
 };
 
 Status apply_atomically(Session& session, const Invocation& call,
-                        const std::vector<Manifest>& manifests, Report* report) {
+                        const std::vector<Manifest>& manifests, GuardTimes times, Report* report) {
   auto steps = steps_of(session, call, manifests);
   if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
   wire::RequestT request = transaction_of(session, *steps);
   request.dry_run = report->is_dry_run();
   for (const auto& op : request.operations) op->return_object = report->needs_objects();
+  auto guard = times ? add_guard(session, call, times, *steps, &request) : ObjectKey();
+  if (!guard) return guard.error();
   if (!request.dry_run) Report::announce(*steps);
   auto answer = send_steps(session, *steps, std::move(request));
   if (!answer) return answer.error();
@@ -107,7 +111,11 @@ Status apply_atomically(Session& session, const Invocation& call,
     }
     report->accepted(step, std::move(outcome));
   }
-  return report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
+  Status printed =
+      report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
+  if (!times || report->is_dry_run()) return printed;
+  Status followed = follow_guard(session, call, times, *guard);
+  return followed && call.exit_code == 0 ? printed : followed;
 }
 
 void send_each(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
@@ -180,6 +188,8 @@ Result<std::optional<ObjectPrinter>> printer_of(const Invocation& call) {
 Status run(const Invocation& call) {
   auto printer = printer_of(call);
   if (!printer) return printer.error();
+  auto times = guard_times_of(call);
+  if (!times) return times.error();
   if (is_client_dry_run(call) && call.options.flag("prune"))
     return Error(Code::kBadRequest, "--prune needs the cluster; use --dry-run=server");
   auto manifests = manifests_to_apply(call, "apply");
@@ -189,7 +199,8 @@ Status run(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
   Report report(call, *std::move(printer));
-  if (call.options.flag("atomic")) return apply_atomically(**session, call, *manifests, &report);
+  if (call.options.flag("atomic") || *times)
+    return apply_atomically(**session, call, *manifests, *times, &report);
   return apply_one_by_one(**session, call, *manifests, &report);
 }
 
@@ -204,11 +215,15 @@ extern const Verb kVerb{
         "Applies each manifest, also if others are refused. With `--atomic` it applies all or "
         "none, up to 512 objects and 4 MiB. A namespace or a definition may stand anywhere among "
         "its objects. `kubus undo` reverts the entire command. The unedited output of `kubus get "
-        "--at POINT -o yaml` restores the fields of that version, whoever changed them since.",
+        "--at POINT -o yaml` restores the fields of that version, whoever changed them since."
+        "\n\n`--guard` and `--confirm` include `--atomic`, and last up to an hour. `--guard` "
+        "restarts the workloads that read changed configuration, and waits. The exit code is 3 if "
+        "the command was reverted. After Ctrl-C the cluster goes on guarding.",
     .examples = {{"kubus apply -f web.yaml"},
                  {"cat web.yaml | kubus apply -f -"},
                  {"kubus apply -f manifests/ -n shop --dry-run"},
                  {"kubus apply -R -f manifests/ --atomic", "all or nothing"},
+                 {"kubus apply -f shop/ --guard 5m", "revert it if a workload fails"},
                  {"kubus apply -k overlays/prod --prune -l app=shop"}},
     .declare = declare,
     .run = run,

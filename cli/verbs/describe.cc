@@ -4,7 +4,9 @@
 
 #include "cli/history/arguments.h"
 #include "cli/objects/description.h"
+#include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli::verb_describe {
@@ -76,6 +78,9 @@ Status run(const Invocation& call) {
       if (&o.kind() == &schema::builtin_kind("", "services")) {
         if (Status e = describe_endpoints(**session, o, *at); !e) return e;
       }
+      if (std::string left = o.kind() == guards::kind() ? left_by_guard(**session, o) : "";
+          !left.empty())
+        std::cout << "Left as it is:\n" << left;
       if (Status e = describe_events(**session, o, *at); !e) return e;
     }
   }

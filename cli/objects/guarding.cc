@@ -1,0 +1,245 @@
+#include "cli/objects/guarding.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <cstdio>
+#include <ratio>
+#include <set>
+
+#include "bus/kit/requests.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/history/explanation/explanation.h"
+#include "services/history/inquiry/events.h"
+#include "services/history/inquiry/people.h"
+
+namespace kubus::cli {
+namespace {
+
+namespace json = boost::json;
+
+constexpr int kExitReverted = 3;
+constexpr std::chrono::milliseconds kGuardPollTime{200};
+constexpr std::chrono::seconds kGuardReportTime{30};
+constexpr std::chrono::minutes kGuardOvertime{6};  // a refused revert is retried for five
+
+Result<int64_t> guard_seconds(const Invocation& call, const char* option) {
+  if (!call.options.given(option)) return 0;
+  auto time = parse_duration(call.options.text(option));
+  if (!time || *time < std::chrono::seconds(1) ||
+      *time > std::chrono::seconds(guards::kMaxSeconds)) {
+    return Error(Code::kBadRequest, fmt::format("--{} must be a time from 1s to 1h, not \"{}\"",
+                                                option, printable(call.options.text(option))));
+  }
+  return std::chrono::ceil<std::chrono::seconds>(*time).count();
+}
+
+std::string namespace_for_guard(const Invocation& call, const std::vector<ApplyStep>& steps) {
+  std::set<std::string> passing{""};
+  std::vector<std::string> candidates;
+  for (const ApplyStep& step : steps) {
+    const ObjectKey& key = step.manifest.key;
+    if (key.kind->builtin_resource() == "namespaces" && (!step.before || step.prunes))
+      passing.insert(key.name);
+    candidates.push_back(key.ns);
+  }
+  candidates.push_back(call.options.text("namespace"));
+  auto found =
+      std::ranges::find_if(candidates, [&](const auto& ns) { return !passing.contains(ns); });
+  return found != candidates.end() ? *found : "default";
+}
+
+std::optional<kit::EventView> event_of_entry(Session& session, const json::value& entry) {
+  auto revision = static_cast<uint64_t>(number_in(entry, "revision"));
+  auto events = inquiry::trace(session, {revision}, {.objects = true});
+  return events && !events->empty() ? std::optional(events->front()) : std::nullopt;
+}
+
+std::string name_of_entry(Session& session, const json::value& entry, std::string_view ns) {
+  if (!text_in(entry, "name").empty()) return printable(text_in(entry, "name"));
+  auto event = event_of_entry(session, entry);
+  return event ? inquiry::typed_name(*event, ns) : "an object that you may not read";
+}
+
+class GuardFollower {
+ public:
+  GuardFollower(Session& session, const Invocation& call, GuardTimes times, const ObjectKey& key)
+      : session_(session),
+        call_(call),
+        times_(times),
+        key_(key),
+        name_(explanation::name_in(key, "default")),
+        out_(call.options.text("output").empty() ? stdout : stderr),
+        began_(now()),
+        reported_(began_) {}
+
+  Status run() {
+    if (times_.confirm != 0) {
+      say(fmt::format(
+          "{} reverts the changes unless you confirm them within {}:\n  kubus confirm {}", name_,
+          duration_text(std::chrono::seconds(times_.confirm)), name_.substr(name_.find('/') + 1)));
+    }
+    if (times_.watch == 0) return {};
+    bus::Instant limit =
+        began_ + std::chrono::seconds(std::max(times_.watch, times_.confirm)) + kGuardOvertime;
+    do {
+      auto guard = session_.get(key_);
+      if (!guard && guard.error().code == Code::kNotFound)
+        return Error(Code::kNotFound, name_ + " was deleted, so nothing guards the changes");
+      if (guard && guards::has_ended(guard->field("status.state").value_or(""))) return end(*guard);
+      if (guard) report(codec::part_to_value(guard->kind(), guard->bytes(), "status"));
+      if (!guard && !session_.interrupted())
+        say_once(fmt::format("{} goes on, but can't be read: {}", name_, guard.error().message));
+    } while (now() < limit && session_.run_for(kGuardPollTime));
+    return Error(Code::kTimeout,
+                 fmt::format("{0}; {1} goes on in the cluster, and `kubus describe {1}` shows it",
+                             session_.interrupted() ? "interrupted" : "no result yet", name_));
+  }
+
+ private:
+  bus::Instant now() const { return session_.host().ports().clock.now(); }
+
+  void say(const std::string& line) {
+    std::fflush(stdout);
+    fmt::print(out_, "{}\n", line);
+    std::fflush(out_);
+  }
+  void say_once(const std::string& line) {
+    if (said_.insert(line).second) say(line);
+  }
+
+  std::string names_in(const json::array& entries) {
+    constexpr size_t kMaxNames = 10;
+    std::vector<std::string> names;
+    for (size_t i = 0; i < std::min(entries.size(), kMaxNames); ++i)
+      names.push_back(name_of_entry(session_, entries[i], key_.ns));
+    return fmt::format("{}{}", fmt::join(names, ", "),
+                       entries.size() > kMaxNames ? " and others" : "");
+  }
+
+  void report_start(const json::value& status) {
+    if (std::exchange(started_, true)) return;
+    const json::array& watched = array_in(status, "watched");
+    std::string time = duration_text(std::chrono::seconds(times_.watch));
+    say(watched.empty() ? fmt::format("{} finds no workload that the changes affect", name_)
+                        : fmt::format("{} watches {} for {}", name_, names_in(watched), time));
+    if (const json::array& restarted = array_in(status, "restarted"); !restarted.empty())
+      say(fmt::format("  restarted for the new configuration: {}", names_in(restarted)));
+    for (const char* field : {"watched", "left"}) {
+      for (const json::value& entry : array_in(status, field)) {
+        if (text_in(entry, "note").empty()) continue;
+        say(fmt::format("  {}: {}", name_of_entry(session_, entry, key_.ns),
+                        printable(text_in(entry, "note"))));
+      }
+    }
+  }
+
+  void report(const json::value& status) {
+    std::string_view state = text_in(status, "state");
+    if (state == guards::kReverting) say_once(name_ + ": " + printable(text_in(status, "message")));
+    if (state != guards::kWatching) return;
+    report_start(status);
+    if (!text_in(status, "confirmTime").empty()) say_once("  confirmed");
+    bus::Duration left = began_ + std::chrono::seconds(times_.watch) - now();
+    if (now() - reported_ < kGuardReportTime || left < std::chrono::seconds(2)) return;
+    reported_ = now();
+    say(fmt::format("  no new Problem; {} left",
+                    duration_text(std::chrono::round<std::chrono::seconds>(left))));
+  }
+
+  // The revert has removed the Problem, so this asks about the moment at which it opened.
+  void explain(const json::value& problem) {
+    auto event = event_of_entry(session_, problem);
+    if (!event) return;
+    json::value whole = inquiry::value_of(*event);
+    const json::object& subject = object_in(object_in(whole, "spec"), "subject");
+    const schema::KindInfo* kind =
+        kind_of_owner(session_.kinds(), text_in(subject, "apiVersion"), text_in(subject, "kind"));
+    if (kind == nullptr) return;
+    auto answer = explanation::explain(
+        session_,
+        {kind, string_in(object_in(whole, "metadata"), "namespace"), string_in(subject, "name")},
+        {.at = event->revision(), .time_ns = (*event)->time(), .way_back = false});
+    say(answer ? "\n" + to_text(*answer, key_.ns) : "no explanation: " + answer.error().message);
+  }
+
+  Status end(const Object& guard) {
+    json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+    if (const json::value& problem = value_in(status, "problem"); !problem.is_null())
+      explain(problem);
+    std::string result = name_ + ": " + printable(text_in(status, "message"));
+    std::string_view state = text_in(status, "state");
+    if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
+      result += "\nIt left:\n" + left.substr(0, left.size() - 1);
+    if (state == guards::kFailed) return Error(Code::kConflict, result);
+    say(result);
+    if (state == guards::kReverted) call_.exit_code = kExitReverted;
+    return {};
+  }
+
+  Session& session_;
+  const Invocation& call_;
+  GuardTimes times_;
+  const ObjectKey& key_;
+  std::string name_;  // "guard/apply-x7k2p -n shop"
+  std::FILE* out_;    // not the stream of the objects that -o prints
+  bus::Instant began_, reported_;
+  bool started_ = false;
+  std::set<std::string> said_;
+};
+
+}  // namespace
+
+void add_guard_options(Options* options) {
+  options->text("guard", "TIME",
+                "Revert the command if a workload that it affects gets a new Problem in this time");
+  options->text("confirm", "TIME",
+                "Revert the command unless `kubus confirm` follows in this time");
+}
+
+Result<GuardTimes> guard_times_of(const Invocation& call) {
+  auto watch = guard_seconds(call, "guard"), confirm = guard_seconds(call, "confirm");
+  if (!watch || !confirm) return (watch ? confirm : watch).error();
+  return GuardTimes{*watch, *confirm};
+}
+
+Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,
+                            const std::vector<ApplyStep>& steps, wire::RequestT* transaction) {
+  constexpr size_t kSuffixLength = 6;
+  ObjectKey key{&guards::kind(), namespace_for_guard(call, steps),
+                "apply-" + session.host().ports().random.suffix(kSuffixLength)};
+  json::object guard;
+  make_object(guard, "metadata")["name"] = key.name;
+  if (times.watch != 0) make_object(guard, "spec")["watchSeconds"] = times.watch;
+  if (times.confirm != 0) make_object(guard, "spec")["confirmSeconds"] = times.confirm;
+  auto request = kit::create_request(*key.kind, key.ns, guard,
+                                     {.field_manager = "kubus", .return_object = false});
+  if (!request) return request.error();
+  transaction->operations.push_back(std::move(request->operations[0]));
+  return key;
+}
+
+Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
+                    const ObjectKey& guard) {
+  return GuardFollower(session, call, times, guard).run();
+}
+
+std::string left_by_guard(Session& session, const Object& guard) {
+  json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+  std::string out;
+  for (const json::value& entry : array_in(status, "left")) {
+    out += fmt::format("  {}: {}\n", name_of_entry(session, entry, guard.ns()),
+                       printable(text_in(entry, "note")));
+  }
+  return out;
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,35 @@
+// The options --guard and --confirm of `apply`, and what the CLI shows of a Guard.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/objects/applying.h"
+
+namespace kubus::cli {
+
+// In seconds; 0: the option isn't given.
+struct GuardTimes {
+  int64_t watch = 0, confirm = 0;
+  explicit operator bool() const { return watch != 0 || confirm != 0; }
+};
+
+void add_guard_options(Options* options);
+// kBadRequest: a time is malformed, under a second or over an hour.
+Result<GuardTimes> guard_times_of(const Invocation& call);
+
+// Adds the creation of a Guard to the transaction of `steps`, and returns its key. It lies in the
+// first namespace of the steps that the command neither creates nor deletes.
+Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,
+                            const std::vector<ApplyStep>& steps, wire::RequestT* transaction);
+
+// Prints the progress of the Guard until it ends, and sets the exit code 3 if it has reverted.
+// Returns at once if it only waits for a confirmation. After an error, the Guard goes on.
+Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
+                    const ObjectKey& guard);
+
+// Returns a line for each object that the Guard has left, with the names that the reader may see.
+std::string left_by_guard(Session& session, const Object& guard);
+
+}  // namespace kubus::cli

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# `kubus apply --guard` and `--confirm`, by a user of one namespace over HTTPS.
+command -v kubectl >/dev/null || exit 77
+source "$(dirname "$0")/lib.sh"
+
+kubus up --hollow 1 --api-port 0 --bus-port 0 >/dev/null
+kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Namespace, metadata: {name: shop}}'
+kubus user create ann --role admin -n shop --kubeconfig "$work/ann" >/dev/null
+ann() { kubus "$@" --kubeconfig "$work/ann" -n shop; }
+# shop MODE [ANNOTATIONS]
+shop() {
+  cat <<YAML
+{apiVersion: v1, kind: ConfigMap, metadata: {name: web}, data: {mode: $1}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}, annotations: {${2:-}}}, spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: web}}]}]}}}}
+YAML
+}
+mode() { kubus get configmap web -n shop -o 'jsonpath={.data.mode}'; }
+shop one | ann apply -f - >/dev/null
+refuse "from 1s to 1h" ann apply -f - --guard 2h < <(shop two)
+
+say "A harmless change restarts its reader, and stays"
+shop two | ann apply -f - --guard 2s >"$work/out"
+expect "restarted for the new configuration: deployment/web" cat "$work/out"
+expect "the changes stay" cat "$work/out"
+
+say "A crash reverts the whole command"
+code=0
+shop three 'kubus.io/fake-exit: 1 after 0s' | ann apply -f - --guard 1m >"$work/out" || code=$?
+equal 3 echo "$code"
+expect "ann changed configmap/web" cat "$work/out"
+expect "because deployment/web got the Problem Crashing" cat "$work/out"
+equal two mode
+expect "ann's guard/apply-" kubus blame configmap/web -n shop
+expect Reverted ann get guards
+
+say "A confirmation keeps the change"
+expect "kubus confirm apply-" ann apply -f - --confirm 1m < <(shop four)
+refuse "only its writer" kubus confirm
+expect confirmed ann confirm
+eventually 10 Confirmed ann get guards
+
+say "The Guard outlives its command, and rescues a writer who is locked out"
+binding=$(kubus get rolebindings -n shop -o 'jsonpath={.items[0].metadata.name}')
+cat >"$work/lock.yaml" <<<"{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: $binding},
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: admin}, subjects: [{kind: User, name: typo}]}"
+"$bin/kubus" apply -f "$work/lock.yaml" --force-conflicts --guard 1m --confirm 4s --kubeconfig "$work/ann" -n shop >"$work/out" 2>&1 &
+applying=$!
+eventually 10 "can't be read" cat "$work/out"
+kill -TERM "$applying"
+wait "$applying" || true
+expect "goes on in the cluster" cat "$work/out"
+eventually 15 NotConfirmed ann get guards
