@@ -147,8 +147,10 @@ void Script::write(const Words& words, const json::value& body) {
   const json::object& author = object_in(object_in(common_, "authors"), words[0]);
   kit::WriteOptions options{.field_manager =
                                 author.empty() ? "kubectl" : string_in(author, "manager")};
-  auto answer = stage_.as(author.empty() ? words[0] : string_in(author, "user"))
-                    .call(request_of(words[1], key, json::parse(text), options));
+  std::string user = author.empty() ? words[0] : string_in(author, "user");
+  wire::RequestT request = request_of(words[1], key, json::parse(text), options);
+  if (options_.amend) options_.amend(user, &request);
+  auto answer = stage_.as(user).call(std::move(request));
   // The fault may have deleted the object.
   if (!answer && !(in_harmless_change_ && answer.error().code == Code::kNotFound))
     throw StepFailed(answer.error().message);

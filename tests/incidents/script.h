@@ -11,6 +11,7 @@ struct ScriptOptions {
   uint64_t seed = 0;    // of the harmless changes; 0: there are none
   std::string without;  // a pattern of the changes that aren't harmless in this incident
   bool verbose = false;
+  std::function<void(const std::string& user, wire::RequestT*)> amend = {};  // each write
 };
 
 class Script {
