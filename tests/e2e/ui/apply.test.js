@@ -36,8 +36,13 @@ uiTest('Apply reports errors by line, applies, and undoes it all', async (ui) =>
   }
   await assert.rejects(get('configmap/wishlist', '-n', 'shop'), /not found/);
 
+  const rehearsal = tab.find('region', 'Rehearsal');
+  await editor.fill(manifest('replicas: 2').replace('pool: general', 'pool: none'));
+  await tab.shows(rehearsal, 'found problems', 'deployment/wishlist');
+
   await editor.fill(manifest('replicas: 2'));
   await tab.shows(result, 'ConfigMap wishlist', 'Deployment wishlist');
+  await tab.shows(rehearsal, 'opened no problem');
   await button.click();
   await tab.shows(result, 'What happened', '2/2');
   assert.match(await kubus('history', 'deployment/wishlist', '-n', 'shop'), /ann created/);

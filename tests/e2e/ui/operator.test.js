@@ -5,6 +5,7 @@ import { uiTest } from './tab.js';
 
 const ready = (name, namespace) => kubus('rollout', 'status', `deployment/${name}`, '-n', namespace, '--timeout', '2m');
 const on = (node) => ({ nodeSelector: { 'kubernetes.io/hostname': node } });
+const SAFE = 'The rehearsal opened no problem';
 const actionsOf = (tab) => tab.find('button', /^(Restart|Scale|Edit|Delete)$/).allInnerTexts();
 
 async function begin(tab, verb) {
@@ -31,8 +32,8 @@ uiTest("actions have a preview, and the user's name and rights", async (ui) => {
   await tab.visit(path);
   assert.deepEqual(await actionsOf(tab), ['Restart', 'Scale', 'Edit', 'Delete']);
 
-  await confirm(tab, await begin(tab, 'Delete'), 'Cancel', 'including 1 Pod', 'accepted a dry run');
-  await confirm(tab, await begin(tab, 'Restart'), 'Restart', 'rollout of 1 Pod');
+  await confirm(tab, await begin(tab, 'Delete'), 'Cancel', 'including 1 Pod', 'accepted a dry run', SAFE);
+  await confirm(tab, await begin(tab, 'Restart'), 'Restart', 'rollout of 1 Pod', SAFE);
   assert.ok((await till()).spec.template.metadata.annotations['kubectl.kubernetes.io/restartedAt']);
 
   const edit = await begin(tab, 'Edit');
@@ -44,7 +45,7 @@ uiTest("actions have a preview, and the user's name and rights", async (ui) => {
   await editor.fill(text.replace('replicas: 1', 'replicas: 3'));
   await tab.shows(edit, 'Somebody changed spec.replicas');
   await editor.fill(text.replace('image: app:1', 'image: app:2'));
-  await confirm(tab, edit, 'Save', 'app:1', 'app:2');
+  await confirm(tab, edit, 'Save', 'app:1', 'app:2', SAFE);
   const { spec } = await till();
   assert.deepEqual([spec.replicas, spec.template.spec.containers[0].image], [2, 'app:2']);
 
@@ -52,7 +53,7 @@ uiTest("actions have a preview, and the user's name and rights", async (ui) => {
   await tab.find('spinbutton', 'Replicas').fill('-1');
   await tab.shows(scale, 'must be a whole number');
   await tab.find('spinbutton', 'Replicas').fill('0');
-  await confirm(tab, scale, 'Scale', 'removes 2 Pods');
+  await confirm(tab, scale, 'Scale', 'removes 2 Pods', SAFE);
   await tab.visit('/ui/?ns=desk');
   await tab.shows(tab.main, 'Nothing is running in desk');
   await tab.visit(`/ui/timeline?ns=desk&at=${await newest()}`);
@@ -105,6 +106,7 @@ uiTest('Pods are found and sorted, and a drain waits for a budget', async (ui) =
   await confirm(tab, await begin(tab, 'Uncordon'), 'Uncordon');
   const drain = await begin(tab, 'Drain');
   await tab.shows(drain, 'Must wait guarded-', 'budget keep', 'No controller replaces it', 'Stays node-exporter');
+  await tab.shows(tab.find('region', 'Rehearsal'), 'found problems', 'keep');
   assert.ok(await tab.find('button', 'Drain', drain).isDisabled());
   assert.deepEqual(
     [

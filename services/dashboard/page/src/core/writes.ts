@@ -24,6 +24,7 @@ export interface Written {
   warning: string;
 }
 
+const FIELD_MANAGER = 'kubus-ui';
 export const RESTARTABLE = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps'];
 
 export const uidOf = (object: Mapping) => textAt(object, 'metadata', 'uid');
@@ -53,12 +54,21 @@ export async function send(
   };
   const params = {
     dryRun: dryRun ? 'All' : '',
-    ...(patches && { fieldManager: 'kubus-ui', fieldValidation: 'Strict' }),
+    ...(patches && { fieldManager: FIELD_MANAGER, fieldValidation: 'Strict' }),
   };
   // The options in the body of a deletion replace those of its URL.
   const sent = dryRun && method === 'DELETE' ? { ...body, dryRun: ['All'] } : body;
   const response = await request(path, params, { method, headers, body: toJson(sent), signal });
   return { object: await bodyOf<Mapping>(response, parseExactly), warning: response.headers.get('Warning') ?? '' };
+}
+
+/** Returns the question for the rehearsal of a patch or a deletion of this object. */
+export function questionOf(ref: Ref, { method, path, body }: Write): Mapping {
+  const { apiVersion = '', kind = '' } = findKind(ref) ?? {};
+  const subresource = path.slice(apiPathOf(ref).length + 1);
+  const write: Mapping =
+    method === 'DELETE' ? { verb: 'delete' } : { verb: 'patch', patch: body, fieldManager: FIELD_MANAGER };
+  return { operations: [{ apiVersion, kind, namespace: ref.namespace, name: ref.name, subresource, ...write }] };
 }
 
 /** Returns a patch of `spec`, which fails if another object has replaced `current`. */

@@ -5,8 +5,9 @@ import { safe } from '../../core/format';
 import { findKind } from '../../core/kinds';
 import { useRead } from '../../core/query';
 import type { Ref } from '../../core/types';
-import { send, type Write } from '../../core/writes';
+import { questionOf, send, type Write } from '../../core/writes';
 import { Dialog } from '../../parts/dialog';
+import { Rehearsal } from '../../parts/rehearsal';
 import { Loading, Note, Notice } from '../../parts/states';
 import type { Mapping } from '../../yaml/scalars';
 import { warningsIn } from '../apply/refusals';
@@ -127,6 +128,7 @@ export function Confirm({ object, verb, danger, input = '', locked, propose, onC
         {preview.data?.effect}
         <Warnings texts={preview.data?.warnings} />
         {error ? <Refused error={error} written /> : preview.error && <Refused error={preview.error} />}
+        {write && !error && <Rehearsal question={questionOf(object, write)} />}
         {write && !error && <Note>This is a preview: the cluster has accepted a dry run in your name.</Note>}
       </form>
     </Dialog>

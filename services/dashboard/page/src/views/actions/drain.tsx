@@ -2,6 +2,7 @@ import { useEffect, useState } from 'react';
 import { count, safe } from '../../core/format';
 import { useRead } from '../../core/query';
 import { Dialog } from '../../parts/dialog';
+import { Rehearsal } from '../../parts/rehearsal';
 import { Loading, Note, Notice } from '../../parts/states';
 import { type ActionProps, Choice, Refused, titleOf, useWrite } from './confirm';
 import { type DrainPlan, drain, type Eviction, planDrain } from './draining';
@@ -16,11 +17,14 @@ const BADGES: Record<Eviction['state'], [word: string, tone: string]> = {
   stays: ['Stays', ''],
 };
 
+/** What the dialog does, once the user has agreed to the losses. */
+const DRAIN_OPTIONS = { ignoreDaemonsets: true, force: true, deleteEmptydirData: true };
+
 function Evictions({ evictions }: { evictions: Eviction[] }) {
   const rank = ({ state, loss }: Eviction) => 2 * Object.keys(BADGES).indexOf(state) + Number(!loss);
   if (evictions.length === 0) return null;
   return (
-    <ul className="undo-steps actions-pods" aria-label="Pods">
+    <ul className="undo-steps with-badges" aria-label="Pods">
       {[...evictions]
         .sort((a, b) => rank(a) - rank(b))
         .map(({ pod, uid, state, loss, reason }) => (
@@ -84,6 +88,7 @@ export function Drain({ object, onClose }: ActionProps) {
             Also evict {count(losses, 'Pod')} without a controller or with local data
           </label>
         )}
+        {plan && !refused && !running && <Rehearsal question={{ drain: object.name, ...DRAIN_OPTIONS }} />}
         <Evictions evictions={evictions} />
         {plan && !ended && (
           <Note>The drain runs while this dialog is open. If you stop it, the node stays cordoned.</Note>

@@ -3,8 +3,9 @@ import { toApiError } from '../../core/api';
 import { apiPathOf } from '../../core/kinds';
 import { useRead } from '../../core/query';
 import type { Ref } from '../../core/types';
-import { readCurrent, send, uidOf, type WriteOptions } from '../../core/writes';
+import { questionOf, readCurrent, send, uidOf, type WriteOptions } from '../../core/writes';
 import { Dialog } from '../../parts/dialog';
+import { Rehearsal } from '../../parts/rehearsal';
 import { Loaded, Note } from '../../parts/states';
 import { compareLines, type DifferenceRow, foldEqualLines } from '../../yaml/difference';
 import { linesOf, yamlOf } from '../../yaml/lines';
@@ -126,6 +127,11 @@ export function Edit({ object, onClose }: ActionProps) {
               {error ? <Refused error={error} written /> : preview.error && <Refused error={preview.error} />}
               <Remarks marks={marks} onLine={(line) => showLine(area.current, line)} />
               {rows.length > 0 && <CodeDifference rows={rows} />}
+              {patch && (
+                <div className="card-body">
+                  <Rehearsal question={questionOf(object, { method: 'PATCH', path: apiPathOf(object), body: patch })} />
+                </div>
+              )}
               {marks.length + rows.length === 0 && !preview.error && (
                 <div className="card-body">
                   <Note>{status}</Note>

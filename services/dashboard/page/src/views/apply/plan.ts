@@ -47,7 +47,8 @@ export interface Step {
 const ABSENT = new RegExp(`not exist|${PHRASE.notFound}|was found`);
 const PARALLEL_CHECKS = 4;
 // The default of `kubus apply`, so that the two never conflict.
-const WRITE_OPTIONS = 'fieldManager=kubus&fieldValidation=Strict&includeObject=None';
+const FIELD_MANAGER = 'kubus';
+const WRITE_OPTIONS = `fieldManager=${FIELD_MANAGER}&fieldValidation=Strict&includeObject=None`;
 // The answer for a Secret is a table row, which has the revision and none of the values.
 const ROW_ONLY = { Accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
 
@@ -59,9 +60,22 @@ const isNamespace = (manifest: Manifest) => manifest.apiVersion === 'v1' && mani
 const objectPath = (step: Step, kind: Kind) =>
   `${collectionPath(kind, step.namespace)}/${encodeURIComponent(step.manifest.name)}`;
 
-function bodyOf(step: Step, namespace: string): string {
+function objectOf(step: Step, namespace: string): Mapping {
   const object = withoutMetadata(step.manifest.value, 'managedFields', 'namespace');
-  return toJson(namespace ? { ...object, metadata: { ...(object.metadata as Mapping), namespace } } : object);
+  return namespace ? { ...object, metadata: { ...(object.metadata as Mapping), namespace } } : object;
+}
+
+const bodyOf = (step: Step, namespace: string) => toJson(objectOf(step, namespace));
+
+/** Returns the question for the rehearsal of checked steps, in the order of their writes. */
+export function questionOfSteps(steps: Step[]): Mapping {
+  const operations = inWritingOrder(steps).map((step) => ({
+    verb: 'apply',
+    object: objectOf(step, step.namespace),
+    fieldManager: FIELD_MANAGER,
+    force: step.conflicts.length > 0,
+  }));
+  return { operations };
 }
 
 function patch(send: Send, step: Step, kind: Kind, options: string, headers = {}): Promise<Reply> {
@@ -252,18 +266,22 @@ async function applyStep(send: Send, step: Step, session: string, requestIdAt: R
   }
 }
 
+function inWritingOrder(steps: Step[]): Step[] {
+  // In a new namespace, the check can't tell which Pods and bindings need other objects of the manifest.
+  const isDependent = ({ manifest, needs }: Step) =>
+    needs && (!isNamespace(needs) || manifest.kind === 'Pod' || manifest.kind === 'RoleBinding');
+  const turn = (step: Step) => (isNamespace(step.manifest) ? 0 : isDependent(step) ? 2 : 1);
+  return [...steps].sort((a, b) => turn(a) - turn(b));
+}
+
 /**
  * Applies checked steps, and stops at the first failure. Takes over the fields of their conflicts.
  * `session` is a new UUID: the history records the writes as one command, which one undo reverts.
  */
 export async function apply(steps: Step[], send: Send, session: string, requestIdAt: RequestIdAt): Promise<Outcome[]> {
-  // In a new namespace, the check can't tell which Pods and bindings need other objects of the manifest.
-  const isDependent = ({ manifest, needs }: Step) =>
-    needs && (!isNamespace(needs) || manifest.kind === 'Pod' || manifest.kind === 'RoleBinding');
-  const turn = (step: Step) => (isNamespace(step.manifest) ? 0 : isDependent(step) ? 2 : 1);
   const outcomes: Outcome[] = [];
   let stopped = false;
-  for (const step of [...steps].sort((a, b) => turn(a) - turn(b))) {
+  for (const step of inWritingOrder(steps)) {
     const outcome: Outcome = stopped
       ? { step, result: 'skipped', errors: [] }
       : await applyStep(send, step, session, requestIdAt);

@@ -3,12 +3,13 @@ import { useState } from 'react';
 import { count, safe } from '../../core/format';
 import { useRead } from '../../core/query';
 import { Icon } from '../../parts/icon';
+import { Rehearsal } from '../../parts/rehearsal';
 import { Empty, Loaded, Note } from '../../parts/states';
 import { CodeDifference } from '../object/code';
 import { isSecret } from '../object/shown';
 import { applyChecked, type Checked, checkAgain, sender } from './draft';
 import type { Marked } from './editor';
-import { compareSecret, type Step } from './plan';
+import { compareSecret, questionOfSteps, type Step } from './plan';
 import { lastName } from './refusals';
 
 const MAX_REMARKS = 100;
@@ -203,6 +204,11 @@ export function Review(props: ReviewProps) {
         )}
         {!failure && steps.length + errors === 0 && (
           <Empty icon="file" title={blocked ? 'The syntax is valid' : 'The manifest has no objects'} />
+        )}
+        {errors === 0 && !blocked && steps.some(({ action }) => action !== 'none') && (
+          <div className="card-body">
+            <Rehearsal key={checked.number} question={questionOfSteps(steps)} />
+          </div>
         )}
         <ul className="apply-steps" aria-label="Objects">
           {ordered.map((step) => (
