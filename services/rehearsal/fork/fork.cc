@@ -21,6 +21,8 @@ namespace {
 
 // Of every message and job. It is fixed, so seeds differ only in the components' own choices.
 constexpr bus::Duration kLatency = std::chrono::milliseconds(1);
+// Work of the snapshot that takes longer goes on beside the change.
+constexpr bus::Duration kMaxPreparation = std::chrono::minutes(15);
 // No leader has a rival, so none needs to renew its Lease.
 constexpr bus::Duration kLeaseTime = std::chrono::days(30);
 
@@ -123,7 +125,7 @@ Status Fork::Parts::start_components() {
       own_ports, *client, bus::LaneId(), snapshot->revision(),
       [this](const kit::EventView& event) { on_event(event); }, [] {});
   admin = std::make_unique<Reader>(*this, Actor("admin"));
-  reviewers = std::make_unique<Reviewers>(own_ports, client->subjects(), *snapshot);
+  reviewers = std::make_unique<Reviewers>(own_ports, client->subjects(), present);
   kubelets = std::make_unique<Kubelets>(own_ports, cluster, present);
   platform = std::make_unique<Platform>(own_ports, cluster, present);
   scheduler = std::make_unique<scheduler::Scheduler>(
@@ -194,7 +196,10 @@ Result<std::unique_ptr<Fork>> Fork::open(std::shared_ptr<const Snapshot> snapsho
                                          ForkOptions options) {
   auto parts = std::make_unique<Parts>(std::move(snapshot), std::move(options));
   if (Status s = parts->start_components(); !s) return s.error();
+  auto patience =
+      parts->own_ports.clock.after(kMaxPreparation, [&] { parts->waits.leave_ongoing(true); });
   if (Status s = parts->run_to_rest(); !s) return s.error();
+  parts->waits.leave_ongoing(false);
   parts->start = parts->feed->position();
   parts->random_choices = parts->scheduler->engine().random_choices();
   parts->reviewers->skipped = {};

@@ -44,6 +44,7 @@ class Fork {
 
   // Starts the components and lets them finish the work that was under way in the snapshot, such as
   // a rollout. That work is part of no change: it precedes on_event(), and start() is its result.
+  // Work that takes over 15 minutes goes on afterwards, and run_to_rest() doesn't wait for it.
   // A snapshot of a cluster at rest stays as it is. Errors: those of run_to_rest().
   static Result<std::unique_ptr<Fork>> open(std::shared_ptr<const Snapshot> snapshot,
                                             ForkOptions options = {});

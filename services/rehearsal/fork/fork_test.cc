@@ -8,6 +8,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/storage/csi.h"
 #include "services/controllers/controllers.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/inquiry/object_reads.h"
@@ -388,6 +389,82 @@ TEST_F(Forks, CustomObjectsAreCopiedAndCollected) {
   EXPECT_TRUE(inquiry::read_object(fork->admin(), copy));
   remove("configmaps", "owner");
   EXPECT_EQ(inquiry::read_object(fork->admin(), copy).error().code, Code::kNotFound);
+}
+
+TEST_F(Forks, EndlessWorkOfOthersDoesNotPreventRest) {
+  given(
+      "jobs",
+      fmt::format(
+          R"({{"metadata":{{"name":"fails"}},"spec":{{"backoffLimit":2147483647,"template":{{"metadata":{{"annotations":{{{}}}}},
+      "spec":{{"restartPolicy":"Never","containers":[{{"name":"c","image":"j:1"}}]}}}}}}}})",
+          kCrashes));
+  given("deployments", deployment("slow", 20));
+  w.world.run_for(seconds(20));
+  ASSERT_TRUE(w.patch("deployments", "default", "slow",
+                      R"({"spec":{"minReadySeconds":3000,"progressDeadlineSeconds":3500,
+      "strategy":{"rollingUpdate":{"maxSurge":1,"maxUnavailable":0}},"template":{"metadata":{"labels":{"v":"2"}}}}})"));
+  fork_after(seconds(5));
+  create("jobs", R"({"metadata":{"name":"many"},"spec":{"completions":100000,"template":
+      {"spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"j:1"}]}}}})");
+  EXPECT_LT(bus::Duration(fork->admin().now_ns() - now_ns()), minutes(30));
+}
+
+TEST_F(Forks, ImageThatRunsElsewhereCanBePulled) {
+  machines["n1"]->runtime.has_any_image(false);
+  given("deployments", deployment("web", 3));
+  fork_after(seconds(30));
+  create("pods",
+         R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"web:1"}]}})");
+  EXPECT_THAT(problems(), ElementsAre("deployment.web ImageUnavailable"));
+}
+
+TEST_F(Forks, VolumeIsAttachedToOneNodeAtATime) {
+  fork_after(seconds(1));
+  create("storageclasses", R"({"metadata":{"name":"disk"},"provisioner":"disk.example.com"})");
+  create("csidrivers", R"({"metadata":{"name":"disk.example.com"}})");
+  create("persistentvolumeclaims", R"({"metadata":{"name":"c"},"spec":{"storageClassName":"disk",
+      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})");
+  create(
+      "deployments",
+      deployment(
+          "db", 1, "",
+          R"(,"nodeName":"n1","volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"c"}}])"));
+  Object volume = all(fork->admin(), "persistentvolumes").at(0);
+  std::string in_use = fmt::format(R"({{"status":{{"volumesInUse":["{}"]}}}})",
+                                   storage::attachment_id(storage::csi_handle_of(volume)));
+  send(kit::merge_patch_request(key("nodes", "n1"), in_use, {.subresource = "status"}));
+  EXPECT_THAT(problems(), IsEmpty());
+  patch("deployments", "db", R"({"spec":{"template":{"spec":{"nodeName":"n2"}}}})");
+  EXPECT_THAT(problems(), ElementsAre("deployment.db CannotStart"));
+  patch("deployments", "db", R"({"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}})");
+  EXPECT_THAT(problems(), IsEmpty());
+  EXPECT_THAT(fields("pods", "spec.nodeName"), ElementsAre("n2"));
+}
+
+TEST_F(Forks, WebhookWithoutPodsFails) {
+  given("deployments", deployment("hook", 1));
+  given(
+      "services",
+      R"({"metadata":{"name":"hook"},"spec":{"selector":{"app":"hook"},"ports":[{"port":443}]}})");
+  fork_after(seconds(10));
+  create("validatingwebhookconfigurations",
+         R"({"metadata":{"name":"v"},"webhooks":[{"name":"v.example.com","sideEffects":"None",
+      "admissionReviewVersions":["v1"],"clientConfig":{"service":{"namespace":"default","name":"hook"}},
+      "rules":[{"apiGroups":[""],"apiVersions":["v1"],"operations":["CREATE"],"resources":["pods"]}]}]})");
+  create("deployments", deployment("early", 1));
+  remove("deployments", "hook");
+  create("deployments", deployment("late", 1));
+  EXPECT_THAT(problems(), ElementsAre("deployment.late PodsRefused", "service.hook NoBackends"));
+}
+
+TEST_F(Forks, DeletedNodeRegistersAgain) {
+  given("deployments", deployment("web", 3));
+  fork_after(seconds(10));
+  Texts before = fields("pods", "metadata.name");
+  remove("nodes", "n1");
+  EXPECT_THAT(fields("nodes", "metadata.name"), ElementsAre("n1", "n2", "n3"));
+  EXPECT_EQ(fields("pods", "metadata.name"), before);
+  EXPECT_THAT(problems(), IsEmpty());
 }
 
 TEST_F(Forks, UsersHaveTheirOwnRights) {

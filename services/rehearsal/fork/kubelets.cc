@@ -1,5 +1,7 @@
 #include "services/rehearsal/fork/kubelets.h"
 
+#include <boost/json/serialize.hpp>
+
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/volume_keeper.h"
@@ -11,6 +13,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::rehearsal {
@@ -24,6 +27,8 @@ constexpr bus::Duration kHeartbeatInterval = std::chrono::seconds(15);
 // To start a Pod, to do the work of a Job's Pod, and to end a Pod.
 constexpr bus::Duration kStepTime = std::chrono::seconds(1);
 constexpr int kExitAfterTerm = 143;
+// Further Pods of the Job keep running.
+constexpr int kMaxCompletions = 50;
 
 const PodSpec& spec_of_pod(const Object& pod) {
   return *pod.as<core::v1::Pod>()->spec();
@@ -136,6 +141,13 @@ Kubelets::Node* Kubelets::working_node(std::string_view name) {
   return works ? found->second.get() : nullptr;
 }
 
+// A deleted Node is about to be registered again.
+Object Kubelets::object_of(const Node& node) const {
+  ObjectKey key{&schema::builtin_kind("", "nodes"), "", node.name};
+  Object now = present_.find(key);
+  return now ? now : present_.snapshot().find(key);
+}
+
 kit::Client& Kubelets::client_of(Node& node) {
   if (!node.client) {
     node.client = std::make_unique<kit::Client>(
@@ -150,9 +162,9 @@ void Kubelets::on_change(const Object& before, const Object& now) {
   const Object& any = now ? now : before;
   std::string_view resource = any.kind().builtin_resource();
   if (resource == "pods") return on_pod(before, now);
-  // Without its credential, a machine is disconnected.
-  if ((resource == "nodes" || resource == "nodecredentials") && !now)
-    return stop(std::string(any.name()));
+  if (resource == "nodes" && !now) return register_again(before);
+  if (resource == "nodecredentials" && !now) return stop(std::string(any.name()));
+  if (resource == "volumeattachments") return retry_waiting("");
   if (resource == "persistentvolumes" && now) return on_volume(now);
   if (resource == "configmaps" || resource == "secrets" || resource == "persistentvolumeclaims")
     retry_waiting(any.ns());
@@ -165,8 +177,9 @@ void Kubelets::on_pod(const Object& before, const Object& now) {
   if (!now) {
     work_.erase(any.key());
     waiting_.erase(any.key());
-    if (node != nullptr) node->pods.erase({std::string(any.ns()), std::string(any.name())});
-    return;
+    if (node == nullptr) return;
+    node->pods.erase({std::string(any.ns()), std::string(any.name())});
+    return release_volumes(*node);
   }
   if (node == nullptr) return;
   bool arrives =
@@ -190,9 +203,46 @@ void Kubelets::on_volume(const Object& volume) {
   node->volumes->start();
 }
 
+// Like a real kubelet, it brings none of the labels and taints that others had added.
+void Kubelets::register_again(const Object& deleted) {
+  Node* node = working_node(deleted.name());
+  if (node == nullptr) return;
+  json::object labels;
+  for (const char* key : {"kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/arch"}) {
+    if (auto value = deleted.label(key)) labels[key] = *value;
+  }
+  json::object object{{"metadata", json::object{{"name", node->name}, {"labels", labels}}},
+                      {"status", codec::part_to_value(deleted.kind(), deleted.bytes(), "status")}};
+  client_of(*node).create(deleted.kind(), "", object, {}, [](const Result<Object>&) {});
+}
+
+// A volume is detached only after its node has released it.
+void Kubelets::release_volumes(Node& node) {
+  Object object = object_of(node);
+  std::set<std::string> listed = storage::volumes_in_use(object), used;
+  for (const auto& [name, pod] : node.pods) {
+    if (listed.empty() || pods::is_finished(pod)) continue;
+    for (const storage::PodClaim& each : storage::claims_of(pod)) {
+      Object claim = present_.find(
+          {&schema::builtin_kind("", "persistentvolumeclaims"), name.first, each.name});
+      if (!claim) continue;
+      Object volume = present_.find(
+          {&schema::builtin_kind("", "persistentvolumes"), "", storage::volume_of(claim)});
+      std::string id = storage::attachment_id(storage::csi_handle_of(volume));
+      if (listed.contains(id)) used.insert(id);
+    }
+  }
+  if (used == listed) return;
+  json::object status{{"volumesInUse", json::array(used.begin(), used.end())}};
+  client_of(node).merge_patch(object.key(), json::serialize(json::object{{"status", status}}),
+                              {.subresource = "status"}, [](const Result<Object>&) {});
+}
+
+// `ns` "": in all namespaces.
 void Kubelets::retry_waiting(std::string_view ns) {
   ObjectKey first{&schema::builtin_kind("", "pods"), std::string(ns), ""};
-  for (auto at = waiting_.lower_bound(first); at != waiting_.end() && at->ns == ns; ++at)
+  for (auto at = waiting_.lower_bound(first); at != waiting_.end() && (ns.empty() || at->ns == ns);
+       ++at)
     step_soon(*at);
 }
 
@@ -224,7 +274,7 @@ void Kubelets::admit(Node& node, const Object& pod) {
     if (known == work_.end() || known->second.stage != Work::Stage::kEnded)
       others.push_back(&other);
   }
-  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  Object object = object_of(node);
   auto rejection = rejection_of(pod, object, others);
   if (!rejection) return step_soon(pod.key());
   work_[pod.key()].stage = Work::Stage::kEnded;
@@ -243,7 +293,8 @@ void Kubelets::start(Node& node, const Object& pod, Work& work) {
   if (auto failure = waits ? std::nullopt : precedents_.follow(pod)) {
     for (const char* field : {"phase", "conditions", "initContainerStatuses", "containerStatuses"})
       status[field] = (*failure)[field];
-  } else if (!waits && belongs_to_job(pod)) {
+  } else if (!waits && belongs_to_job(pod) &&
+             ++completions_[controller_reference(pod)->uid()->str()] <= kMaxCompletions) {
     step_soon(pod.key());
   }
   report(node, pod, status);
@@ -264,7 +315,7 @@ std::vector<std::string> Kubelets::addresses_for(Node& node, const Object& pod) 
     for (std::string& address : reported_addresses(other))
       node.addresses.insert(std::move(address));
   }
-  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  Object object = object_of(node);
   json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
   for (const json::value& cidr : array_in(spec, "podCIDRs")) {
     auto range = ip::parse_range(cidr.as_string());
@@ -278,7 +329,7 @@ std::vector<std::string> Kubelets::addresses_for(Node& node, const Object& pod) 
 }
 
 json::object Kubelets::status_on(const Node& node, const Object& pod, const PodRun& run) const {
-  Object object = present_.find({&schema::builtin_kind("", "nodes"), "", node.name});
+  Object object = object_of(node);
   if (open_gates_.empty() || Elements(spec_of_pod(pod).readiness_gates()).empty())
     return status_of(pod, object, run, ports_.clock.wall_ns());
   // The controller of such a gate doesn't run in a fork, but is known to work.

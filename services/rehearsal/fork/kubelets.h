@@ -37,9 +37,12 @@ class Kubelets {
   void send_heartbeats();
   // Returns null unless the node's kubelet runs and is ready.
   Node* working_node(std::string_view name);
+  Object object_of(const Node& node) const;
   kit::Client& client_of(Node& node);
   void on_pod(const Object& before, const Object& now);
   void on_volume(const Object& volume);
+  void register_again(const Object& deleted);
+  void release_volumes(Node& node);
   void retry_waiting(std::string_view ns);
   void admit(Node& node, const Object& pod);
   void step_soon(const ObjectKey& pod);
@@ -58,6 +61,7 @@ class Kubelets {
   std::map<std::string, std::unique_ptr<Node>, std::less<>> nodes_;
   std::map<ObjectKey, Work> work_;
   std::set<ObjectKey> waiting_;
+  std::map<std::string, int> completions_;         // by the uid of the Job
   std::set<std::string, std::less<>> open_gates_;  // that some Pod of the snapshot has passed
   std::unique_ptr<bus::Timer> heartbeat_timer_;
 };

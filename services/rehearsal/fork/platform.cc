@@ -11,45 +11,81 @@
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::rehearsal {
+namespace {
+
+// An attacher that takes longer is stuck, and stays so.
+constexpr int64_t kAttachSeconds = 15;
+
+}  // namespace
 
 Platform::Platform(bus::Ports ports, const ClusterName& cluster, const Present& present)
     : present_(present),
       client_(ports, {cluster, Actor("cloud")}),
+      attacher_(ports, {cluster, Actor("admin")}),
       unused_(ports, client_, {.kind = &schema::builtin_kind("", "services")}),
       recorder_(ports, client_, {.component = "service-controller"}),
       shared_{ports, client_, unused_, unused_, recorder_, {}},
-      volumes_(shared_, working_provisioners()) {
-  for (const Object& service : present.snapshot().objects(schema::builtin_kind("", "services"))) {
-    if (!present.find(diagnosis::problem_key(service.key()))) on_object(service);
-  }
-}
-
-// A provisioner works if it is part of Kubus, is registered or has created a volume, and no claim
-// that waits for it has a Problem.
-cloud::Volumes::Provisioners Platform::working_provisioners() {
+      provisioners_{{std::string(storage::kNfsProvisioner), this}} {
   auto all = [&](const char* group, const char* resource) -> const std::vector<Object>& {
-    return present_.snapshot().objects(schema::builtin_kind(group, resource));
+    return present.snapshot().objects(schema::builtin_kind(group, resource));
   };
-  cloud::Volumes::Provisioners out{{std::string(storage::kNfsProvisioner), this}};
-  for (const Object& storage_class : all("storage.k8s.io", "storageclasses")) {
-    std::string name = storage::provisioner_of(storage_class);
-    if (name.starts_with("kubus.io/")) out.emplace(name, this);
+  auto has_problem = [&](const Object& object) {
+    return bool(present.find(diagnosis::problem_key(object.key())));
+  };
+  for (const auto* objects :
+       {&all("storage.k8s.io", "storageclasses"), &all("storage.k8s.io", "csidrivers"),
+        &all("", "persistentvolumes")}) {
+    for (const Object& object : *objects) learn_provisioner(object);
   }
-  for (const Object& driver : all("storage.k8s.io", "csidrivers")) out.emplace(driver.name(), this);
-  for (const Object& volume : all("", "persistentvolumes")) {
-    if (auto name = volume.annotation(storage::kProvisionedBy)) out.emplace(*name, this);
-  }
+  volumes_.emplace(shared_, provisioners_);
   for (const Object& claim : all("", "persistentvolumeclaims")) {
-    if (storage::volume_of(claim).empty() && present_.find(diagnosis::problem_key(claim.key())))
-      out.erase(std::string(claim.annotation(storage::kClaimProvisioner).value_or("")));
+    if (storage::volume_of(claim).empty() && has_problem(claim))
+      stuck_.emplace(claim.ns(), storage::class_of_claim(claim).value_or(""));
   }
-  out.erase(std::string(storage::kLocalProvisioner));  // the controllers create its volumes
-  return out;
+  for (const Object& service : all("", "services")) {
+    if (!has_problem(service)) on_object(service);
+  }
+  for (const Object& attachment : all("storage.k8s.io", "volumeattachments")) {
+    int64_t changed = attachment.meta().deletion_timestamp().value_or(
+        attachment.meta().creation_timestamp().value_or(0));
+    if (ports.clock.wall_seconds() - changed < kAttachSeconds) on_attachment(attachment);
+  }
 }
 
-void Platform::create(const Object& claim, const Object&, Created done) {
-  boost::json::object source{{"driver", "rehearsal.kubus.io"}, {"volumeHandle", claim.uid()}};
-  done(boost::json::object{{"csi", std::move(source)}});
+// A provisioner exists if it is part of Kubus, is registered or has created a volume.
+bool Platform::learn_provisioner(const Object& object) {
+  std::string_view resource = object.kind().builtin_resource();
+  std::string name;
+  if (resource == "csidrivers") name = object.name();
+  if (resource == "persistentvolumes")
+    name = object.annotation(storage::kProvisionedBy).value_or("");
+  if (resource == "storageclasses" && storage::provisioner_of(object).starts_with("kubus.io/"))
+    name = storage::provisioner_of(object);
+  // The controllers create local volumes.
+  return !name.empty() && name != storage::kLocalProvisioner &&
+         provisioners_.emplace(name, this).second;
+}
+
+// A claim that is like a stuck one gets no answer either.
+void Platform::create(const Object& claim, const Object& storage_class, Created done) {
+  if (stuck_.contains({std::string(claim.ns()), std::string(storage_class.name())})) return;
+  std::string driver = storage::provisioner_of(storage_class);
+  boost::json::object source;
+  if (present_.find({&schema::builtin_kind("storage.k8s.io", "csidrivers"), "", driver})) {
+    source["csi"] = {{"driver", driver}, {"volumeHandle", claim.uid()}};
+  } else {
+    source["nfs"] = {{"server", "rehearsal.invalid"}, {"path", "/"}};
+  }
+  done(std::move(source));
+}
+
+void Platform::on_attachment(const Object& attachment) {
+  auto ignore = [](const Result<Object>&) {};
+  if (attachment.terminating())
+    return attacher_.merge_patch(attachment.key(), R"({"metadata":{"finalizers":null}})", {},
+                                 ignore);
+  attacher_.merge_patch(attachment.key(), R"({"status":{"attached":true}})",
+                        {.subresource = "status"}, ignore);
 }
 
 void Platform::remove(const Object&, std::function<void(Status)> done) {
@@ -57,6 +93,8 @@ void Platform::remove(const Object&, std::function<void(Status)> done) {
 }
 
 void Platform::on_object(const Object& object) {
+  if (learn_provisioner(object)) volumes_.emplace(shared_, provisioners_);
+  if (object.kind().builtin_resource() == "volumeattachments") return on_attachment(object);
   if (object.kind().builtin_resource() == "queues") return on_queue(object);
   if (object.kind().builtin_resource() != "services") return;
   const auto* spec = object.as<core::v1::Service>()->spec();

@@ -14,7 +14,10 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::rehearsal {
@@ -43,7 +46,7 @@ Object referred_object(const Present& present, const Object& pod, const kubelet:
 class StartCheck {
  public:
   StartCheck(const Object& pod, const Present& present)
-      : pod_(pod), lookup_([&pod, &present](const kubelet::RefKey& key) {
+      : pod_(pod), present_(present), lookup_([&pod, &present](const kubelet::RefKey& key) {
           return referred_object(present, pod, key);
         }) {}
 
@@ -68,8 +71,27 @@ class StartCheck {
       auto volume =
           kubelet::usable_volume(pod_, used, lookup_({"persistentvolumeclaims", used.name}));
       if (!volume) return volume.error();
+      if (!is_attached(*volume))
+        return Error(Code::kUnavailable,
+                     "volume \"" + used.volume + "\": the volume " + phrase::kNotAttached);
     }
     return {};
+  }
+
+  bool is_attached(const std::string& volume) const {
+    auto find = [this](const char* group, const char* resource, const std::string& name) {
+      return present_.find({&schema::builtin_kind(group, resource), "", name});
+    };
+    storage::CsiHandle handle = storage::csi_handle_of(find("", "persistentvolumes", volume));
+    if (!handle || !storage::needs_attachment(find("storage.k8s.io", "csidrivers", handle.driver)))
+      return true;
+    Object attachment =
+        find("storage.k8s.io", "volumeattachments",
+             storage::attachment_name(handle, pod_.field("spec.nodeName").value_or("")));
+    return attachment && !attachment.terminating() &&
+           get(attachment.as<storage::v1::VolumeAttachment>()->status(),
+               &storage::v1::VolumeAttachmentStatus::attached)
+               .value_or(false);
   }
 
   // Assumes that init containers write all variables that the container reads from files.
@@ -85,6 +107,7 @@ class StartCheck {
   }
 
   const Object& pod_;
+  const Present& present_;
   kubelet::Lookup lookup_;
   kubelet::PodFacts facts_;
   Status claims_ = check_claims();

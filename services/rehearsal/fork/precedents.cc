@@ -27,10 +27,18 @@ std::string workload_key(const Object& pod) {
   return std::string(pod.ns()) + " " + pods::last_output_name(pod);
 }
 
+bool has_new_pull_secret(const Object& pod, const Present& present) {
+  return has_any(pod.as<core::v1::Pod>()->spec()->image_pull_secrets(), [&](const auto* named) {
+    Object secret = present.find(
+        {&schema::builtin_kind("", "secrets"), std::string(pod.ns()), string_of(named->name())});
+    return secret && secret.revision() > present.snapshot().revision();
+  });
+}
+
 // Mounts are left out, because the volume of the token has a random name.
 std::string containers_key(const Object& pod) {
   json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
-  std::string out;
+  std::string out = json::serialize(array_in(spec, "imagePullSecrets"));
   for (const char* list : {"initContainers", "containers"}) {
     for (json::value& c : make_array(spec.as_object(), list)) {
       c.as_object().erase("volumeMounts");
@@ -53,7 +61,7 @@ bool is_own_failure(const diagnosis::PodState& state, const Present& present) {
 
 }  // namespace
 
-Precedents::Precedents(const Present& present) {
+Precedents::Precedents(const Present& present) : present_(present) {
   std::vector<Object> sound;
   for (const Object& pod : present.snapshot().objects(schema::builtin_kind("", "pods"))) {
     diagnosis::Moment moment{.now = present.snapshot().time_ns() / std::nano::den};
@@ -67,13 +75,11 @@ Precedents::Precedents(const Present& present) {
 
 void Precedents::add_failure(const diagnosis::PodState& state) {
   const Object& pod = state.pod;
-  if (state.reason == Reason::kImageUnavailable) {
-    failing_.emplace(pod.uid(), nullptr);
-    if (const auto* c = kubelet::container_of(pod, state.container))
-      images_[pull_key(pod, *c)] = {"", "ImagePullBackOff", state.message};
-    return;
-  }
+  const auto* c = kubelet::container_of(pod, state.container);
+  if (c != nullptr && state.reason == Reason::kImageUnavailable)
+    images_[pull_key(pod, *c)] = {"", "ImagePullBackOff", state.message};
   Group& group = groups_[workload_key(pod)][containers_key(pod)];
+  group.of_image = state.reason == Reason::kImageUnavailable;
   // A Pod that has failed for good was replaced already.
   failing_.emplace(pod.uid(), state.live ? &group : nullptr);
   if (state.live || group.status.empty())
@@ -82,6 +88,8 @@ void Precedents::add_failure(const diagnosis::PodState& state) {
 
 void Precedents::add_success(const Object& pod) {
   if (Group* group = group_of(pod)) group->all_fail = false;
+  if (images_.empty()) return;
+  for (const core::v1::Container* c : kubelet::containers_of(pod)) images_.erase(pull_key(pod, *c));
 }
 
 Precedents::Group* Precedents::group_of(const Object& pod) {
@@ -92,7 +100,7 @@ Precedents::Group* Precedents::group_of(const Object& pod) {
 }
 
 void Precedents::add_image_obstacles(const Object& pod, Obstacles* obstacles) const {
-  if (images_.empty()) return;
+  if (images_.empty() || has_new_pull_secret(pod, present_)) return;
   for (const core::v1::Container* c : kubelet::containers_of(pod)) {
     auto found = images_.find(pull_key(pod, *c));
     if (found == images_.end()) continue;
@@ -103,6 +111,8 @@ void Precedents::add_image_obstacles(const Object& pod, Obstacles* obstacles) co
 
 std::optional<json::object> Precedents::follow(const Object& pod) {
   Group* group = group_of(pod);
+  if (group != nullptr && group->of_image && has_new_pull_secret(pod, present_))
+    return std::nullopt;
   if (group == nullptr || (!group->all_fail && group->vacancies == 0)) return std::nullopt;
   if (group->vacancies > 0) --group->vacancies;
   failing_.insert_or_assign(std::string(pod.uid()), group);

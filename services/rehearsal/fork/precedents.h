@@ -19,7 +19,8 @@ class Precedents {
 
   // Returns whether a Pod of the snapshot, or one that follow() was called for, has such a failure.
   bool fails(const Object& pod) const { return failing_.contains(pod.uid()); }
-  // Adds the images of the Pod that can't be pulled.
+  // Adds the images of the Pod that no Pod of its namespace could pull, unless a pull secret has
+  // changed.
   void add_image_obstacles(const Object& pod, Obstacles* obstacles) const;
   // Returns the status of a failing Pod of the same workload and containers, if the new Pod fails
   // like it. Where only some of these Pods fail, as many keep failing.
@@ -30,7 +31,7 @@ class Precedents {
  private:
   struct Group {
     boost::json::object status;
-    bool all_fail = true;
+    bool all_fail = true, of_image = false;
     int vacancies = 0;  // failing Pods that have ended and have no successor yet
   };
 
@@ -38,10 +39,11 @@ class Precedents {
   void add_success(const Object& pod);
   Group* group_of(const Object& pod);
 
+  const Present& present_;
   std::map<std::string, Obstacle> images_;  // by what a pull depends on
   // By workload, then by containers.
   std::map<std::string, std::map<std::string, Group>> groups_;
-  std::map<std::string, Group*, std::less<>> failing_;  // by uid; null: because of an image
+  std::map<std::string, Group*, std::less<>> failing_;  // by uid; null: it has finished
 };
 
 // Returns the status of a Pod in a loop of restarts at its next crash, which lasts for good;

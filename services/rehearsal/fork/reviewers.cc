@@ -23,6 +23,25 @@ json::value approval_of(const json::value& review) {
                       {"response", std::move(response)}};
 }
 
+// Returns why the webhook can't be reached, if the objects show that; else "".
+std::string why_unreachable(const Present& present, std::string_view client_config) {
+  auto config = codec::parse_json(client_config, nullptr);
+  if (!config || object_in(*config, "service").empty()) return "";
+  const json::object& named = object_in(*config, "service");
+  std::string ns = string_in(named, "namespace"), name = string_in(named, "name");
+  auto value_of = [&](const char* resource) {
+    Object found = present.find({&schema::builtin_kind("", resource), ns, name});
+    return found ? codec::to_value(found.kind(), found.bytes()) : json::value();
+  };
+  json::value service = value_of("services"), endpoints = value_of("endpoints");
+  if (service.is_null()) return "service \"" + name + "\" not found";
+  bool serves = object_in(object_in(service, "spec"), "selector").empty() ||
+                std::ranges::any_of(array_in(endpoints, "subsets"), [](const json::value& subset) {
+                  return !array_in(subset, "addresses").empty();
+                });
+  return serves ? "" : "no endpoints available for service \"" + name + "\"";
+}
+
 // Converts as the strategy None does.
 json::value renamed(json::value objects, std::string_view api_version) {
   for (json::value& object : objects.as_array()) object.as_object()["apiVersion"] = api_version;
@@ -31,15 +50,16 @@ json::value renamed(json::value objects, std::string_view api_version) {
 
 }  // namespace
 
-Reviewers::Reviewers(bus::Ports ports, const bus::Subjects& subjects, const Snapshot& snapshot)
+Reviewers::Reviewers(bus::Ports ports, const bus::Subjects& subjects, const Present& present)
     : bus_(ports.bus),
+      present_(present),
       calls_(bus_.subscribe(bus::webhook_callers(subjects),
                             [this](const bus::Message& m) { on_webhook_call(m); })),
       admissions_(bus_.subscribe(bus::Pattern::given(subjects.prefix() + "admission.*"),
                                  [this](const bus::Message& m) { on_admission(m); })) {
   for (const char* resource : kConfigurations) {
     const auto& kind = schema::builtin_kind("admissionregistration.k8s.io", resource);
-    for (const Object& configuration : snapshot.objects(kind)) on_object(configuration);
+    for (const Object& configuration : present.snapshot().objects(kind)) on_object(configuration);
   }
 }
 
@@ -64,6 +84,7 @@ void Reviewers::on_webhook_call(const bus::Message& message) {
     } else if (version.empty()) {
       const std::set<std::string>& names = names_[string_of(call->client_config())];
       skipped.webhooks.insert(names.begin(), names.end());
+      result.error = why_unreachable(present_, text_of(call->client_config()));
       result.body = json::serialize(approval_of(*body));
     } else {
       skipped.webhooks.insert("conversion of " + string_of(call->resource()) + "." +

@@ -35,6 +35,9 @@ namespace {
 
 namespace json = boost::json;
 
+// The store's loop decrypts and conceals each of these objects, while writers wait.
+constexpr uint32_t kConfidentialPage = 4;
+
 Error too_late() {
   return {Code::kTimeout, "the rehearsal ran out of time while it read the cluster's state"};
 }
@@ -101,6 +104,7 @@ class Lister {
       wire::RequestT request = kit::request_for(wire::Verb::List, {&kind, "", ""});
       wire::OperationT& op = *request.operations[0];
       op.continue_token = token;
+      if (kind.confidential) op.limit = kConfidentialPage;
       op.revision = exact.value();
       if (exact) op.match = wire::ListMatch::Exact;
       auto answer = source_.call(std::move(request));

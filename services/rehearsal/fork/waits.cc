@@ -22,11 +22,14 @@ constexpr int64_t kReactionSeconds = 5;
 constexpr int64_t kMaxWaitSeconds = 3600;
 // Between two failed Pods of a Job.
 constexpr int64_t kJobBackoffSeconds = 360;
-constexpr int kFailuresOfLoop = 5;
+// More than the default backoff limit of a Job.
+constexpr int kFailuresOfLoop = 8;
 
 // Their changes only follow others, and start no wait.
 bool is_bookkeeping(std::string_view resource) {
-  return resource == "events" || resource == "leases" || resource == "resourcequotas";
+  return resource == "events" || resource == "leases" || resource == "resourcequotas" ||
+         resource == "endpoints" || resource == "endpointslices" ||
+         resource == "poddisruptionbudgets";
 }
 
 // Returns how long the controller of a workload may wait.
@@ -57,43 +60,63 @@ int64_t seconds_of_workload(const Object& workload) {
 }  // namespace
 
 Waits::Waits(const Snapshot& snapshot) : active_(snapshot.time_ns() / std::nano::den) {
+  for (const Object& set : snapshot.objects(schema::builtin_kind("apps", "replicasets")))
+    workload_of(set);
   // Pods precede Nodes, whose waits depend on their tolerations.
   for (auto [group, resource] :
        {std::pair("", "pods"), std::pair("", "nodes"), std::pair("apps", "deployments"),
         std::pair("apps", "replicasets"), std::pair("apps", "statefulsets"),
         std::pair("apps", "daemonsets"), std::pair("batch", "jobs")}) {
     for (const Object& object : snapshot.objects(schema::builtin_kind(group, resource))) {
-      if (int64_t end = end_of_wait(object, active_); end > active_) ends_[object.key()] = end;
+      if (int64_t end = end_of_wait(object, active_); end > active_)
+        ends_[object.key()] = {end, workload_of(object)};
     }
   }
 }
 
+// Returns the uid of the Deployment of a ReplicaSet or Pod, of the controller of another Pod, or
+// else the object's own.
+std::string Waits::workload_of(const Object& object) {
+  std::string_view resource = object.kind().builtin_resource();
+  const auto* owner = controller_reference(object);
+  if (owner == nullptr || (resource != "pods" && resource != "replicasets"))
+    return std::string(object.uid());
+  std::string uid = string_of(owner->uid());
+  if (resource == "replicasets") return deployments_[std::string(object.uid())] = uid;
+  auto found = deployments_.find(uid);
+  return found == deployments_.end() ? uid : found->second;
+}
+
 // A workload whose Pods keep failing replaces them without end. That counts as rest, until its spec
 // changes.
-bool Waits::is_part_of_loop(const Object& before, const Object& object) {
-  const Object& any = object ? object : before;
-  const auto* owner = controller_reference(any);
-  std::string owner_uid = string_of(get(owner, &meta::v1::OwnerReference::uid));
-  if (any.kind().builtin_resource() == "pods") {
-    if (owner == nullptr || text_of(owner->kind()) == "Job") return false;
-    auto failed = [](const Object& pod) { return pod && pod.field("status.phase") == "Failed"; };
-    if (failed(object) && !failed(before) && !object.terminating()) ++failed_pods_[owner_uid];
-    return value_or_empty(failed_pods_, owner_uid) >= kFailuresOfLoop;
+bool Waits::is_background(const Object& before, const Object& object) {
+  std::string workload = workload_of(object ? object : before);
+  auto failed = [](const Object& pod) { return pod && pod.field("status.phase") == "Failed"; };
+  if (object && object.kind().builtin_resource() == "pods" && failed(object) && !failed(before) &&
+      !object.terminating() && ++failed_pods_[workload] >= kFailuresOfLoop)
+    background_.insert(workload);
+  if (before && before.uid() == workload &&
+      (!object || before.generation() != object.generation())) {
+    background_.erase(workload);
+    failed_pods_.erase(workload);
   }
-  if (!before || !object || before.generation() != object.generation())
-    failed_pods_.erase(std::string(any.uid()));
-  if (value_or_empty(failed_pods_, any.uid()) < kFailuresOfLoop) return false;
-  if (owner != nullptr) failed_pods_[owner_uid] = kFailuresOfLoop;
-  return true;
+  if (leaves_ongoing_) background_.insert(workload);
+  return background_.contains(workload);
+}
+
+void Waits::leave_ongoing(bool on) {
+  leaves_ongoing_ = on;
+  if (!on) return;
+  for (const auto& [key, wait] : std::exchange(ends_, {})) background_.insert(wait.workload);
 }
 
 void Waits::on_change(const Object& before, const Object& object, int64_t now) {
   ObjectKey key = (object ? object : before).key();
-  if (is_bookkeeping(key.kind->builtin_resource()) || is_part_of_loop(before, object)) return;
+  if (is_bookkeeping(key.kind->builtin_resource()) || is_background(before, object)) return;
   active_ = now;
   int64_t end = object ? end_of_wait(object, now) : now;
   if (end > now) {
-    ends_[key] = end;
+    ends_[key] = {end, workload_of(object)};
   } else {
     ends_.erase(key);
   }
@@ -101,7 +124,7 @@ void Waits::on_change(const Object& before, const Object& object, int64_t now) {
 
 bool Waits::are_over(int64_t now) {
   if (now < active_ + kQuietSeconds) return false;
-  while (!ends_.empty() && ends_.begin()->second + kReactionSeconds <= now)
+  while (!ends_.empty() && ends_.begin()->second.end + kReactionSeconds <= now)
     ends_.erase(ends_.begin());
   return ends_.empty();
 }

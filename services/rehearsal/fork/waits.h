@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "services/rehearsal/fork/snapshot.h"
@@ -17,18 +18,30 @@ class Waits {
   void on_change(const Object& before, const Object& object, int64_t now);
   // Something has happened that is no change of an object.
   void on_activity(int64_t now) { active_ = now; }
+  // While this is on, all workloads that wait or change count as at rest from then on.
+  void leave_ongoing(bool on);
   // Returns whether the cluster is at rest.
   bool are_over(int64_t now);
 
  private:
-  bool is_part_of_loop(const Object& before, const Object& object);
+  struct Wait {
+    int64_t end = 0;
+    std::string workload;
+  };
+
+  std::string workload_of(const Object& object);
+  bool is_background(const Object& before, const Object& object);
   int64_t end_of_wait(const Object& object, int64_t now);
   int64_t end_of_pod_wait(const Object& pod, int64_t now);
 
   int64_t active_;
-  int64_t max_toleration_ = 0;                           // of all Pods, in seconds
-  std::map<ObjectKey, int64_t> ends_;                    // of the objects with a long wait
-  std::map<std::string, int, std::less<>> failed_pods_;  // by the uid of their workload
+  int64_t max_toleration_ = 0;      // of all Pods, in seconds
+  std::map<ObjectKey, Wait> ends_;  // of the objects with a long wait
+  // These hold uids.
+  std::map<std::string, std::string> deployments_;  // by ReplicaSet
+  std::map<std::string, int> failed_pods_;          // by workload
+  std::set<std::string> background_;                // workloads whose changes count as rest
+  bool leaves_ongoing_ = false;
 };
 
 }  // namespace kubus::rehearsal
