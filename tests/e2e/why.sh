@@ -134,5 +134,7 @@ expect "No problem" kubus why deployment/login -n login --at "$((broken - 1))"
 
 say "the tutorial"
 PATH=$bin:$PATH "$(dirname "$0")/../../compose/examples/incident" | tee "$work/tutorial"
-for line in Crashing "likely cause  ann changed configmap/api-config" "successfully rolled out"; do expect "$line" cat "$work/tutorial"; done
+for line in Crashing "likely cause  ann changed configmap/api-config" "successfully rolled out" "would lack configuration" "it reverted the changes"; do
+  expect "$line" cat "$work/tutorial"
+done
 say ok
