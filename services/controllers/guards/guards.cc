@@ -3,8 +3,10 @@
 #include "services/common/kinds/guards/guards.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "bus/host/coroutine.h"
 #include "bus/kit/requests.h"
@@ -20,7 +22,8 @@ namespace kubus::controllers::guard {
 namespace {
 
 constexpr int64_t kKeepEndedSeconds = 3600;
-constexpr size_t kMaxRounds = 16;  // at once; each has a thread
+// At once. Each has a thread, and can wait long for a webhook.
+constexpr size_t kMaxRounds = 32, kMaxRoundsInNamespace = 4;
 constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(50),
                         kMaxRetry = std::chrono::seconds(5);
 
@@ -90,6 +93,7 @@ class Guards : public Controller {
     guards_.on_change([this](const kit::Informer::Change& c) {
       if (c.now) return wake(c.now.key(), {});
       jobs_.erase(c.before.key());
+      release(c.before.key());
     });
     for (const char* resource : {"problems", "clusterproblems"}) {
       shared.informers.of("kubus.io", resource).on_change([this](const kit::Informer::Change& c) {
@@ -100,6 +104,9 @@ class Guards : public Controller {
 
   void set_fence(std::optional<kit::Fence> fence) override {
     jobs_.clear();
+    running_.clear();
+    queued_.clear();
+    leading_since_ = shared_.ports.clock.wall_seconds();
     leads_ = fence.has_value();
     fence_ = std::move(fence);
     for (const auto& [name, guard] : guards_.all()) wake(guard.key(), {});
@@ -110,6 +117,7 @@ class Guards : public Controller {
     Findings findings;
     Result<int64_t> next = 0;
     bool again = false;  // something has happened during the run
+    bool queued = false;
     bus::Duration retry = kFirstRetry;
     std::unique_ptr<bus::Timer> timer;
     std::unique_ptr<BlockingRun> run;  // last: it uses the others
@@ -145,14 +153,17 @@ class Guards : public Controller {
     if (expiry && guard.terminating()) return;
     if (expiry && shared_.ports.clock.wall_seconds() < *expiry)
       return wake_at(key, *expiry, std::chrono::seconds(kKeepEndedSeconds));
-    if (std::ranges::count_if(jobs_, [](const auto& j) { return j.second.run != nullptr; }) >=
-        static_cast<ptrdiff_t>(kMaxRounds))
-      return wake(key, kFirstRetry);
+    if (!has_room(key)) {
+      if (!std::exchange(job.queued, true)) queued_.push_back(key);
+      return;
+    }
+    running_.insert(key);
     std::string expired(expiry ? guard.uid() : "");
     auto body = [this, key, &job, expired](inquiry::Source& cluster) {
       Status ran = contain([&] {
         job.next = expired.empty()
-                       ? run_round({cluster, [this] { return dependents(); }}, key, &job.findings)
+                       ? run_round({cluster, [this] { return dependents(); }, leading_since_}, key,
+                                   &job.findings)
                        : remove(cluster, key, expired);
       });
       if (!ran) job.next = ran.error();
@@ -161,9 +172,30 @@ class Guards : public Controller {
     job.run->resume();
   }
 
+  bool has_room(const ObjectKey& key) const {
+    return running_.size() < kMaxRounds && std::ranges::count(running_, key.ns, &ObjectKey::ns) <
+                                               std::ptrdiff_t{kMaxRoundsInNamespace};
+  }
+
+  // Gives the room of a round to those that wait. They start in order, or wait again.
+  void release(const ObjectKey& key) {
+    running_.erase(key);
+    size_t woken = 0;
+    std::erase_if(queued_, [&](const ObjectKey& next) {
+      auto job = jobs_.find(next);
+      if (job == jobs_.end()) return true;
+      if (woken == kMaxRoundsInNamespace || !has_room(next)) return false;
+      ++woken;
+      job->second.queued = false;
+      wake(next, {});
+      return true;
+    });
+  }
+
   void finish(const ObjectKey& key) {
     Job& job = jobs_.at(key);
     job.run.reset();
+    release(key);
     if (!job.next) {
       if (job.retry == kMaxRetry)
         shared_.ports.log.warn(key.str() + ": " + job.next.error().message);
@@ -172,7 +204,7 @@ class Guards : public Controller {
     job.retry = kFirstRetry;
     if (job.again) return wake(key, {});
     // These rounds also end a Guard whose writer has lost a right.
-    if (*job.next != 0) wake_at(key, *job.next, std::chrono::seconds(10));
+    if (*job.next != 0) wake_at(key, *job.next, std::chrono::seconds(30));
   }
 
   static Result<int64_t> remove(inquiry::Source& cluster, const ObjectKey& key,
@@ -204,6 +236,9 @@ class Guards : public Controller {
   std::vector<kit::Informer*> all_kinds_;
   bool leads_ = true;
   std::optional<kit::Fence> fence_;
+  int64_t leading_since_ = shared_.ports.clock.wall_seconds();
+  std::set<ObjectKey> running_;
+  std::deque<ObjectKey> queued_;  // for room
   std::map<ObjectKey, Job> jobs_;
 };
 

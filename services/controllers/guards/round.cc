@@ -19,6 +19,7 @@
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
+#include "services/history/inquiry/transaction.h"
 #include "services/history/undo/undo.h"
 
 namespace kubus::controllers::guard {
@@ -31,6 +32,7 @@ constexpr size_t kMaxListed = 200;    // objects in a list of the status
 constexpr size_t kMaxRestarts = 500;  // they share one request
 constexpr int kMaxRevertPlans = 10;   // even a status change outdates a plan
 constexpr int64_t kMaxRefusedSeconds = 300;
+constexpr int64_t kSettlingSeconds = 30;  // for a rollout to begin, and its Problem to open
 constexpr std::string_view kRestartManager = "kubus-guard";
 
 // Sends requests with the rights of a Guard's writer.
@@ -50,11 +52,18 @@ class WriterSource : public inquiry::Source {
   std::string source_;
 };
 
-// Reviewers judge a request as they were configured before it. So the command's own ones are
-// reverted in earlier requests: first policies, which can refuse the change of a webhook.
-int revert_stage(const UndoStep& step) {
-  if (!is_admission_kind(*step.key.kind)) return 2;
+// Reviewers judge a request as they were configured before it. So those that can refuse the revert
+// are reverted in earlier requests: first policies, which can refuse the change of a webhook. Those
+// that return come with the rest, because a webhook may need its server back.
+int revert_stage(const UndoStep& step, bool patches_refuse) {
+  bool early = step.action == UndoStep::Action::kDelete ||
+               (step.action == UndoStep::Action::kPatch && patches_refuse);
+  if (!early || !is_admission_kind(*step.key.kind)) return 2;
   return step.key.kind->builtin_resource().ends_with("webhookconfigurations") ? 1 : 0;
+}
+
+bool has_action(const UndoStep& step) {
+  return step.action != UndoStep::Action::kNothing;
 }
 
 bool is_outdated(const Error& error) {
@@ -83,14 +92,17 @@ class Round {
     if (guard->terminating()) return end(guards::kKept, "Deleted", "the Guard was deleted");
     if (!status_.contains("firstRevision"))
       return end(guards::kKept, "NoChange", "the command changed nothing");
+    created_ = guard->meta().creation_timestamp().value_or(0);
+    watch_seconds_ = number_in(object_in(whole, "spec"), "watchSeconds");
+    // The cluster was off, or was restored from a backup that lacks the confirmation.
+    if (now_seconds() > created_ + guards::kMaxSeconds + kMaxRefusedSeconds)
+      return fail("Error", "it couldn't act within an hour");
     Result<int64_t> next = decide();
     if (next) return next;
-    if (next.error().code == Code::kForbidden) {
-      return end(guards::kFailed, "Forbidden",
-                 "its writer has lost a right that a revert needs, so the changes stay");
-    }
+    if (next.error().code == Code::kForbidden)
+      return fail("Forbidden", "its writer has lost a right that a revert needs");
     if (next.error().code != Code::kExpired) return next;
-    return end(guards::kFailed, "Error", "the history no longer has the changes, so they stay");
+    return fail("Error", "the history no longer has the changes");
   }
 
  private:
@@ -99,30 +111,45 @@ class Round {
     return parse_time_text(text_in(status_, field)).value_or(0);
   }
   int64_t now_seconds() { return writer_.now_ns() / std::nano::den; }
+  Revision last_revision() const {
+    return Revision(static_cast<uint64_t>(number_in(status_, "lastRevision")));
+  }
   uint64_t first_revision() const {
     return static_cast<uint64_t>(number_in(status_, "firstRevision"));
   }
 
+  // No Problem opens while no process leads, so a new leader watches for a while in any case.
+  int64_t end_of_watch() const {
+    int64_t until = time_at("watchUntil");
+    if (until == 0 || ports_.leading_since <= created_) return until;
+    return std::max(until, ports_.leading_since + std::min(watch_seconds_, kSettlingSeconds));
+  }
+
   Result<int64_t> decide() {
     // Problems are read after the clock, so none of the watched time is missed.
-    const int64_t now = now_seconds(), watch_until = time_at("watchUntil"),
+    const int64_t now = now_seconds(), watch_until = end_of_watch(),
                   confirm_by = status_.contains("confirmTime") ? 0 : time_at("confirmBy");
     if (watch_until == 0 && confirm_by == 0)
       return end(guards::kKept, "Confirmed", "the changes were confirmed");
     // For this read, the store checks all rights that the revert needs.
     if (auto allowed = inquiry::read_object(writer_, key_); !allowed) return allowed.error();
     if (Status s = found_.command.empty() ? investigate() : Status(); !s) return s.error();
-    if (Status s = state() == guards::kPending ? begin() : Status(); !s) return s.error();
+    bool overdue = confirm_by != 0 && now >= confirm_by;
+    if (Status s = state() == guards::kPending && !overdue ? begin() : Status(); !s)
+      return s.error();
     if (state() == guards::kReverting) return revert();
     auto problem = watch_until != 0 ? find_problem(watch_until) : false;
     if (!problem) return problem.error();
-    if (*problem || (confirm_by != 0 && now >= confirm_by)) {
+    if (*problem || overdue) {
       status_["reason"] = *problem ? "Problem" : "NotConfirmed";
       return revert();
     }
     if (now < watch_until) return confirm_by != 0 ? std::min(confirm_by, watch_until) : watch_until;
     if (confirm_by != 0) return confirm_by;
-    return end(guards::kKept, "NoProblem", "no new Problem appeared, so the changes stay");
+    return end(guards::kKept, "NoProblem",
+               array_in(status_, "left").empty()
+                   ? "no new Problem appeared, so the changes stay"
+                   : "the changes stay, but it couldn't restart or watch all workloads");
   }
 
   // ---- the status ----
@@ -178,30 +205,49 @@ class Round {
     return 0;
   }
 
+  Result<int64_t> fail(const char* reason, std::string_view why) {
+    return end(guards::kFailed, reason,
+               fmt::format("{}, so {} stay", why,
+                           state() == guards::kReverting ? "some or all changes" : "the changes"));
+  }
+
   // ---- watching ----
 
-  Status investigate() {
-    std::vector<uint64_t> revisions(static_cast<uint64_t>(number_in(status_, "lastRevision")) -
-                                    first_revision() + 1);
-    std::iota(revisions.begin(), revisions.end(), first_revision());
-    auto command = inquiry::events_with_objects(writer_, revisions);
-    if (!command) return command.error();
-    std::erase_if(*command, [](const kit::EventView& e) { return text_of(e->actor()) == "store"; });
-    if (command->empty()) return Error(Code::kExpired, "the changes were compacted");
-    if (std::ranges::count(*command, nullptr, &kit::EventView::kind) > 0)
+  Result<inquiry::Events> read_command() {
+    constexpr uint64_t kPerRead = 100;  // always fit into a page
+    inquiry::Events out;
+    for (uint64_t at = first_revision(); at <= last_revision().value(); at += kPerRead) {
+      std::vector<uint64_t> revisions(std::min(kPerRead, last_revision().value() - at + 1));
+      std::iota(revisions.begin(), revisions.end(), at);
+      auto events = inquiry::trace(writer_, revisions, {});
+      if (!events) return events;
+      std::ranges::copy_if(*events, std::back_inserter(out),
+                           [](const kit::EventView& e) { return text_of(e->actor()) != "store"; });
+    }
+    if (out.empty()) return Error(Code::kExpired, "the changes were compacted");
+    if (std::ranges::count(out, nullptr, &kit::EventView::kind) > 0)
       return Error(Code::kUnavailable, "a kind of the changes isn't known yet");
-    auto watched = find_watched(writer_, *command);
+    return out;
+  }
+
+  Status investigate() {
+    auto command = read_command();
+    if (!command) return command.error();
+    auto watched = find_watched(writer_, *command, &found_.unlisted);
     if (!watched) return watched.error();
-    found_.checked = Revision(revisions.back());
+    for (const auto& [key, one] : *watched) found_.subjects[diagnosis::problem_key(key)] = key;
+    found_.checked = last_revision();
     for (const char* resource : {"problems", "clusterproblems"}) {
       auto open = inquiry::read_objects(ports_.cluster,
                                         {&schema::builtin_kind("kubus.io", resource), "", {}}, "",
                                         "", found_.checked);
+      if (!open && open.error().code == Code::kExpired) continue;
       if (!open) return open.error();
-      for (const Object& problem : *open)
-        found_.former_reasons[problem.key()] = problem.field("spec.reason").value_or("");
+      for (const Object& problem : *open) {
+        if (found_.subjects.contains(problem.key()))
+          found_.former_reasons[problem.key()] = problem.field("spec.reason").value_or("");
+      }
     }
-    for (const auto& [key, one] : *watched) found_.subjects[diagnosis::problem_key(key)] = key;
     found_.watched = *std::move(watched);
     found_.command = *std::move(command);
     return {};
@@ -209,45 +255,71 @@ class Round {
 
   // Restarts the workloads, in the transaction that ends the state Pending.
   Status begin() {
-    wire::RequestT request;
-    request.atomic = true;
+    bool watches = status_.contains("watchUntil");
+    std::vector<ObjectKey> restarts;
     for (const auto& [key, watched] : found_.watched) {
-      if (!status_.contains("watchUntil") || key.kind->confidential) continue;
+      if (!watches || key.kind->confidential) continue;
       bool troubled = found_.former_reasons.contains(diagnosis::problem_key(key));
       list("watched", entry(key, watched.revision,
                             troubled ? "it had a Problem before, which causes no revert" : ""));
-      if (watched.configuration.empty() || watched.gets_new_pods) continue;
-      if (Status s = add_restart(key, watched, &request); !s) return s;
+      // Each run of a Job reads the configuration.
+      if (watched.configuration.empty() || watched.gets_new_pods || key.kind->group == "batch")
+        continue;
+      restarts.push_back(key);
     }
-    set_state(guards::kWatching, status_.contains("watchUntil") ? "it watches for new Problems"
-                                                                : "it waits for a confirmation");
-    if (request.operations.empty()) return send(ports_.cluster, status_request());
+    for (const std::string& resource : watches ? found_.unlisted : std::set<std::string>())
+      list("left",
+           {{"note", fmt::format("its writer may not list {}, so they aren't watched", resource)}});
+    if (Status s = drop_impossible(&restarts); !s) return s;
+    for (const ObjectKey& key : restarts)
+      list("restarted", entry(key, found_.watched.at(key).revision));
+    set_state(guards::kWatching,
+              watches ? "it watches for new Problems" : "it waits for a confirmation");
+    wire::RequestT request = restart_request(restarts);
     request.operations.push_back(std::move(status_request().operations[0]));
-    return send(writer_, std::move(request));
+    return send(restarts.empty() ? ports_.cluster : writer_, std::move(request));
   }
 
-  Status add_restart(const ObjectKey& key, const Watched& watched, wire::RequestT* all) {
-    if (key.kind->group == "batch") return {};  // each run reads the configuration
-    if (!can_restart(*key.kind) || all->operations.size() == kMaxRestarts) {
-      list("left", entry(key, watched.revision, "it can't be restarted with the configuration"));
-      return {};
-    }
-    auto restart = [&] {
+  wire::RequestT restart_request(const std::vector<ObjectKey>& workloads) {
+    wire::RequestT all;
+    all.atomic = true;
+    for (const ObjectKey& key : workloads) {
       wire::RequestT one = kit::merge_patch_request(
           key, json::serialize(restart_patch(writer_.now_ns())),
           {.field_manager = std::string(kRestartManager), .return_object = false});
-      auto change =
-          std::ranges::find(found_.command, *watched.configuration.begin(), key_of_change);
+      auto change = std::ranges::find(found_.command, *found_.watched.at(key).configuration.begin(),
+                                      key_of_change);
       one.operations[0]->cause = kit::written({.revisions = {change->revision()}});
-      return one;
+      all.operations.push_back(std::move(one.operations[0]));
+    }
+    return all;
+  }
+
+  // Moves the workloads that can't be restarted to the list `left`.
+  Status drop_impossible(std::vector<ObjectKey>* restarts) {
+    auto leave = [&](size_t index, const char* why) {
+      auto at = restarts->begin() + static_cast<ptrdiff_t>(index);
+      if (why != nullptr) list("left", entry(*at, found_.watched.at(*at).revision, why));
+      restarts->erase(at);
     };
-    wire::RequestT trial = restart();
-    trial.dry_run = true;
-    auto tried = writer_.call(std::move(trial));
-    if (!tried && is_passing(tried.error())) return tried.error();
-    if (tried) all->operations.push_back(std::move(restart().operations[0]));
-    list(tried ? "restarted" : "left",
-         entry(key, watched.revision, tried ? "" : "its restart was refused"));
+    for (size_t i = restarts->size(); i-- > 0;) {
+      if (!can_restart(*(*restarts)[i].kind) || i >= kMaxRestarts)
+        leave(i, "it can't be restarted with the configuration");
+    }
+    while (!restarts->empty()) {
+      wire::RequestT trial = restart_request(*restarts);
+      trial.dry_run = true;
+      std::optional<size_t> refused;
+      auto tried = inquiry::send_in_order(writer_, std::move(trial), &refused);
+      if (tried) break;
+      Code code = tried.error().code;
+      // A webhook that fails may recover, and would delay each of the restarts.
+      bool waits = state() != guards::kPending || now_seconds() < created_ + kSettlingSeconds;
+      if (!refused || is_passing(tried.error()) || (code == Code::kInternal && waits))
+        return tried.error();
+      leave(*refused, code == Code::kNotFound ? nullptr : "its restart was refused");
+      while (code == Code::kInternal && !restarts->empty()) leave(0, "its restart was refused");
+    }
     return {};
   }
 
@@ -257,27 +329,43 @@ class Round {
     if (!range) return range.error();
     std::vector<uint64_t> opened;
     auto take = [&](const kit::EventView& e) {
-      if (e->type() == wire::EventType::Added && e->time() / std::nano::den < until &&
-          found_.subjects.contains(key_of_change(e)))
+      ObjectKey key = key_of_change(e);
+      bool opens = e->type() == wire::EventType::Added ||
+                   (e->type() == wire::EventType::Modified && !found_.former_reasons.contains(key));
+      // Users can write Problems too.
+      bool diagnosed = text_of(e->actor()) == guards::kActor && text_of(e->user()).empty();
+      if (opens && diagnosed && e->time() / std::nano::den < until && found_.subjects.contains(key))
         opened.push_back(e.revision().value());
       return Status();
     };
     for (const char* resource : {"problems", "clusterproblems"}) {
-      Status s = inquiry::each_event(ports_.cluster, {"kubus.io", resource, "", "", ""},
-                                     {found_.checked, range->newest}, take);
+      Status s =
+          inquiry::each_event(ports_.cluster, {"kubus.io", resource, "", "", ""},
+                              {std::max(found_.checked, range->oldest), range->newest}, take);
       if (!s) return s.error();
     }
     std::ranges::sort(opened);
     auto events = inquiry::events_with_objects(ports_.cluster, opened);
     if (!events) return events.error();
     for (const kit::EventView& e : *events) {
-      std::string reason = e.object() ? e.object()->field("spec.reason").value_or("") : "";
-      if (!is_new_problem(key_of_change(e), reason)) continue;
+      std::optional<Object> problem = e.object();
+      std::string reason = problem ? problem->field("spec.reason").value_or("") : "";
+      if (!problem || !is_new_problem(key_of_change(e), reason) || began_earlier(*problem, reason))
+        continue;
       status_["problem"] = entry(found_.subjects.at(key_of_change(e)), e.revision(), reason);
       return true;
     }
     found_.checked = std::max(found_.checked, range->newest);
     return false;
+  }
+
+  // These Problems open minutes after their start. That of others can be any earlier change.
+  bool began_earlier(const Object& problem, std::string_view reason) const {
+    using enum diagnosis::Reason;
+    constexpr std::array kSlow{kInitWaiting, kScalingLimited, kScalingFailed};
+    const auto* spec = diagnosis::spec_of(problem);
+    return std::ranges::count(kSlow, reason, diagnosis::name_of) > 0 && spec != nullptr &&
+           spec->start().value_or(created_) < created_;
   }
 
   // A Problem can close while the Pods are replaced, and then open again.
@@ -328,38 +416,57 @@ class Round {
     return done.error();
   }
 
-  Status revert_once() {
+  Status review(std::vector<UndoStep>* steps) {
     auto dependents = ports_.dependents();
     if (!dependents) return dependents.error();
-    SparingInput input{writer_,        ports_.cluster, key_,
-                       found_.command, found_.watched, *std::move(dependents)};
+    return spare(
+        {writer_, ports_.cluster, key_, found_.command, found_.watched, *std::move(dependents)},
+        steps);
+  }
+
+  // Returns whether the revert is refused while the reviewers that the command has edited stay.
+  bool edited_reviewers_refuse(inquiry::UndoPlan plan) {
+    auto edits = [](const UndoStep& step) {
+      return revert_stage(step, true) < revert_stage(step, false);
+    };
+    if (std::ranges::none_of(plan.steps, edits)) return false;
+    auto actions = std::ranges::count_if(plan.steps, has_action);
+    return !inquiry::dry_run_undo(writer_, &plan) ||
+           std::ranges::count_if(plan.steps, has_action) < actions;
+  }
+
+  Status revert_once() {
     auto plan =
-        inquiry::plan_undo_of(writer_, found_.command, std::bind_front(spare, std::cref(input)));
+        inquiry::plan_undo_of(writer_, found_.command, std::bind_front(&Round::review, this));
     if (!plan) return plan.error();
+    bool patches_refuse = edited_reviewers_refuse(*plan);
     std::vector<UndoStep> steps = std::exchange(plan->steps, {});
-    add_restarts(&steps);
-    int last = 0;
+    // In a revert of several requests, reviewers return with the last one.
+    std::ranges::stable_partition(
+        steps, [](const UndoStep& step) { return !is_admission_kind(*step.key.kind); });
+    std::vector<ObjectKey> restarts = restarts_after(steps);
+    int last = restarts.empty() ? 0 : 2;
     for (const UndoStep& step : steps) {
-      if (step.action != UndoStep::Action::kNothing) last = std::max(last, revert_stage(step));
+      if (has_action(step)) last = std::max(last, revert_stage(step, patches_refuse));
     }
     leaves_ = false;
     list_lost(steps);
-    bool wrote = state() == guards::kReverting;
+    bool wrote = state() == guards::kReverting && std::ranges::any_of(steps, is_done_already);
     for (int stage = 0; stage <= last; ++stage) {
       plan->steps.clear();
-      std::ranges::copy_if(steps, std::back_inserter(plan->steps),
-                           [&](const UndoStep& step) { return revert_stage(step) == stage; });
-      inquiry::UndoCompanion status{.operation =
-                                        [&](bool ends) {
-                                          set_revert_state(plan->steps, ends && stage == last,
-                                                           true);
-                                          return std::move(status_request().operations[0]);
-                                        },
-                                    .written =
-                                        [&](Revision revision) {
-                                          wrote = true;
-                                          revision_ = revision;
-                                        }};
+      std::ranges::copy_if(steps, std::back_inserter(plan->steps), [&](const UndoStep& step) {
+        return revert_stage(step, patches_refuse) == stage;
+      });
+      if (Status s = stage == 2 ? add_restarts(&restarts, &plan->steps) : Status(); !s) return s;
+      inquiry::UndoCompanion status;
+      status.operation = [&](bool ends) {
+        set_revert_state(plan->steps, ends && stage == last, true);
+        return std::move(status_request().operations[0]);
+      };
+      status.written = [&](Revision revision) {
+        wrote = true;
+        revision_ = revision;
+      };
       if (Status s = inquiry::execute_undo_once(writer_, &*plan, status); !s) return s;
     }
     // This changes nothing, unless there was no step or the store has refused or ignored one.
@@ -367,28 +474,35 @@ class Round {
     return send(ports_.cluster, status_request());
   }
 
-  // Containers that have started since the command have read its configuration.
-  void add_restarts(std::vector<UndoStep>* steps) {
-    std::set<ObjectKey> reverted, replaced;
-    for (const UndoStep& step : *steps) {
-      // An interrupted revert has restored some objects already.
-      if (!step.lost &&
-          (step.action != UndoStep::Action::kNothing || state() == guards::kReverting))
-        reverted.insert(step.key);
-      if (!step.lost && step.action != UndoStep::Action::kPatch) replaced.insert(step.key);
+  static bool is_done_already(const UndoStep& step) { return !has_action(step) && !step.lost; }
+
+  // Containers that have started since the command have read its configuration. If an interrupted
+  // revert or an undo has restored that already, they still have it.
+  std::vector<ObjectKey> restarts_after(const std::vector<UndoStep>& steps) const {
+    std::set<ObjectKey> reverted;
+    for (const UndoStep& step : steps) {
+      if (!step.lost) reverted.insert(step.key);
     }
+    std::vector<ObjectKey> out;
     for (const auto& [key, watched] : found_.watched) {
       auto is_reverted = [&](const ObjectKey& read) { return reverted.contains(read); };
-      if (!can_restart(*key.kind) || std::ranges::none_of(watched.configuration, is_reverted))
-        continue;
-      if (replaced.contains(key) && is_created_by_command(key)) continue;
-      auto now = inquiry::read_object(writer_, key);
-      if (!now && now.error().code == Code::kNotFound) continue;
+      if (can_restart(*key.kind) && std::ranges::any_of(watched.configuration, is_reverted) &&
+          !(is_reverted(key) && is_created_by_command(key)))
+        out.push_back(key);
+    }
+    return out;
+  }
+
+  // A refused step would keep the undo from deleting anything, so a dry run removes those first.
+  Status add_restarts(std::vector<ObjectKey>* restarts, std::vector<UndoStep>* steps) {
+    if (Status s = drop_impossible(restarts); !s) return s;
+    for (const ObjectKey& key : *restarts) {
       UndoStep& step = steps->emplace_back();
       step.action = UndoStep::Action::kPatch;
       step.key = key;
       step.body = restart_patch(writer_.now_ns());
     }
+    return {};
   }
 
   bool is_created_by_command(const ObjectKey& key) const {
@@ -432,6 +546,7 @@ class Round {
   json::object status_;  // as it is written next
   Revision revision_;    // of the Guard
   bool leaves_ = false;  // the revert has a lost step
+  int64_t created_ = 0, watch_seconds_ = 0;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct Findings {
   std::string uid;  // of the Guard
   inquiry::Events command;
   WatchList watched;
+  std::set<std::string> unlisted;           // kinds of workloads that the writer may not list
   std::map<ObjectKey, ObjectKey> subjects;  // the watched objects, by the key of their Problem
   std::map<ObjectKey, std::string> former_reasons;  // of the Problems that were open before
   Revision checked;                                 // no Problem up to here causes a revert
@@ -26,6 +28,7 @@ struct RoundPorts {
   inquiry::Source& cluster;  // with the controllers' rights
   // Returns all claims, Guards and objects with owners.
   std::function<Result<std::vector<Object>>()> dependents;
+  int64_t leading_since = 0;  // Unix seconds
 };
 
 // Returns the time of the next decision in Unix seconds; 0: the Guard has ended or is gone. After

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/kinds/guards/guards.h"
@@ -45,6 +46,16 @@ bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
   return false;
 }
 
+// Whether a patch makes controllers delete a volume or a claim, now or with its owner.
+bool releases_data(const UndoStep& step) {
+  if (step.action != SparedAction::kPatch) return false;
+  if (is_claim_kind(*step.key.kind))
+    return !array_in(object_in(step.body, "metadata"), "ownerReferences").empty();
+  std::string_view policy = text_in(object_in(step.body, "spec"), "persistentVolumeReclaimPolicy");
+  return step.key.kind->builtin_resource() == "persistentvolumes" && !policy.empty() &&
+         policy != "Retain";
+}
+
 class Sparer {
  public:
   Sparer(const SparingInput& input, std::vector<UndoStep>* steps) : in_(input), steps_(*steps) {
@@ -58,6 +69,7 @@ class Sparer {
     for (UndoStep& step : steps_) {
       if (!step.conflicts.empty()) leave(&step, kChangedSince);
       if (Status s = check_later_changes(&step); !s) return s;
+      if (releases_data(step)) leave(&step, kHoldsData);
       if (Status s = check_scaling(&step); !s) return s;
     }
     // An object that stays can keep its owner and what it uses.
@@ -155,11 +167,24 @@ class Sparer {
       if (object.ns() != step.key.name) continue;
       if (is_claim_kind(object.kind())) return kTakesClaim;
       if (object.kind() == guards::kind()) return kTakesGuard;
+      if (has_owner_outside(object)) return kTakesOthers;
     }
     auto used = is_used(step.key);
     if (!used) return used.error();
     if (*used) return kInUse;
     return obstacle_among_dependents(step.uid);
+  }
+
+  // The undo counts every object with an owner as a product of the namespace's other objects.
+  bool has_owner_outside(const Object& object) const {
+    for (const auto* owner : Elements(object.meta().owner_references())) {
+      const schema::KindInfo* kind =
+          kind_of_owner(in_.cluster.kinds(), text_of(owner->api_version()), text_of(owner->kind()));
+      if (kind != nullptr && !kind->namespaced &&
+          !deleted_.contains({kind, "", string_of(owner->name())}))
+        return !deleted_.contains(object.key());
+    }
+    return false;
   }
 
   Result<std::string_view> obstacle_among_dependents(std::string_view uid) {
@@ -194,7 +219,7 @@ class Sparer {
     });
   }
 
-  // Watched objects that used it right after the command return to a state without it.
+  // Objects that named it right after the command return to a state without it.
   Result<bool> is_used(const ObjectKey& target) {
     auto [users, is_new] = users_.try_emplace(target.ns);
     if (is_new) {
@@ -207,8 +232,9 @@ class Sparer {
     }
     auto [first, end] = users->second.equal_range(target);
     return std::any_of(first, end, [&](const auto& use) {
-      return left_.contains(use.second) ||
-             (!in_.watched.contains(use.second) && !deleted_.contains(use.second));
+      auto watched = in_.watched.find(use.second);
+      bool named = watched != in_.watched.end() && watched->second.named.contains(target);
+      return left_.contains(use.second) || (!named && !deleted_.contains(use.second));
     });
   }
 

@@ -94,8 +94,8 @@ bool service_selects(const json::object& service, const json::object& labels) {
   return !selector.empty() && selector_matches(json::object{{"matchLabels", selector}}, labels);
 }
 
-// Whether the host name of a Service is in the arguments or variables of a container.
-bool calls_service(const json::object& pod_spec, std::string_view service) {
+// Returns the arguments and variables of the containers, between spaces or quotes.
+std::string settings_in(const json::object& pod_spec) {
   std::string text = " ";
   for (const char* list : {"initContainers", "containers"}) {
     for (const json::value& container : array_in(pod_spec, list)) {
@@ -105,9 +105,14 @@ bool calls_service(const json::object& pod_spec, std::string_view service) {
         text.append(text_in(variable, "value")).push_back(' ');
     }
   }
+  return text;
+}
+
+// `text` must begin and end with a separator.
+bool has_host_name(const std::string& text, std::string_view name) {
   auto in_name = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '-'; };
-  for (size_t at = text.find(service); at != std::string::npos; at = text.find(service, at + 1)) {
-    if (!in_name(text[at - 1]) && text[at - 1] != '.' && !in_name(text[at + service.size()]))
+  for (size_t at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
+    if (!in_name(text[at - 1]) && text[at - 1] != '.' && !in_name(text[at + name.size()]))
       return true;
   }
   return false;
@@ -126,10 +131,14 @@ bool binds_account(const json::object& binding, const ObjectKey& workload,
 
 // Returns no objects if the reader may not list them.
 Result<std::vector<Object>> readable_objects(inquiry::Source& source, const schema::KindInfo& kind,
-                                             const std::string& ns, Revision at) {
+                                             const std::string& ns, Revision at,
+                                             std::set<std::string>* unlisted = nullptr) {
   auto objects = inquiry::read_objects(source, {&kind, ns, {}}, "", "", at);
-  if (!objects && objects.error().code == Code::kForbidden) return std::vector<Object>();
-  return objects;
+  if (!objects && objects.error().code == Code::kExpired)
+    objects = inquiry::read_objects(source, {&kind, ns, {}}, "", "", Revision());
+  if (objects || objects.error().code != Code::kForbidden) return objects;
+  if (unlisted != nullptr && can_restart(kind)) unlisted->insert(kind.resource);
+  return std::vector<Object>();
 }
 
 class WatchFinder {
@@ -137,15 +146,15 @@ class WatchFinder {
   WatchFinder(inquiry::Source& source, const inquiry::Events& command)
       : source_(source), command_(command), after_(command.back().revision()) {}
 
-  Result<WatchList> run() && {
+  Result<WatchList> run(std::set<std::string>* unlisted) && {
     if (Status s = read_changes(); !s) return s.error();
-    if (Status s = read_candidates(); !s) return s.error();
+    if (Status s = read_candidates(unlisted); !s) return s.error();
     for (const CommandChange& change : changes_) {
       watch_changed(change);
       for (const auto& [key, object] : candidates_) watch_affected(change, key, object);
     }
     watch_references();
-    watch_callers();
+    if (Status s = watch_callers(); !s) return s.error();
     return std::move(out_);
   }
 
@@ -156,6 +165,7 @@ class WatchFinder {
       for (Revision at : {Revision(event.revision().value() - 1), event.revision()}) {
         if (is_configuration(change.key)) break;
         auto value = inquiry::past_value(source_, change.key, at);
+        if (!value && value.error().code == Code::kExpired) continue;
         if (!value) return value.error();
         if (value->is_object()) change.versions.push_back(std::move(value->get_object()));
       }
@@ -185,12 +195,12 @@ class WatchFinder {
     return {};
   }
 
-  Status read_candidates() {
+  Status read_candidates(std::set<std::string>* unlisted) {
     std::set<std::string> namespaces;
     for (const CommandChange& change : changes_)
       namespaces.insert(is_kind(change.key, {"namespaces"}) ? change.key.name : change.key.ns);
     for (const std::string& ns : namespaces) {
-      auto found = dependent_objects(source_, ns, after_);
+      auto found = dependent_objects(source_, ns, after_, unlisted);
       if (!found) return found.error();
       candidates_.merge(*found);
     }
@@ -249,7 +259,9 @@ class WatchFinder {
       auto selects = [&](const json::object& v) {
         return selector_matches(object_in(object_in(v, "spec"), "podSelector"), labels);
       };
-      if (any_version(selects)) watch_with_services(key, object);
+      if (!any_version(selects)) return;
+      watch(key, object);
+      add_services_of(key, object);
     } else if (near && is_kind(changed, {"horizontalpodautoscalers"})) {
       auto scales = [&](const json::object& v) {
         const json::object& target = object_in(object_in(v, "spec"), "scaleTargetRef");
@@ -263,8 +275,7 @@ class WatchFinder {
     }
   }
 
-  void watch_with_services(const ObjectKey& workload, const json::object& object) {
-    watch(workload, object);
+  void add_services_of(const ObjectKey& workload, const json::object& object) {
     for (const auto& [key, service] : candidates_) {
       if (is_kind(key, {"services"}) && key.ns == workload.ns &&
           service_selects(service, pod_labels(workload, object)))
@@ -288,27 +299,60 @@ class WatchFinder {
         const CommandChange& change = *found->second;
         if (is_configuration(change.key) && !change.changes_data(reference.keys)) continue;
         Watched& watched = watch(key, object);
+        watched.named.insert(change.key);
         // Containers wait for configuration that they require.
         bool read_at_start = reference.use == Use::kEnvironment || reference.use == Use::kFiles;
-        if (read_at_start && (reference.optional || !change.is_creation()))
-          watched.configuration.insert(change.key);
+        if (!read_at_start || (change.is_creation() && !reference.optional)) continue;
+        watched.configuration.insert(change.key);
+        add_services_of(key, object);
       }
     }
   }
 
   // No field says which Services a program calls, but most programs get their names as a setting.
-  void watch_callers() {
+  Status watch_callers() {
     for (const CommandChange& change : changes_) {
       if (is_kind(change.key, {"services"}) && !change.is_creation()) services_.insert(change.key);
     }
-    for (const auto& [key, object] : candidates_) {
-      const json::object& pod = references::pod_spec_of(*key.kind, object);
-      auto calls = [&, &ns = key.ns](const ObjectKey& service) {
-        return service.ns == ns && calls_service(pod, service.name);
-      };
-      if (std::ranges::any_of(services_, calls))
-        watch(key, object, {Reason::kCrashing, Reason::kProbeFailing, Reason::kJobFailed});
+    auto settings = read_settings();
+    if (!settings) return settings.error();
+    // A caller that fails can make its own callers fail first.
+    for (size_t known = 0; std::exchange(known, services_.size()) != services_.size();) {
+      for (const auto& [key, text] : *settings) {
+        auto calls = [&ns = key.ns, &in = text](const ObjectKey& service) {
+          return service.ns == ns && has_host_name(in, service.name);
+        };
+        if (std::ranges::none_of(services_, calls)) continue;
+        const json::object& object = candidates_.at(key);
+        watch(key, object,
+              {Reason::kCrashing, Reason::kProbeFailing, Reason::kInitWaiting, Reason::kJobFailed});
+        add_services_of(key, object);
+      }
     }
+    return {};
+  }
+
+  // Returns the arguments, variables and ConfigMaps of the workloads near `services_`, as text.
+  Result<std::map<ObjectKey, std::string>> read_settings() {
+    std::map<ObjectKey, std::string> out, maps;
+    std::set<std::string> namespaces;
+    for (const ObjectKey& service : services_) namespaces.insert(service.ns);
+    for (const std::string& ns : namespaces) {
+      auto objects = readable_objects(source_, schema::builtin_kind("", "configmaps"), ns, after_);
+      if (!objects) return objects.error();
+      for (const Object& map : *objects) {
+        json::value whole = codec::to_value(map.kind(), map.bytes());
+        for (const auto& entry : object_in(whole, "data"))
+          maps[map.key()].append(entry.value().as_string()).push_back(' ');
+      }
+    }
+    for (const auto& [key, object] : candidates_) {
+      if (!namespaces.contains(key.ns) || !runs_pods(key, object)) continue;
+      std::string& text = out[key] = settings_in(references::pod_spec_of(*key.kind, object));
+      for (const references::Reference& read : references::references_of(*key.kind, object))
+        text += maps[read.target];
+    }
+    return out;
   }
 
   inquiry::Source& source_;
@@ -322,17 +366,19 @@ class WatchFinder {
 
 }  // namespace
 
-Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command) {
-  return WatchFinder(source, command).run();
+Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command,
+                               std::set<std::string>* unlisted) {
+  return WatchFinder(source, command).run(unlisted);
 }
 
 Result<std::map<ObjectKey, json::object>> dependent_objects(inquiry::Source& source,
-                                                            const std::string& ns, Revision at) {
+                                                            const std::string& ns, Revision at,
+                                                            std::set<std::string>* unlisted) {
   std::map<ObjectKey, json::object> out;
   for (auto [group, resource] : kDependentKinds) {
     const schema::KindInfo* kind = source.kinds().by_resource(group, resource);
     if (kind == nullptr || (ns.empty() && kind->builtin_resource() == "pods")) continue;
-    auto objects = readable_objects(source, *kind, ns, at);
+    auto objects = readable_objects(source, *kind, ns, at, unlisted);
     if (!objects) return objects.error();
     for (const Object& object : *objects) {
       if (!object.terminating() && diagnosis::controller_uid(object).empty())

@@ -17,20 +17,23 @@ struct Watched {
   // The reasons that the command can cause, unless `any_reason` is set.
   std::set<diagnosis::Reason> reasons;
   bool any_reason = false;
+  std::set<ObjectKey> named;          // the changed objects that it names
   std::set<ObjectKey> configuration;  // the changed ConfigMaps and Secrets that its containers read
   bool gets_new_pods = false;         // the command has created it or changed its template
 };
 using WatchList = std::map<ObjectKey, Watched>;
 
-// Judges by the state right after the command, so the result is the same at any later time. Leaves
-// out what the reader may not list.
-Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command);
+// Judges by the state right after the command as long as the history has it, so a later call has
+// the same result. Leaves out what the reader may not list; `unlisted` gets such kinds of
+// workloads.
+Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command,
+                               std::set<std::string>* unlisted);
 
 // Returns the workloads, Services, routes and claims of a namespace; "": of all, without Pods.
 // `at` 0: now.
-Result<std::map<ObjectKey, boost::json::object>> dependent_objects(inquiry::Source& source,
-                                                                   const std::string& ns,
-                                                                   Revision at);
+Result<std::map<ObjectKey, boost::json::object>> dependent_objects(
+    inquiry::Source& source, const std::string& ns, Revision at,
+    std::set<std::string>* unlisted = nullptr);
 
 ObjectKey key_of_change(const kit::EventView& event);
 // Whether the kind configures admission: webhooks, policies and admission subscribers.

@@ -127,8 +127,7 @@ class Sender {
       auto part = part_from(steps, next);
       if (!part) return part.error();
       if (part->steps.empty()) return {};
-      if (companion_ != nullptr)
-        part->request.operations.push_back(companion_->operation(part->end == steps->size()));
+      if (companion_ != nullptr) add_companion(*steps, &*part);
       auto answer = source_.call(std::move(part->request));
       if (!answer) {
         size_t failed = take_failed_operation(&answer.error());
@@ -143,6 +142,18 @@ class Sender {
       }
       next = part->end;
     }
+  }
+
+  // Nobody has seen this plan, so a deletion also requires that its object is unchanged.
+  void add_companion(const std::vector<UndoStep>& steps, Part* part) const {
+    for (size_t i = 0; i < part->steps.size(); ++i) {
+      if (part->steps[i]->action == StepAction::kDelete)
+        part->request.operations[i]->precondition_revision = part->steps[i]->revision.value();
+    }
+    auto needs_link = [](const UndoStep& step) { return !step.owners.empty(); };
+    bool links_follow = &steps == &plan_.steps && std::ranges::any_of(steps, needs_link);
+    part->request.operations.push_back(
+        companion_->operation(part->end == steps.size() && !links_follow));
   }
 
   // Returns false if the operation doesn't fit.

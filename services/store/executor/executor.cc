@@ -337,7 +337,7 @@ bool Executor::run_for_guard(Incoming incoming, const ObjectKey& guard) {
     return true;
   }
   incoming.guard = *std::move(writer);
-  Roles::Loan loan = incoming.guard->lend_former_rights(env_.roles);
+  Roles::Loan loan = incoming.guard->lend_former_rights(env_.roles, guard.ns);
   if (writes) return run_write(std::move(incoming));
   run_read(incoming);
   return true;
@@ -588,7 +588,8 @@ Step Executor::run_operation(const Incoming& incoming, const wire::Operation& op
   // A Guard follows the changes that it guards, and these may have locked their writer out.
   Roles::Loan loan;
   if (tx != nullptr && !incoming.guard && schema::same_kind(s.kind, &guards::kind()))
-    loan = lend_rights_before(env_.roles, origin.user, env_.request_start, s.view().revision());
+    loan =
+        lend_rights_before(env_.roles, origin.user, s.ns, env_.request_start, s.view().revision());
   if (Status st = authorize(s); !st) return st;
   if (Status st = incoming.guard ? authorize_guard(s, *incoming.guard) : Status(); !st) return st;
   if (changes_state(op, env_.ports.kinds) && env_.state.room() != Room::kOk) {

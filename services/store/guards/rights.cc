@@ -24,6 +24,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr uint64_t kMaxGuardsInNamespace = 1000;
+constexpr ptrdiff_t kMaxRunningGuards = 50;  // in a namespace
 
 struct GuardedChange {
   ObjectKey key;
@@ -82,6 +83,11 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
     return guard_refused(write, fmt::format("a namespace can have {} Guards; delete finished ones",
                                             kMaxGuardsInNamespace));
   }
+  auto runs = [](const Object& other) {
+    return !guards::has_ended(other.field("status.state").value_or(""));
+  };
+  if (std::ranges::count_if(stored_objects(*write.kind, write.ns, view), runs) >= kMaxRunningGuards)
+    return guard_refused(write, fmt::format("{} Guards run in this namespace", kMaxRunningGuards));
   json::object status{{"writer", recorded_writer(write, view)}, {"state", guards::kPending}};
   Revision last(write.revision.value() - 1);
   if (guard.request_start <= last) {
@@ -161,16 +167,18 @@ Status GuardWriter::check_revert(const Authorizer& authorizer, const Roles& role
   return {};
 }
 
-Roles::Loan GuardWriter::lend_former_rights(Roles& roles) const {
-  return lend_rights_before(roles, name(), first_, last_);
+Roles::Loan GuardWriter::lend_former_rights(Roles& roles, std::string_view ns) const {
+  return lend_rights_before(roles, name(), ns, first_, last_);
 }
 
-Roles::Loan lend_rights_before(Roles& roles, std::string_view user, Revision first, Revision last) {
-  return roles.lend(std::string(user), [first, last](const View& view) {
+Roles::Loan lend_rights_before(Roles& roles, std::string_view user, std::string_view ns,
+                               Revision first, Revision last) {
+  return roles.lend(std::string(user), [home = std::string(ns), first, last](const View& view) {
     Roles::Substitutes former;
     for (const GuardedChange& change : guarded_changes(first, last, view)) {
       const ObjectKey& key = change.key;
-      if (decides_rights(*key.kind) && view.head({key.kind, key.ns, key.name, ""}) <= last)
+      if (decides_rights(*key.kind) && (key.ns.empty() || key.ns == home) &&
+          view.head({key.kind, key.ns, key.name, ""}) <= last)
         former.emplace(key, version_before(key, first, view));
     }
     return former;

@@ -12,8 +12,9 @@ namespace kubus::store {
 
 // Until the result is destroyed, `user` also has the rights that only the changes from `first` to
 // `last` have removed. Roles, bindings and accounts that were changed again count as they are now.
-[[nodiscard]] Roles::Loan lend_rights_before(Roles& roles, std::string_view user, Revision first,
-                                             Revision last);
+// So do those in other namespaces than `ns`, whose administrators can't see the Guard.
+[[nodiscard]] Roles::Loan lend_rights_before(Roles& roles, std::string_view user,
+                                             std::string_view ns, Revision first, Revision last);
 
 // The writer of a Guard, as the caller of a request that the controller sends for it.
 class GuardWriter {
@@ -29,7 +30,7 @@ class GuardWriter {
   // Returns kForbidden if the writer lacks a right that the revert needs.
   Status check_revert(const Authorizer& authorizer, const Roles& roles, const View& view) const;
   // Lends the rights that the guarded changes have removed.
-  [[nodiscard]] Roles::Loan lend_former_rights(Roles& roles) const;
+  [[nodiscard]] Roles::Loan lend_former_rights(Roles& roles, std::string_view ns) const;
 
  private:
   boost::json::object writer_;

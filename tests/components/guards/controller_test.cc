@@ -4,6 +4,7 @@
 
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/replaced.h"
 #include "services/controllers/testing/process.h"
 #include "services/history/inquiry/people.h"
 #include "tests/components/guards/commands.h"
@@ -324,6 +325,100 @@ TEST_F(GuardController, SeesAProblemThatCameAndWentWhileNoControllerRan) {
   start_controllers();
   run(5);
   EXPECT_EQ(image(), "web:1");
+}
+
+TEST_F(GuardController, WatchesOnAfterATimeWithoutControllers) {
+  put(guarded({app("web", "web:2")}), "bob");
+  run();
+  kill_controllers();
+  run(100);
+  start_controllers();
+  run(10);
+  open("deployment.web");
+  run();
+  EXPECT_EQ(image(), "web:1");
+}
+
+TEST_F(GuardController, RevertsNothingLongAfterItsHour) {
+  kill_controllers();
+  put(guarded({config("web", "new")}, kConfirm), "bob");
+  run(4000);
+  start_controllers();
+  run(5);
+  EXPECT_EQ(state(), "Failed Error");
+  EXPECT_EQ(mode(), "new");
+}
+
+TEST_F(GuardController, IgnoresProblemsThatUsersWrite) {
+  put(guarded({app("web", "web:2")}), "bob");
+  put({{"problems", "deployment.web", R"({"spec":{"reason":"Crashing"}})"}});
+  run(65);
+  EXPECT_EQ(state(), "Kept NoProblem");
+}
+
+TEST_F(GuardController, RestoresAWebhookTogetherWithWhatItWouldRefuse) {
+  GuardedWrite webhook = dead_webhook();
+  webhook.body = replaced(replaced(webhook.body, R"("*/*")", R"("configmaps")"),
+                          R"("operations":["*"])", R"("operations":["CREATE"])");
+  put({config("server", "x"), webhook});
+  put(guarded({{webhook.resource, webhook.name, ""}, {"configmaps", "server", ""}}, kConfirm));
+  run(25);
+  EXPECT_EQ(state(), "Reverted NotConfirmed");
+  EXPECT_EQ(mode("server"), "x");
+  EXPECT_TRUE(get(webhook.resource, "", webhook.name));
+}
+
+TEST_F(GuardController, RescuesAWriterFromAPolicyThatTheyHaveTightened) {
+  std::vector<GuardedWrite> loose = denying_policy();
+  loose[0].body = replaced(loose[0].body, "false", "true");
+  put(loose);
+  put(guarded({denying_policy()[0], config("web", "bad")}, kConfirm));
+  EXPECT_FALSE(send({config("web", "next")}));
+  run(25);
+  EXPECT_EQ(mode(), "good");
+}
+
+TEST_F(GuardController, DeletesWhatItCreatedAlthoughARestartIsRefused) {
+  grant("eve", "shop", "eve",
+        R"({"apiGroups":["","kubus.io"],"resources":["configmaps","guards"],"verbs":["*"]},
+      {"apiGroups":["apps"],"resources":["deployments"],"verbs":["get","list"]})");
+  put(guarded({config("web", "bad"), config("new", "x")}), "eve");
+  run();
+  EXPECT_THAT(listed("left", "note"),
+              UnorderedElementsAre("its restart was refused", HasSubstr("statefulsets"),
+                                   HasSubstr("daemonsets")));
+  open("deployment.web");
+  run();
+  EXPECT_EQ(mode(), "good");
+  EXPECT_FALSE(get("configmaps", "shop", "new"));
+}
+
+TEST_F(GuardController, KeepsWhatAWatchedWorkloadHasBegunToUseAndTheDataOfVolumes) {
+  auto volume = [](const char* policy) {
+    return GuardedWrite{"persistentvolumes", "v",
+                        fmt::format(R"({{"spec":{{"capacity":{{"storage":"1Gi"}},
+        "accessModes":["ReadWriteOnce"],"hostPath":{{"path":"/v"}},"persistentVolumeReclaimPolicy":"{}"}}}})",
+                                    policy)};
+  };
+  put({volume("Delete")});
+  put(guarded({app("web", "web:2"), {"secrets", "s", "{}"}, volume("Retain")}, kConfirm));
+  ASSERT_TRUE(patch("deployments", "shop", "web",
+                    R"({"spec":{"template":{"spec":{"imagePullSecrets":[{"name":"s"}]}}}})"));
+  run(25);
+  EXPECT_EQ(image(), "web:1");
+  EXPECT_TRUE(get("secrets", "shop", "s"));
+  EXPECT_EQ(get("persistentvolumes", "", "v").text("spec.persistentVolumeReclaimPolicy"), "Retain");
+}
+
+TEST_F(GuardController, RunsAllGuardsThatANamespaceMayHave) {
+  auto command = [](int i) {
+    std::string name = fmt::format("g{}", i);
+    return std::vector{config(name, "x"), {"guards", name, R"({"spec":{"confirmSeconds":20}})"}};
+  };
+  for (int i = 0; i < 50; ++i) put(command(i), "bob");
+  EXPECT_THAT(send(command(50), "bob").message(), HasSubstr("50 Guards run"));
+  run(30);
+  EXPECT_EQ(list("guards", "shop", "", "status.state=Reverted").items.size(), 50U);
 }
 
 TEST(GuardKills, RevertOnceWhereverTheControllerDies) {

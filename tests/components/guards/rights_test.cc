@@ -101,6 +101,14 @@ TEST_F(GuardRights, IgnoreTheCommandsOwnBindingsUntilSomebodyElseChangesThem) {
   EXPECT_EQ(check().code(), Code::kForbidden);
 }
 
+TEST_F(GuardRights, LendNothingInAnotherNamespace) {
+  GuardedWrite elsewhere = binding("bob", "admin", "bob");
+  elsewhere.ns = "default";
+  put({elsewhere});
+  elsewhere.body.clear();
+  EXPECT_THAT(send(guarded({elsewhere}), "bob").message(), HasSubstr("couldn't revert"));
+}
+
 TEST_F(GuardRights, WaitForOlderMembersAndRaiseTheFormat) {
   std::vector<std::string> older = {"b"};
   store().executor().set_members_outdated([&](uint32_t format) {
