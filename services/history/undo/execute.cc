@@ -4,18 +4,17 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <set>
 #include <span>
 
 #include "bus/kit/request_group.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/history/inquiry/transaction.h"
 #include "services/history/undo/owners.h"
 #include "services/history/undo/revert.h"
 #include "services/history/undo/step.h"
@@ -50,17 +49,6 @@ Result<wire::RequestT> request_of(const UndoStep& step) {
   options.revision = step.revision;
   options.subresource = step.subresource;
   return kit::merge_patch_request(step.key, json::serialize(body), options);
-}
-
-// Removes the index of the failed operation from the error of an atomic request, and returns it.
-size_t take_failed_operation(Error* error) {
-  constexpr std::string_view kStart = phrase::kOperation, kEnd = phrase::kOperationFailed;
-  std::string& text = error->message;
-  size_t index = 0, end = text.find(kEnd);
-  if (!text.starts_with(kStart) || end == std::string::npos) return 0;
-  std::from_chars(text.data() + kStart.size(), text.data() + end, index);
-  text.erase(0, end + kEnd.size());
-  return index;
 }
 
 // Another Service may have taken the addresses. Returns false if the step asks for none.
@@ -128,9 +116,10 @@ class Sender {
       if (!part) return part.error();
       if (part->steps.empty()) return {};
       if (companion_ != nullptr) add_companion(*steps, &*part);
-      auto answer = source_.call(std::move(part->request));
+      std::optional<size_t> refused;
+      auto answer = send_in_order(source_, std::move(part->request), &refused);
       if (!answer) {
-        size_t failed = take_failed_operation(&answer.error());
+        size_t failed = refused.value_or(0);
         if (failed >= part->steps.size() || !refuse(answer.error(), part->steps[failed], steps))
           return answer.error();
         continue;
