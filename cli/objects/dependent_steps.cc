@@ -56,8 +56,9 @@ std::vector<NeededName> consulted_for(const Manifest& manifest) {
 // request, so the steps before it are sent again.
 class DryRunOfSteps {
  public:
-  DryRunOfSteps(inquiry::Source& source, const std::vector<ApplyStep>& steps, bool with_objects)
-      : source_(source), steps_(steps), with_objects_(with_objects) {}
+  DryRunOfSteps(inquiry::Source& source, const std::vector<ApplyStep>& steps, bool with_objects,
+                const OperationOfStep& operation)
+      : source_(source), steps_(steps), operation_(operation), with_objects_(with_objects) {}
 
   std::vector<Result<StepOutcome>> run() && {
     while (out_.size() < steps_.size()) {
@@ -94,7 +95,7 @@ class DryRunOfSteps {
     wire::RequestT request;
     request.dry_run = true;
     auto add = [&](size_t index, bool with_object) {
-      request.operations.push_back(operation_of(steps_[index]));
+      request.operations.push_back(operation_(steps_[index]));
       request.operations.back()->return_object = with_object;
     };
     for (size_t index : prerequisites(count)) add(index, false);
@@ -132,6 +133,7 @@ class DryRunOfSteps {
 
   inquiry::Source& source_;
   const std::vector<ApplyStep>& steps_;
+  const OperationOfStep& operation_;
   bool with_objects_;
   size_t window_ = kMaxStepsOfDryRun;  // how many steps the next request may have
   std::vector<Result<StepOutcome>> out_;
@@ -172,8 +174,9 @@ std::vector<Manifest> in_order_of_need(std::vector<Manifest> manifests, Session&
 
 std::vector<Result<StepOutcome>> dry_run_steps(inquiry::Source& source,
                                                const std::vector<ApplyStep>& steps,
-                                               bool with_objects) {
-  return DryRunOfSteps(source, steps, with_objects).run();
+                                               bool with_objects,
+                                               const OperationOfStep& operation) {
+  return DryRunOfSteps(source, steps, with_objects, operation).run();
 }
 
 }  // namespace kubus::cli

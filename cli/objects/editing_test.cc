@@ -77,15 +77,15 @@ TEST(Sorting, ComparesAmountsAndTheNumbersWithinTexts) {
       objects.push_back(object_from(schema::builtin_kind("", "configmaps"),
                                     {{"metadata", {{"name", "<" + value + ">"}}}, {"data", data}}));
     }
-    Status s = sort_objects(parse_sort_field(field).value(), &objects);
+    auto s = sort_objects(parse_sort_field(field).value(), &objects);
     if (!s) return s.error().message;
-    std::string out;
+    std::string out = *s ? "" : "absent ";
     for (const Object& object : objects) out += object.name();
     return out;
   };
   EXPECT_EQ(sorted({"1Gi", "512Mi", "", "100m"}, "{.data.k}"), "<><100m><512Mi><1Gi>");
   EXPECT_EQ(sorted({"web-10", "web-2", "api"}, "data.k"), "<api><web-2><web-10>");
-  EXPECT_EQ(sorted({"a"}, ".data.other"), "no object has the field of --sort-by");
+  EXPECT_EQ(sorted({"a"}, ".data.other"), "absent <a>");
   EXPECT_EQ(sorted({"a"}, ".data"), "--sort-by needs a text or a number, not a list or a map");
 }
 

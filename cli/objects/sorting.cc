@@ -64,7 +64,7 @@ Result<jsonpath::Path> parse_sort_field(std::string text) {
   return Error(Code::kBadRequest, "--sort-by: " + path.error().message);
 }
 
-Status sort_objects(const jsonpath::Path& field, std::vector<Object>* objects) {
+Result<bool> sort_objects(const jsonpath::Path& field, std::vector<Object>* objects) {
   std::vector<std::pair<SortKey, Object>> keyed;
   bool found = objects->empty();
   for (const Object& object : *objects) {
@@ -75,11 +75,10 @@ Status sort_objects(const jsonpath::Path& field, std::vector<Object>* objects) {
       key->run = keyed.back().first.run + (keyed.back().second.kind() == object.kind() ? 0 : 1);
     keyed.emplace_back(*std::move(key), object);
   }
-  if (!found) return Error(Code::kInvalid, "no object has the field of --sort-by");
   std::ranges::stable_sort(keyed, [](const auto& a, const auto& b) { return a.first < b.first; });
   objects->clear();
   for (auto& entry : keyed) objects->push_back(std::move(entry.second));
-  return {};
+  return found;
 }
 
 }  // namespace kubus::cli

@@ -91,7 +91,8 @@ class Edit {
       last = submit(*text);
       bool can_be_fixed =
           !last && (last.error().code == Code::kInvalid || last.error().code == Code::kBadRequest);
-      if (!can_be_fixed) return last;
+      // A script as the editor would never give up.
+      if (!can_be_fixed || ::isatty(STDIN_FILENO) == 0) return last;
     }
   }
 
@@ -165,7 +166,8 @@ extern const Verb kVerb{
     .details =
         "Opens one object after the other as YAML in `$KUBE_EDITOR`, `$EDITOR` or `vi`. It writes "
         "only the fields that you changed, and refuses the edit if somebody else changed one of "
-        "them meanwhile. A refused edit opens again with the reason. If you give up, the command "
+        "them meanwhile. On a terminal, a refused edit opens again with the reason. If you give "
+        "up, the command "
         "names a file with your changes.",
     .examples = {{"kubus edit deployment/web"}, {"KUBE_EDITOR=nano kubus edit configmap api"}},
     .declare = declare,

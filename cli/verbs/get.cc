@@ -38,7 +38,9 @@ Result<std::vector<Object>> read_all(Session& session, const Invocation& call,
   if (call.options.text("sort-by").empty()) return out;
   auto field = parse_sort_field(call.options.text("sort-by"));
   if (!field) return field.error();
-  if (Status s = sort_objects(*field, &out); !s) return s.error();
+  auto found = sort_objects(*field, &out);
+  if (!found) return found.error();
+  if (!*found) std::fputs("Warning: no object has the field of --sort-by\n", stderr);
   return out;
 }
 
@@ -86,9 +88,15 @@ Status run(const Invocation& call) {
   const Selection& first = selections->front();
   bool all_namespaces = call.options.flag("all-namespaces"), follow = call.options.flag("watch");
   bool has_category = first.names.empty() && selections->size() > split(call.words[0], ',').size();
+  bool with_headers = !call.options.flag("no-headers");
+  // Without headings, nothing else tells the kinds apart.
+  bool with_kind =
+      has_category || (!with_headers && std::ranges::any_of(*selections, [&](const Selection& s) {
+        return *s.kind != *first.kind;
+      }));
   auto printer = ObjectPrinter::create(
-      call.options.text("output"), {all_namespaces, has_category, call.options.flag("show-labels"),
-                                    !call.options.flag("no-headers")});
+      call.options.text("output"),
+      {all_namespaces, with_kind, call.options.flag("show-labels"), with_headers});
   if (!printer) return printer.error();
   if (call.options.flag("show-labels") && !printer->is_table())
     return Error(Code::kBadRequest, "--show-labels needs a table: -o table or -o wide");

@@ -59,6 +59,7 @@ done
 { maps 600; echo '--- {apiVersion: v1, kind: Namespace, metadata: {name: many}}'; } >many.yaml
 refuse "up to 512 objects, and these are 601" kubus apply -f many.yaml --atomic
 expect "configmap/m600 created (dry run)" kubus apply -f many.yaml --dry-run
+expect "pod/web created (dry run)" kubus create -f shop/more -f shop --dry-run
 exits 1 kubus diff -R -f shop
 expect '+ spec.containers[name=web].image: "web:1"' cat out
 lacks sesame cat out
@@ -108,6 +109,10 @@ MINE=mine OTHERS='"a":"z"' refuse "changed while you edited them: data.a" kubus 
 equal zy data
 expect " a: mine" cat "$TMPDIR"/kubus-edit-*
 KUBE_EDITOR="sed -i 's/size: 1/size: 7/'" refuse "spec.size" kubus edit widget w -n shop
+on_terminal() { python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$bin/kubus" "$@" </dev/null; }
+# The second attempt sees the reason and the first attempt's text.
+KUBE_EDITOR="sed -i '/Refused:.*spec.size/,\$s/size: 7/size: 4/; s/size: 1/size: 7/'" expect "w edited" on_terminal edit widget w -n shop
+equal "4" kubus get widget w -n shop -o 'jsonpath={.spec.size}'
 KUBE_EDITOR=true expect "no changes made" kubus edit widget w -n shop
 
 say "set image and get"
@@ -115,3 +120,4 @@ equal "pod/web image updated" kubus set image pod/web web=web:2 -n shop
 equal "web:2" kubus get pod web -n shop -o 'jsonpath={.spec.containers[0].image}'
 table() { "$@" get configmaps -n shop --no-headers --show-labels --sort-by .metadata.resourceVersion | awk '{print $1, $4}'; }
 equal "$(table kubectl --kubeconfig "$KUBUS_STATE/kubeconfig")" table kubus
+expect "secret/key " kubus get pods,secrets -n shop --no-headers
