@@ -193,7 +193,7 @@ extern const Verb kVerb{
         "Exits with 0 if no Problem would open, with 3 if one would, and with 1 if the change "
         "would be refused or the plan fails.",
     .examples = {{"kubus plan -f shop/"},
-                 {"helm template shop ./chart | kubus plan -f - -o markdown"},
+                 {"helm template shop ./chart --no-hooks | kubus plan -f - -o markdown"},
                  {"kubus plan drain n1 --ignore-daemonsets"},
                  {"kubus plan lose --each", "can any one machine fail?"},
                  {"kubus plan delete configmap/settings -n shop"},

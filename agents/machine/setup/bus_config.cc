@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "agents/machine/setup/memory_limit.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/known_nodes.h"
@@ -17,6 +16,7 @@
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/memory_limit.h"
 #include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {

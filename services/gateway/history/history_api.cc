@@ -34,6 +34,11 @@ Error no_route(const HttpRequest& request) {
                                        printable(request.path), kDescriptionPath)};
 }
 
+// Whoever may write to a namespace can have any number of its service accounts.
+std::string planner_of(const std::string& user) {
+  return user.starts_with("system:serviceaccount:") ? user.substr(0, user.rfind(':')) : user;
+}
+
 // Runs on a thread of the pool.
 Result<plan::Answer> rehearse(Pool::Source& source, Rehearsals* rehearsals,
                               RehearsalRequest request) {
@@ -86,7 +91,8 @@ void HistoryApi::answer(std::shared_ptr<Exchange> exchange) {
 std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::string& actor,
                                       const Route& route, Arguments arguments, Respond respond) {
   bool plans = route.answer == answer_plan;
-  auto admitted = (plans ? plan_admission_ : admission_).admit(client.peer.user);
+  std::string share = plans ? planner_of(client.peer.user) : client.peer.user;
+  auto admitted = (plans ? plan_admission_ : admission_).admit(share);
   if (!admitted) {
     respond(admitted.error());
     return [] {};
@@ -121,7 +127,8 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
     if (!pending->respond) return;
     status ? pending->respond(std::move(*body)) : pending->respond(status.error());
   };
-  std::weak_ptr<Pool::Job> job = (plans ? plan_pool_ : pool_).run(request, work, done, actor);
+  std::weak_ptr<Pool::Job> job =
+      (plans ? plan_pool_ : pool_).run(request, work, done, actor, share);
   auto cancel = [job] {
     if (auto running = job.lock()) Pool::cancel(*running);
   };

@@ -77,6 +77,21 @@ struct HistoryApiTest : ::testing::Test {
   HistoryApi api{ports, bus_client, post};
 };
 
+TEST_F(HistoryApiTest, TheAccountsOfANamespaceShareOneLimitOfPlans) {
+  auto plan = [&](const std::string& user) {
+    auto client = std::make_shared<FakeExchange>("POST", "/history/v1/plan");
+    client->r.headers.emplace("content-type", "application/json");
+    client->r.peer.user = user;
+    api.answer(client);
+    return client;
+  };
+  for (int i = 0; i < 4; ++i) plan(fmt::format("system:serviceaccount:shop:a{}", i));
+  EXPECT_THAT(plan("system:serviceaccount:shop:b")->body, HasSubstr("you have 4 plans"));
+  EXPECT_FALSE(plan("system:serviceaccount:blog:a")->finished);
+  EXPECT_THAT(complete(get("/events?until=1&limit=1", {}, "system:serviceaccount:shop:b"))->body,
+              ::testing::Not(HasSubstr("which is the limit")));
+}
+
 TEST_F(HistoryApiTest, AnExportHasEventsButNoFutureAndNoUndo) {
   uint64_t written = put("one");
   HistoryApi exported(ports, bus_client, post, ports.clock.wall_ns());

@@ -59,7 +59,7 @@ class Pool::Job {
   static Error cancellation() { return {Code::kTimeout, "the request was cancelled"}; }
 
   std::shared_ptr<const HttpRequest> client;
-  std::string actor;
+  std::string actor, share;
   Work work;
   Status result;
   std::function<void(Status)> done;  // called and destroyed on the loop: it may own an Exchange
@@ -151,8 +151,10 @@ Pool::~Pool() {
 }
 
 std::shared_ptr<Pool::Job> Pool::run(std::shared_ptr<const HttpRequest> client, Work work,
-                                     std::function<void(Status)> done, std::string actor) {
+                                     std::function<void(Status)> done, std::string actor,
+                                     std::string share) {
   auto job = std::make_shared<Job>();
+  job->share = share.empty() ? client->peer.user : std::move(share);
   job->actor = std::move(actor);
   job->client = std::move(client);
   job->work = std::move(work);
@@ -169,7 +171,7 @@ void Pool::cancel(Job& job) {
 void Pool::dispatch() {
   auto has_share = [&](const std::shared_ptr<Job>& job) {
     auto own = std::count_if(running_.begin(), running_.end(), [&](const auto& other) {
-      return other && other->client->peer.user == job->client->peer.user;
+      return other && other->share == job->share;
     });
     return 2 * static_cast<size_t>(own) < running_.size();
   };

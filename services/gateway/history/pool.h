@@ -45,8 +45,10 @@ class Pool {
 
   // Calls `done` once on the loop, when `work` has returned or was skipped. With an `actor`, the
   // requests are relayed for that actor on the bus, and have its rights instead of the client's.
+  // Jobs with the same `share` count as one user's; "": the client's name.
   std::shared_ptr<Job> run(std::shared_ptr<const HttpRequest> client, Work work,
-                           std::function<void(Status)> done, std::string actor = "");
+                           std::function<void(Status)> done, std::string actor = "",
+                           std::string share = "");
   // Fails the job's current and later requests with kTimeout, and skips it if it hasn't started.
   static void cancel(Job& job);
 

@@ -17,6 +17,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/memory_limit.h"
 #include "services/common/host/os/programs.h"
 #include "services/gateway/api/requests.h"
 
@@ -27,13 +28,10 @@ constexpr std::chrono::milliseconds kInspectEvery{50};
 // The process checks its own time, and has a better message for it.
 constexpr std::chrono::seconds kStartAndAnswer{2};
 
-uint64_t bytes_of_pages(int64_t pages) {
-  return static_cast<uint64_t>(pages) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
 uint64_t resident_bytes(pid_t pid) {
   std::string text = read_or_empty(fmt::format("/proc/{}/statm", pid));
-  return bytes_of_pages(leading_integer<int64_t>(text.substr(text.find(' ') + 1)));
+  return leading_integer<uint64_t>(text.substr(text.find(' ') + 1)) *
+         static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
 // Not fork(): copying a large gateway's page tables would delay its clients. The process inherits
@@ -153,8 +151,7 @@ class Rehearsals::Run {
 Rehearsals::Rehearsals(bus::Ports ports, const bus::Subjects& subjects, RehearsalOptions options)
     : ports_(ports), subjects_(subjects), options_(std::move(options)) {
   constexpr uint64_t kMaxBytes = uint64_t{4} << 30;
-  if (options_.max_bytes == 0)
-    options_.max_bytes = std::min(bytes_of_pages(::sysconf(_SC_PHYS_PAGES)) / 4, kMaxBytes);
+  if (options_.max_bytes == 0) options_.max_bytes = std::min(memory_limit() / 4, kMaxBytes);
 }
 
 Rehearsals::~Rehearsals() {

@@ -21,7 +21,7 @@ struct RehearsalOptions {
   bool on_replay = false;  // its store can't run dry runs
   int64_t time_ns = 0;     // of an export; 0: the clock's
   std::chrono::seconds max_time{30};
-  uint64_t max_bytes = 0;  // of resident memory; 0: a quarter of the machine's, up to 4 GiB
+  uint64_t max_bytes = 0;  // of resident memory; 0: a quarter of memory_limit(), up to 4 GiB
 };
 
 // The messages of one question.

@@ -64,10 +64,10 @@ TEST(PlanQuestion, AnObjectCanHaveItsDefinitionInTheSameQuestion) {
             "the cluster has no kind Cat in a.io/v1");
 }
 
-// An export gets no request for a question with operations.
+// Stands for an export, of which only a Secret's existence is read.
 class NoStore : public inquiry::Source {
  public:
-  Result<kit::Answer> call(wire::RequestT) override { return Error(Code::kInternal, "called"); }
+  Result<kit::Answer> call(wire::RequestT) override { return Error(Code::kNotFound, "not found"); }
   const schema::Registry& kinds() const override { return schema::builtin_registry(); }
   int64_t now_ns() override { return 0; }
 };
@@ -75,7 +75,8 @@ class NoStore : public inquiry::Source {
 TEST(Planning, ARehearsalGetsNoValuesOfSecrets) {
   auto question = parse_question(R"({"operations":[
     {"verb":"apply","object":{"apiVersion":"v1","kind":"Secret","metadata":{"name":"a",
-      "annotations":{"kubectl.kubernetes.io/last-applied-configuration":"hunter2"}},
+      "annotations":{"kubectl.kubernetes.io/last-applied-configuration":"hunter2",
+                     "tool/original":"{first: hunter2}"}},
       "data":{"first":"hunter2"},"stringData":{"second":"hunter2"}}},
     {"verb":"patch","apiVersion":"v1","kind":"Secret","name":"a","patchType":"json","patch":[
       {"op":"add","path":"/data/third","value":"hunter2"},
@@ -128,9 +129,17 @@ TEST(PlanAnswer, UsersTextStaysText) {
   EXPECT_THAT(markdown, testing::EndsWith("start.\n`````\n"));
 }
 
+TEST(PlanAnswer, AHiddenProblemHasTheMarkOfOne) {
+  Answer answer{.verdict = Verdict::kProblems, .hidden = 1};
+  EXPECT_THAT(answer_text(answer, false), HasSubstr("✗ 1 consequence concerns"));
+  answer.verdict = Verdict::kSafe;
+  EXPECT_THAT(answer_text(answer, false), HasSubstr("! 1 consequence concerns"));
+}
+
 TEST(PlanAnswer, MarkdownFitsIntoAComment) {
   Answer answer = shop_answer();
   answer.changes.resize(5000, answer.changes[0]);
+  answer.consequences.resize(5000, {.text = "1 Pod of deployment/api would move."});
   std::string markdown = answer_markdown(answer);
   EXPECT_LT(markdown.size(), 65'536U);
   EXPECT_THAT(markdown, HasSubstr("lines are left out"));

@@ -8,9 +8,11 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/concealed.h"
 #include "schemas/lib/patch/rollback.h"
+#include "schemas/lib/schema/custom_info.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/transaction.h"
 #include "services/history/plan/operations.h"
@@ -52,19 +54,42 @@ Operation operation_of_step(const inquiry::UndoStep& step) {
 // Stands for a new value of a Secret, in base64 and as text. It differs from kConcealedData.
 constexpr std::string_view kNewData = "eyB9", kNewText = "{ }";
 
-// A JSON patch can put a value anywhere in a Secret, so only those for its labels and type stay.
-void conceal_json_patch(boost::json::array* steps) {
+// A JSON patch can put a value anywhere in a Secret, so a text stays only if it is in the metadata
+// of the concealed result. Tests would fail on concealed values.
+void conceal_json_patch(boost::json::array* steps, const boost::json::value& result) {
+  auto conceal = [&](boost::json::value* value) {
+    bool is_public = !value->is_structured() && !value->is_string();
+    for (const char* map : {"labels", "annotations"}) {
+      for (const auto& member : object_in(value_in(result, "metadata"), map))
+        is_public |= member.value() == *value;
+    }
+    if (is_public) return;
+    value->is_string() ? void(*value = kNewData) : void(value->emplace_object());
+  };
+  auto tests =
+      std::ranges::remove_if(*steps, [](const auto& s) { return text_in(s, "op") == "test"; });
+  steps->erase(tests.begin(), tests.end());
   for (boost::json::value& step : *steps) {
     boost::json::value* value = step.is_object() ? step.get_object().if_contains("value") : nullptr;
     std::string_view path = text_in(step, "path");
-    if (value == nullptr || path.starts_with("/metadata/labels") || path == "/type") continue;
-    std::string_view shown = text_in(step, "op") == "test" ? kConcealedData : kNewData;
-    if (value->is_string()) *value = shown;
+    bool is_harmless = path.starts_with("/metadata/labels") || path == "/type" ||
+                       path.starts_with("/metadata/finalizers") ||
+                       path.starts_with("/metadata/ownerReferences");
+    if (value == nullptr || is_harmless) continue;
+    if (!value->is_object()) conceal(value);
     if (!value->is_object()) continue;
-    for (auto& member : value->get_object()) {
-      if (member.value().is_string()) member.value() = shown;
-      if (member.value().is_object()) member.value().emplace_object();
-    }
+    for (auto& member : value->get_object()) conceal(&member.value());
+  }
+}
+
+// A patch can repeat a value that only its result has.
+void keep_annotations_of(const boost::json::value& result, boost::json::object* body) {
+  const boost::json::object given = object_in(value_in(*body, "metadata"), "annotations");
+  for (const auto& member : given) {
+    if (member.value().is_null() ||
+        object_in(value_in(result, "metadata"), "annotations").contains(member.key()))
+      continue;
+    make_object(make_object(*body, "metadata"), "annotations").erase(member.key());
   }
 }
 
@@ -96,7 +121,9 @@ class Planning {
     if (!own_.refusals.empty() || is_empty) return own_;
     for (Operation& op : question_.operations) conceal(&op);
     auto answer = rehearse(question_);
-    if (answer) std::ranges::move(own_.consequences, std::back_inserter(answer->consequences));
+    if (!answer) return answer;
+    std::ranges::move(own_.consequences, std::back_inserter(answer->consequences));
+    std::ranges::move(own_.not_rehearsed, std::back_inserter(answer->not_rehearsed));
     return answer;
   }
 
@@ -170,6 +197,9 @@ class Planning {
     request->dry_run = true;
     std::optional<size_t> refused;
     auto sent = inquiry::send_transaction(source_, *std::move(request), &refused);
+    if (!sent && refused && sent.error().code == Code::kBadRequest &&
+        leave_out_conversions(all[*refused]))
+      return dry_run();
     if (!sent) return refused ? refuse(name_of(all[*refused]), sent.error()) : sent.error();
     for (size_t i = 0; i < all.size(); ++i) {
       if (Status s = admit(*sent, i); !s) return s;
@@ -193,26 +223,54 @@ class Planning {
     return {};
   }
 
-  // Only a reader of a Secret may learn that a value stays the same.
+  // Only a reader of a Secret may learn whether a value stays the same.
   void conceal(Operation* op) {
     const schema::KindInfo* kind = source_.kinds().by_api_version(op->api_version, op->kind);
-    if (kind == nullptr || !kind->confidential) return;
-    const boost::json::value given = op->body, after = op->admitted;
+    if (kind == nullptr || !kind->confidential || op->verb == Operation::Verb::kDelete) return;
+    const boost::json::value after = op->admitted;
     boost::json::value before;
-    if (!after.is_null()) {
+    if (op->verb != Operation::Verb::kCreate && kind->builtin_resource() == "secrets") {
       auto object = inquiry::read_object(source_, {kind, op->ns, op->name});
-      if (object) before = codec::to_value(*kind, object->bytes());
+      if (object && !after.is_null()) {
+        before = codec::to_value(*kind, object->bytes());
+      } else if (object || object.error().code != Code::kNotFound) {
+        leave_out("SecretValues", "new values, which can't be compared with the old ones, of", *op);
+      }
     }
     auto is_new = [&](std::string_view key) {
-      if (!before.is_null())
-        return value_in(value_in(before, "data"), key) != value_in(value_in(after, "data"), key);
-      return given.is_array() || kubus::object_in(given, "data").contains(key) ||
-             kubus::object_in(given, "stringData").contains(key);
+      return !before.is_null() &&
+             value_in(value_in(before, "data"), key) != value_in(value_in(after, "data"), key);
     };
-    if (op->body.is_array()) conceal_json_patch(&op->body.get_array());
     for (boost::json::value* value : {&op->body, &op->admitted}) {
       if (value->is_object()) conceal_object(&value->get_object(), is_new);
     }
+    if (op->body.is_array()) conceal_json_patch(&op->body.get_array(), op->admitted);
+    if (op->body.is_object() && !after.is_null())
+      keep_annotations_of(op->admitted, &op->body.get_object());
+  }
+
+  // Names the object in the line of that type.
+  void leave_out(std::string_view type, std::string_view words, const Operation& op) {
+    auto line = std::ranges::find(own_.not_rehearsed, type, &NotRehearsed::type);
+    if (line == own_.not_rehearsed.end())
+      line = own_.not_rehearsed.insert(line, {std::string(type), {}, ""});
+    line->names.push_back(fmt::format("{}/{}", to_lower(op.kind), op.name));
+    line->text = fmt::format("{} {}.", words, fmt::join(line->names, ", "));
+  }
+
+  // Only the Kubernetes API lets a webhook convert what it writes. Returns whether the operation
+  // needs that, and then removes those with its kind and version.
+  bool leave_out_conversions(const Operation& refused) {
+    const schema::KindInfo* kind =
+        source_.kinds().by_api_version(refused.api_version, refused.kind);
+    if (kind == nullptr || !kind->custom || !kind->custom->conversion || kind->stored) return false;
+    std::erase_if(question_.operations, [&](const Operation& op) {
+      if (op.api_version != kind->api_version() || op.kind != kind->kind) return false;
+      leave_out("Conversions",
+                "objects that a webhook must convert, which kubectl and Helm can write:", op);
+      return true;
+    });
+    return true;
   }
 
   inquiry::Source& source_;

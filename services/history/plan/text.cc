@@ -19,15 +19,19 @@ constexpr size_t kMaxShownFields = 10, kMaxShownValueBytes = 80, kMaxNameColumns
 // The numbers are those of a terminal's colors.
 enum class Tone : uint8_t { kPlain = 0, kDim = 2, kRed = 31, kGreen, kYellow };
 
+constexpr int kOwnWeight = 4;
+
 // Every line starts with our own words or marks, and is printable.
 struct Line {
   std::string text;
   Tone tone = Tone::kPlain;
+  int weight = kOwnWeight;  // Markdown leaves the lightest lines out first
 };
 using Lines = std::vector<Line>;
 
-void add_line(Lines* lines, std::string_view text, Tone tone = Tone::kPlain) {
-  lines->push_back({printable(text), tone});
+void add_line(Lines* lines, std::string_view text, Tone tone = Tone::kPlain,
+              int weight = kOwnWeight) {
+  lines->push_back({printable(text), tone, weight});
 }
 
 std::string label_of(const ObjectName& object, bool with_namespace) {
@@ -86,54 +90,76 @@ void add_changes(const std::vector<Change>& changes, Lines* lines) {
   }
 }
 
-void add_consequences(const std::vector<Consequence>& all, uint64_t hidden, Lines* lines) {
+// `hides_problem`: only a hidden consequence explains the verdict.
+void add_consequences(const std::vector<Consequence>& all, uint64_t hidden, bool hides_problem,
+                      Lines* lines) {
   struct Look {
     const char* mark;
     Tone tone;
+    int weight;
   };
   // By Consequence::Level.
-  constexpr Look kLooks[] = {
-      {"✗", Tone::kRed}, {"!", Tone::kYellow}, {"·", Tone::kPlain}, {"✓", Tone::kGreen}};
+  constexpr Look kLooks[] = {{"✗", Tone::kRed, 3},
+                             {"!", Tone::kYellow, 2},
+                             {"·", Tone::kPlain, 0},
+                             {"✓", Tone::kGreen, 0}};
   for (const Consequence& c : all) {
     const Look& look = kLooks[static_cast<size_t>(c.level)];
-    add_line(lines, fmt::format("  {} {}", look.mark, c.text), look.tone);
+    add_line(lines, fmt::format("  {} {}", look.mark, c.text), look.tone, look.weight);
   }
   if (hidden > 0) {
+    const Look& look = kLooks[hides_problem ? 0 : 1];
     add_line(lines,
-             fmt::format("  ! {} {} objects that you may not read.", hidden,
-                         hidden == 1 ? "consequence concerns" : "consequences concern"),
-             Tone::kYellow);
+             fmt::format("  {} {} {} objects that you may not read{}.", look.mark, hidden,
+                         hidden == 1 ? "consequence concerns" : "consequences concern",
+                         hides_problem ? ", and a Problem would open there" : ""),
+             look.tone, look.weight);
   }
-  if (all.empty() && hidden == 0) add_line(lines, "  ✓ No Problem would open.", Tone::kGreen);
+  if (all.empty() && hidden == 0) add_line(lines, "  ✓ No Problem would open.", Tone::kGreen, 0);
 }
 
-void add_cases(const std::vector<Case>& cases, Lines* lines) {
+bool hides_problem(Verdict verdict, const std::vector<Consequence>& shown) {
+  return verdict == Verdict::kProblems &&
+         std::ranges::count(shown, Consequence::Level::kProblem, &Consequence::level) == 0;
+}
+
+void add_cases(const Answer& answer, Lines* lines) {
   size_t failing = 0;
-  for (const Case& c : cases) {
-    add_line(lines, fmt::format("If node/{} were lost:", c.node));
-    add_consequences(c.consequences, c.hidden, lines);
+  for (const Case& c : answer.cases) {
+    size_t head = lines->size();
+    add_line(lines, fmt::format("If node/{} were lost:", c.node), Tone::kPlain, 0);
+    add_consequences(c.consequences, c.hidden, hides_problem(c.verdict, c.consequences), lines);
+    for (size_t i = head + 1; i < lines->size(); ++i)
+      (*lines)[head].weight = std::max((*lines)[head].weight, (*lines)[i].weight);
     failing += c.verdict == Verdict::kSafe ? 0 : 1;
   }
   add_line(lines, "");
-  if (failing == 0) return add_line(lines, "The cluster would survive the loss of any one node.");
-  add_line(lines,
-           fmt::format("The loss of {} of {} nodes would cause a problem.", failing, cases.size()));
+  if (failing > 0) {
+    add_line(lines, fmt::format("The loss of {} of {} nodes would cause a problem.", failing,
+                                answer.cases.size()));
+  } else {
+    add_line(lines, fmt::format("The {} would survive the loss of any one node.",
+                                answer.verdict == Verdict::kSafe ? "cluster" : "workloads"));
+  }
+  if (!answer.consequences.empty()) add_consequences(answer.consequences, 0, false, lines);
 }
 
 Lines lines_of(const Answer& answer) {
   Lines lines;
   add_changes(answer.changes, &lines);
+  for (Line& line : lines) line.weight = 1;
   if (!lines.empty()) add_line(&lines, "");
   if (answer.verdict == Verdict::kRefused) add_line(&lines, "The change would be refused:");
   for (const Refusal& r : answer.refusals) {
     std::string object = r.object.kind.empty() ? "" : label_of(r.object, false) + ": ";
     add_line(&lines, fmt::format("  ✗ {}{}", object, r.message), Tone::kRed);
   }
-  if (!answer.cases.empty()) add_cases(answer.cases, &lines);
-  bool is_said = answer.verdict == Verdict::kRefused || !answer.cases.empty();
-  if (!is_said || !answer.consequences.empty()) {
+  if (!answer.cases.empty()) {
+    add_cases(answer, &lines);
+  } else if (answer.verdict != Verdict::kRefused) {
     add_line(&lines, "What would happen:");
-    add_consequences(answer.consequences, answer.hidden, &lines);
+    add_consequences(answer.consequences, answer.hidden,
+                     hides_problem(answer.verdict, answer.consequences), &lines);
   }
   for (const NotRehearsed& n : answer.not_rehearsed)
     add_line(&lines, fmt::format("Not rehearsed: {}", n.text), Tone::kDim);
@@ -160,14 +186,20 @@ std::string answer_markdown(const Answer& answer) {
   constexpr const char* kTitles[] = {"no Problem would open", "a Problem would open",
                                      "the change would be refused"};
   Lines lines = lines_of(answer);
-  // The consequences are at the end, and matter most.
+  std::vector<Line*> by_weight;
+  for (Line& line : lines) by_weight.push_back(&line);
+  std::ranges::stable_sort(by_weight, std::greater(), &Line::weight);
+  size_t bytes = 0, left_out = 0;
+  for (Line* line : by_weight) {
+    line->text = clipped_to_bytes(line->text, kMaxLineBytes) + '\n';
+    bytes += line->text.size();
+    if (bytes <= kMaxCommentBytes) continue;
+    line->text.clear();
+    ++left_out;
+  }
   std::string body;
-  size_t first = lines.size();
-  for (size_t bytes = 0; first > 0 && bytes < kMaxCommentBytes - 3 * kMaxLineBytes; --first)
-    bytes += std::min(lines[first - 1].text.size(), kMaxLineBytes) + 1;
-  if (first > 0) body = fmt::format("({} lines are left out)\n", first);
-  for (size_t i = first; i < lines.size(); ++i)
-    body += clipped_to_bytes(lines[i].text, kMaxLineBytes) + '\n';
+  for (const Line& line : lines) body += line.text;
+  if (left_out > 0) body += fmt::format("({} lines are left out)\n", left_out);
   size_t longest = 2, run = 0;
   for (char c : body) {
     run = c == '`' ? run + 1 : 0;

@@ -11,7 +11,8 @@ namespace {
 struct RehearsalActor : ::testing::Test {
   void SetUp() override {
     Got secret = w.create("secrets", "default", R"({"metadata":{"name":"db","annotations":{
-        "kubectl.kubernetes.io/last-applied-configuration":"aG9yc2U="}},
+        "kubectl.kubernetes.io/last-applied-configuration":"aG9yc2U=",
+        "tool/original":"password: aG9yc2U="}},
         "data":{"password":"aG9yc2U="}})");
     ASSERT_TRUE(secret) << secret.message();
     created = secret.revision();

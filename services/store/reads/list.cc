@@ -12,6 +12,7 @@ namespace kubus::store {
 namespace {
 
 constexpr size_t kListPageBytes = 512 * 1024;
+constexpr size_t kConcealedPageBytes = 64 << 10;  // writers wait while its objects are rewritten
 // Of texts: `limit` objects only if the loop can write them in a few milliseconds.
 constexpr size_t kTextPage = 200, kTextBytes = 2 << 20;
 // Of the Pods of one node, which clients ask for often and which a walk finds slowly.
@@ -134,7 +135,8 @@ Status run_list(Scope& s) {
   if (conceals && *text) return Error(Code::kForbidden, "a rehearsal can't list this kind as text");
   size_t limit = s.op.limit() == 0 ? kListPage : s.op.limit();
   ListPage page;
-  Status listed = select_page(s, {limit, kListPageBytes, false, text->get()}, &page);
+  Status listed = select_page(
+      s, {limit, conceals ? kConcealedPageBytes : kListPageBytes, false, text->get()}, &page);
   if (listed && conceals) listed = conceal_page(*s.kind, &page);
   if (listed) {
     fill_outcome(std::move(page), text->get(), s.out);

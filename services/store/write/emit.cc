@@ -6,6 +6,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/concealed.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/operation/open_kinds.h"
@@ -17,8 +18,7 @@ namespace {
 using kinds::object_in;
 using kinds::text_in;
 
-constexpr size_t kMinValueBytes = 4;  // shorter values occur in any text
-constexpr size_t kMaxPaths = 65;      // one more than an event lists
+constexpr size_t kMaxPaths = 65;  // one more than an event lists
 
 std::vector<std::string> changed_paths(const Draft& draft) {
   std::optional<patch::Difference> fresh;
@@ -54,45 +54,6 @@ bool before_of(const Draft& draft, const schema::KindInfo& stored, ByteView byte
     if (std::ranges::count(stored.selectable, path) == 0) compare(path);
   }
   return out->labels_changed || !out->fields.empty();
-}
-
-// Returns the confidential values of an object, encoded and plain.
-std::vector<std::string> confidential_texts(const json::object& object) {
-  std::vector<std::string> out;
-  for (std::string_view field : {"data", "stringData"}) {
-    for (const auto& [name, v] : object_in(object, field)) {
-      std::string_view encoded = kinds::text_of(v);
-      if (!encoded.empty()) out.emplace_back(encoded);
-      auto plain = codec::from_base64(encoded);
-      if (plain && plain->size() >= kMinValueBytes) out.emplace_back(as_text(*plain));
-    }
-  }
-  return out;
-}
-
-// Returns the annotations that reveal no confidential value on an event: kubectl's copy of the
-// applied object does, and so does any text that repeats a value. Each is searched for each value,
-// so those beyond a limit of work are left out unsearched.
-json::object harmless_annotations(const json::object& object) {
-  constexpr size_t kMaxSearchedBytes = 32 << 20, kBytesOfSearch = 32;
-  json::object out(object.storage());
-  const json::object& all = object_in(object_in(object, "metadata"), "annotations");
-  if (all.empty()) return out;
-  std::vector<std::string> values = confidential_texts(object);
-  size_t searched = 0;
-  for (const auto& annotation : all) {
-    if (annotation.key() == "kubectl.kubernetes.io/last-applied-configuration") continue;
-    std::string_view text = kinds::text_of(annotation.value());
-    size_t work = values.size() * (text.size() + kBytesOfSearch);
-    if (searched + work > kMaxSearchedBytes) continue;
-    searched += work;
-    bool reveals = std::any_of(values.begin(), values.end(), [&](const std::string& v) {
-      return v.size() <= text.size() &&
-             ::memmem(text.data(), text.size(), v.data(), v.size()) != nullptr;
-    });
-    if (!reveals) out[annotation.key()] = annotation.value();
-  }
-  return out;
 }
 
 Result<Buffer> metadata_alone(const Draft& draft, Revision revision) {

@@ -1,4 +1,4 @@
-#include "agents/machine/setup/memory_limit.h"
+#include "services/common/host/os/memory_limit.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 
 #include "services/common/host/os/files.h"
 
-namespace kubus::machine {
+namespace kubus {
 namespace {
 
 struct MemoryLimit : testing::Test {
@@ -48,4 +48,4 @@ TEST_F(MemoryLimit, IsFoundInAContainerWithCgroupsV1) {
 }
 
 }  // namespace
-}  // namespace kubus::machine
+}  // namespace kubus

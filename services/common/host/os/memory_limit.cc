@@ -1,4 +1,4 @@
-#include "agents/machine/setup/memory_limit.h"
+#include "services/common/host/os/memory_limit.h"
 
 #include <unistd.h>
 
@@ -8,7 +8,7 @@
 
 #include "services/common/host/os/files.h"
 
-namespace kubus::machine {
+namespace kubus {
 namespace {
 
 // In a container, the directories of the cgroup may be missing, and the top one has its limit.
@@ -36,4 +36,4 @@ uint64_t memory_limit(const std::string& root) {
   return lowest;
 }
 
-}  // namespace kubus::machine
+}  // namespace kubus
