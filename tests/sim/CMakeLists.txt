@@ -7,7 +7,7 @@ component(sim
        checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
        checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
-       workload/filler.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
+       workload/filler.cc workload/guarded.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
   TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim

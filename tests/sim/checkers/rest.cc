@@ -55,8 +55,9 @@ void watch_replica_sets(Chronicle& chronicle, Story& story) {
   auto allowed = std::make_shared<std::map<std::string, int>>();  // by the Deployment's uid
   chronicle.listen([&story, allowed](const kit::EventView& event, const Object& before) {
     std::string_view resource = text_of(event->resource());
-    if (resource == "deployments" && !text_of(event->actor()).starts_with("controllers"))
-      ++(*allowed)[std::string(text_of(event->uid()))];
+    bool by_user =
+        !text_of(event->actor()).starts_with("controllers") || !text_of(event->user()).empty();
+    if (resource == "deployments" && by_user) ++(*allowed)[std::string(text_of(event->uid()))];
     if (before || resource != "replicasets") return;
     Object set = *event.object();
     if (--(*allowed)[std::string(controllers::controller_of(set).uid)] < 0)

@@ -49,6 +49,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"definition", {P::kWorkload, {"every"}, {}}},
       {"subscriber", {P::kWorkload, {"every"}, {}}},
       {"undo", {P::kWorkload, {"every"}, {}}},
+      {"guarded", {P::kWorkload, {"every"}, {}}},
       {"timestamps", {P::kWorkload, {"every"}, {}}},
       {"fill", {P::kWorkload, {"every"}, {"kib"}}},
       {"kill", {P::kFault, {"every", "for"}, {}}},

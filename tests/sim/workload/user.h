@@ -115,6 +115,8 @@ std::unique_ptr<User> make_rule_user(Stage& stage, const Step& step);
 std::unique_ptr<User> make_subscriber(Stage& stage, const Step& step);
 // A user that undoes its commands while the same objects get other changes.
 std::unique_ptr<User> make_undoer(Stage& stage, const Step& step);
+// A user whose commands have a Guard, which must revert them once if that is due.
+std::unique_ptr<User> make_guarded_user(Stage& stage, const Step& step);
 // A user that checks the times of its objects while all clocks are right.
 std::unique_ptr<User> make_time_checker(Stage& stage, const Step& step);
 // A user that writes more than the store's disk can hold.

@@ -290,6 +290,7 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "webhook" || step.word == "policy" || step.word == "definition")
     out.push_back(make_rule_user(stage, step));
   if (step.word == "subscriber") out.push_back(make_subscriber(stage, step));
+  if (step.word == "guarded") out.push_back(make_guarded_user(stage, step));
   if (step.word == "undo") out.push_back(make_undoer(stage, step));
   if (step.word == "timestamps") out.push_back(make_time_checker(stage, step));
   if (step.word == "fill") out.push_back(make_disk_filler(stage, step));
