@@ -273,6 +273,7 @@ class Investigation {
         one.strength = std::min(one.strength, Strength::kOpen);
       }
     }
+    never_passed_ = result.fails && result.complete && !result.breach;
     if (!result.breach) return;
     add(suspect_of(problem_, *check, result));
     auto scales = [&](const Change& change) {
@@ -333,7 +334,8 @@ class Investigation {
       out_.evidence = "The start is slow, but nothing has reported a failure.";
     } else if (problem_.aspect == kImage && clues_.unresolved && blame_creation()) {
       out_.certainty = Certainty::kInferred;
-    } else if (!report_fault(around) && !blame_old_deletion() && !blame_creation()) {
+    } else if (!report_fault(around) && !blame_old_deletion() && !blame_creation() &&
+               !blame_rollout()) {
       blame_nobody();
     }
   }
@@ -520,6 +522,22 @@ class Investigation {
     return true;
   }
 
+  // If there has been no room for one more Pod since the old ones started, then any rollout stops.
+  bool blame_rollout() {
+    if (!never_passed_ || !suspects_.empty() || !problem_.finding.working_pod ||
+        problem_.workload.kind().builtin_resource() != "deployments")
+      return false;
+    auto rollout = std::ranges::find_if(own_changes_, [&](const Change& change) {
+      return change.revision < failing_since_ && starts_pods(change);
+    });
+    if (rollout == own_changes_.end() || rollout->revision <= baseline()) return false;
+    out_.cause = *rollout;
+    out_.certainty = Certainty::kInferred;
+    out_.evidence = "It started a rollout, and a new Pod has no room beside the old ones.";
+    repair_.undo = Repair::Undo::kHeals;
+    return true;
+  }
+
   void blame_nobody() {
     if (all_cleared()) out_.certainty = Certainty::kNoChange;
     if (problem_.output_lost) {
@@ -560,6 +578,7 @@ class Investigation {
   std::optional<NewContent> new_content_;
   bool hidden_inputs_ = false;  // the reader may not read some
   bool still_refused_ = false;  // the repeated decision fails
+  bool never_passed_ = false;   // it also fails without all changes since the witness
   Repair repair_;
 };
 

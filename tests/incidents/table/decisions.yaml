@@ -45,6 +45,23 @@ anti-affinity:
   without: taint
   cause: ann node/${node}
 
+rollout-without-a-spare-node:
+  given:
+    - olga label node/n1 pool small
+    - olga label node/n2 pool small
+    - olga app web web:1:
+        pod:
+          nodeSelector: {pool: small}
+          affinity:
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}
+  before: [wait 20]
+  when: [ann env web RELEASE r2]
+  after: [wait 20]
+  cause: ann deployment/web
+  says: no room beside the old
+
 scaled-beyond-capacity:
   given: [&large {olga app web web:1: {container: {resources: {requests: {cpu: 2500m}}}}}]
   when: [ann scale web: 5]
