@@ -16,6 +16,7 @@
 #include "services/controllers/guards/sparing.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/source_view.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
@@ -35,6 +36,13 @@ constexpr int64_t kMaxRefusedSeconds = 300;
 constexpr int64_t kSettlingSeconds = 30;  // for a rollout to begin, and its Problem to open
 constexpr std::string_view kRestartManager = "kubus-guard";
 
+// The patches of an undo require a uid, or restore more than the template.
+bool is_restart(const wire::OperationT& operation) {
+  constexpr std::string_view kStart = R"({"spec":{"template":{"metadata":{"annotations":)";
+  return operation.verb == wire::Verb::Patch && operation.precondition_uid.empty() &&
+         as_text(ByteView(operation.patch)).starts_with(kStart);
+}
+
 // Sends requests with the rights of a Guard's writer.
 class WriterSource : public inquiry::Source {
  public:
@@ -42,6 +50,11 @@ class WriterSource : public inquiry::Source {
       : cluster_(cluster), source_(guards::source_of(guard)) {}
   Result<kit::Answer> call(wire::RequestT request) override {
     request.source = source_;
+    // The undo's manager would give the field to those who apply, and their next apply would
+    // remove it and restart the workload again.
+    for (const auto& operation : request.operations) {
+      if (is_restart(*operation)) operation->field_manager = kRestartManager;
+    }
     return cluster_.call(std::move(request));
   }
   const schema::Registry& kinds() const override { return cluster_.kinds(); }
@@ -90,8 +103,12 @@ class Round {
     status_ = object_in(whole, "status");
     if (guards::has_ended(state())) return 0;
     if (guard->terminating()) return end(guards::kKept, "Deleted", "the Guard was deleted");
-    if (!status_.contains("firstRevision"))
+    if (!status_.contains("firstRevision")) {
+      // A script confirms also if its manifests were applied already.
+      if (!status_.contains("confirmTime") && now_seconds() < time_at("confirmBy"))
+        return time_at("confirmBy");
       return end(guards::kKept, "NoChange", "the command changed nothing");
+    }
     created_ = guard->meta().creation_timestamp().value_or(0);
     watch_seconds_ = number_in(object_in(whole, "spec"), "watchSeconds");
     // The cluster was off, or was restored from a backup that lacks the confirmation.
@@ -139,11 +156,13 @@ class Round {
       return s.error();
     if (state() == guards::kReverting) return revert();
     auto problem = watch_until != 0 ? find_problem(watch_until) : false;
+    if (problem && !*problem && watch_until != 0) problem = find_renewed_problem();
     if (!problem) return problem.error();
     if (*problem || overdue) {
       status_["reason"] = *problem ? "Problem" : "NotConfirmed";
       return revert();
     }
+    if (now < watch_until && !found_.lingering.empty()) return now + 1;
     if (now < watch_until) return confirm_by != 0 ? std::min(confirm_by, watch_until) : watch_until;
     if (confirm_by != 0) return confirm_by;
     return end(guards::kKept, "NoProblem",
@@ -230,6 +249,21 @@ class Round {
     return out;
   }
 
+  // Diagnoses an object before the command, or now if `at` is 0. "": nothing is wrong.
+  Result<std::string> reason_at(const ObjectKey& key, Revision at) {
+    auto objects =
+        inquiry::read_objects(ports_.cluster, {key.kind, key.ns, {key.name}}, "", "", at);
+    if (!objects && objects.error().code == Code::kNotFound) return std::string();
+    if (!objects) return objects.error();
+    diagnosis::Moment moment;
+    moment.now = at ? created_ : now_seconds();
+    moment.patient = !at;
+    diagnosis::SourceView view(ports_.cluster, at, moment);
+    auto finding = diagnosis::diagnose_for_list(view, objects->front());
+    if (!view.status()) return view.status().error();
+    return std::string(finding ? diagnosis::name_of(finding->reason) : "");
+  }
+
   Status investigate() {
     auto command = read_command();
     if (!command) return command.error();
@@ -244,8 +278,15 @@ class Round {
       if (!open && open.error().code == Code::kExpired) continue;
       if (!open) return open.error();
       for (const Object& problem : *open) {
-        if (found_.subjects.contains(problem.key()))
+        auto subject = found_.subjects.find(problem.key());
+        if (subject == found_.subjects.end()) continue;
+        auto finding = reason_at(subject->second, Revision(first_revision() - 1));
+        if (!finding && finding.error().code != Code::kExpired) return finding.error();
+        if (finding && finding->empty()) {
+          found_.lingering.insert(problem.key());
+        } else {
           found_.former_reasons[problem.key()] = problem.field("spec.reason").value_or("");
+        }
       }
     }
     found_.watched = *std::move(watched);
@@ -356,6 +397,24 @@ class Round {
       return true;
     }
     found_.checked = std::max(found_.checked, range->newest);
+    return false;
+  }
+
+  // A Problem outlasts its cause by some seconds, and stays as it is if a second try fails alike.
+  Result<bool> find_renewed_problem() {
+    for (const ObjectKey& key : std::set(found_.lingering)) {
+      auto problem = inquiry::read_object(ports_.cluster, key);
+      if (!problem && problem.error().code != Code::kNotFound) return problem.error();
+      if (!problem) {
+        found_.lingering.erase(key);
+        continue;
+      }
+      auto reason = reason_at(found_.subjects.at(key), Revision());
+      if (!reason) return reason.error();
+      if (reason->empty() || !is_new_problem(key, *reason)) continue;
+      status_["problem"] = entry(found_.subjects.at(key), problem->revision(), *reason);
+      return true;
+    }
     return false;
   }
 

@@ -20,8 +20,9 @@ struct Findings {
   std::set<std::string> unlisted;           // kinds of workloads that the writer may not list
   std::map<ObjectKey, ObjectKey> subjects;  // the watched objects, by the key of their Problem
   std::map<ObjectKey, std::string> former_reasons;  // of the Problems that were open before
-  Revision checked;                                 // no Problem up to here causes a revert
-  std::optional<int64_t> refused_since;             // when the revert first failed, Unix seconds
+  std::set<ObjectKey> lingering;  // Problems that were still open, although their cause had ended
+  Revision checked;               // no Problem up to here causes a revert
+  std::optional<int64_t> refused_since;  // when the revert first failed, Unix seconds
 };
 
 struct RoundPorts {

@@ -115,19 +115,23 @@ TEST_F(GuardController, RestartsReadersAndRevertsTheCommandWithItsStatus) {
   EXPECT_FALSE(get("configmaps", "shop", "new"));
   EXPECT_NE(restarts(), first);
   EXPECT_TRUE(restarts("other").is_null());
+  boost::json::value second = restarts();
+  put({app("web", "web:1")}, "bob");
+  EXPECT_EQ(restarts(), second);
   kit::EventView undo = event(get("configmaps", "shop", "web").revision());
   EXPECT_EQ(inquiry::author_name(undo), "bob's guard/g");
   EXPECT_EQ(event(guard().revision())->request_id()->str(), undo->request_id()->str());
 }
 
 TEST_F(GuardController, KeepsTheCommandDespiteOldAndForeignProblemsAndThenDisappears) {
-  open("deployment.web");
-  put(guarded({app("web", "web:2")}), "bob");
+  put({service("lost", "nothing")});
+  open("service.lost", "NoBackends");
+  put(guarded({app("web", "web:2"), service("lost", "still-nothing")}), "bob");
   run();
   EXPECT_THAT(listed("restarted"), ElementsAre());
   open("deployment.other");
-  close("deployment.web");
-  open("deployment.web", "OutOfMemory");  // the same loop of restarts
+  close("service.lost");
+  open("service.lost", "NoBackends");
   run(58);
   EXPECT_EQ(state(), "Watching ");
   run(4);
@@ -347,6 +351,22 @@ TEST_F(GuardController, RevertsNothingLongAfterItsHour) {
   run(5);
   EXPECT_EQ(state(), "Failed Error");
   EXPECT_EQ(mode(), "new");
+}
+
+TEST_F(GuardController, RevertsASecondTryWhileTheProblemOfTheFirstLingers) {
+  put({service("web", "web")});
+  open("service.web", "NoBackends");
+  put(guarded({service("web", "typo")}), "bob");
+  run(40);
+  EXPECT_EQ(state(), "Reverted Problem");
+}
+
+TEST_F(GuardController, AcceptsTheConfirmationOfACommandThatChangedNothing) {
+  put(guarded({config("web", "good")}, kConfirm), "bob");
+  run();
+  EXPECT_TRUE(confirm("bob"));
+  run();
+  EXPECT_EQ(state(), "Kept NoChange");
 }
 
 TEST_F(GuardController, IgnoresProblemsThatUsersWrite) {
