@@ -172,7 +172,10 @@ class Reader {
   }
 
   void problem(const std::string& where, const std::string& what) {
-    problems_.push_back({"", printable(where.empty() ? what : where + ": " + what), ""});
+    std::string text = where.empty() ? what : where + ": " + what;
+    if (where.find("kustomization.y") != std::string::npos)
+      text += "; -k FOLDER builds a kustomization";
+    problems_.push_back({"", printable(text), ""});
   }
 
   void add(json::value value, const std::string& where) {

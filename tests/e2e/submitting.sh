@@ -90,6 +90,7 @@ say "kustomize"
 mkdir base
 printf 'namespace: shop\ngeneratorOptions: {disableNameSuffixHash: true}\nconfigMapGenerator: [{name: made, literals: [a=1, b=1]}]\n' >base/kustomization.yaml
 expect "configmap/made serverside-applied" kubus apply -k base --server-side
+refuse "-k FOLDER builds a kustomization" kubus apply -f base
 refuse "couldn't build shop" kubus apply -k shop
 equal "configmap/made deleted (dry run)" kubus delete -k base --dry-run=server
 
