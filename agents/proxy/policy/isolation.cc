@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/connection.h"
 
 namespace kubus::proxy {
 namespace {
@@ -11,31 +12,6 @@ std::string lower(std::string text) {
   std::transform(text.begin(), text.end(), text.begin(),
                  [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
   return text;
-}
-
-using Labels = std::map<std::string_view, std::string_view>;
-
-bool selects(const selectors::LabelSelector& selector, const Labels& labels) {
-  return selector.matches([&](std::string_view key) -> std::optional<std::string_view> {
-    auto found = labels.find(key);
-    if (found == labels.end()) return std::nullopt;
-    return found->second;
-  });
-}
-
-// The Ingress controller has no Pods. Policies select it as if it had some in kube-system, or by
-// the labels of ingress-nginx, for which most policies were written. `ns`: of the policy.
-bool has_ingress_controller(const policy::PodSet& set, std::string_view ns) {
-  constexpr std::string_view kName = "app.kubernetes.io/name", kNginx = "ingress-nginx";
-  auto has = [&](std::string_view home, Labels of_namespace, const Labels& of_pod) {
-    of_namespace["kubernetes.io/metadata.name"] = home;
-    return (set.namespaces ? selects(*set.namespaces, of_namespace) : ns == home) &&
-           selects(set.pods, of_pod);
-  };
-  Labels nginx{{kName, kNginx}, {"app.kubernetes.io/instance", kNginx}}, nginx_pod = nginx;
-  nginx_pod["app.kubernetes.io/component"] = "controller";
-  nginx["name"] = kNginx;  // as Helm labels a namespace that it creates
-  return has("kube-system", {}, {{kName, "kubus-ingress"}}) || has(kNginx, nginx, nginx_pod);
 }
 
 // Collects the rules of all policies for one direction of a Pod.
@@ -48,7 +24,7 @@ class Direction {
     for (const policy::PodSet& set : rule.pods) {
       std::string key = std::string(pod_.ns()) + "/" + set.name();
       (set.port.empty() ? peers.sets : endpoints_).insert(std::move(key));
-      peers.ingress_controller |= incoming_ && has_ingress_controller(set, pod_.ns());
+      peers.ingress_controller |= incoming_ && policy::has_ingress_controller(set, pod_.ns());
     }
     if (!peers.anyone && peers.sets.empty() && peers.blocks.empty()) return;
     if (rule.ports.empty()) merge(peers, &by_ports_[PortRange()]);

@@ -1,11 +1,22 @@
 #include "services/common/kinds/policy/connection.h"
 
 #include <algorithm>
+#include <map>
 
 #include "services/common/kinds/pods/pods.h"
 
 namespace kubus::policy {
 namespace {
+
+using Labels = std::map<std::string_view, std::string_view>;
+
+bool selects(const selectors::LabelSelector& selector, const Labels& labels) {
+  return selector.matches([&](std::string_view key) -> std::optional<std::string_view> {
+    auto found = labels.find(key);
+    if (found == labels.end()) return std::nullopt;
+    return found->second;
+  });
+}
 
 bool rule_admits(const Rule& rule, const Connection& c, bool ingress,
                  const FindNamespace& find_namespace) {
@@ -19,6 +30,7 @@ bool rule_admits(const Rule& rule, const Connection& c, bool ingress,
     return c.port == 0 || port.first == 0 || (port.first <= c.port && c.port <= port.last);
   };
   auto has_pod = [&](const PodSet& set) {
+    if (peer.ingress_controller) return has_ingress_controller(set, own.pod.ns());
     if (!peer.pod || !matches(set.pods, peer.pod)) return false;
     if (!set.port.empty() && !is_named(set.port)) return false;
     if (!set.namespaces) return peer.pod.ns() == own.pod.ns();
@@ -33,6 +45,19 @@ bool rule_admits(const Rule& rule, const Connection& c, bool ingress,
 }
 
 }  // namespace
+
+bool has_ingress_controller(const PodSet& set, std::string_view ns) {
+  constexpr std::string_view kName = "app.kubernetes.io/name", kNginx = "ingress-nginx";
+  auto has = [&](std::string_view home, Labels of_namespace, const Labels& of_pod) {
+    of_namespace["kubernetes.io/metadata.name"] = home;
+    return (set.namespaces ? selects(*set.namespaces, of_namespace) : ns == home) &&
+           selects(set.pods, of_pod);
+  };
+  Labels nginx{{kName, kNginx}, {"app.kubernetes.io/instance", kNginx}}, nginx_pod = nginx;
+  nginx_pod["app.kubernetes.io/component"] = "controller";
+  nginx["name"] = kNginx;  // as Helm labels a namespace that it creates
+  return has("kube-system", {}, {{kName, "kubus-ingress"}}) || has(kNginx, nginx, nginx_pod);
+}
 
 std::vector<Policy> read_policies(const std::vector<Object>& objects) {
   std::vector<Policy> out;

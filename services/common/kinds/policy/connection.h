@@ -12,8 +12,9 @@ namespace kubus::policy {
 
 // One end of a connection. Outside the cluster it has no Pod.
 struct End {
-  Object pod;
-  std::string address;  // "": unknown, so any block of addresses may have it
+  Object pod = {};
+  std::string address = {};  // "": unknown, so any block of addresses may have it
+  bool ingress_controller = false;
 };
 
 struct Connection {
@@ -24,6 +25,10 @@ struct Connection {
 
 // Returns the Namespace of that name, or an empty Object.
 using FindNamespace = std::function<Object(std::string_view name)>;
+
+// The Ingress controller has no Pods. Policies select it as if it had some in kube-system, or by
+// the labels of ingress-nginx, for which most policies were written. `ns`: of the policy.
+bool has_ingress_controller(const PodSet& set, std::string_view ns);
 
 // Returns the valid ones among NetworkPolicies.
 std::vector<Policy> read_policies(const std::vector<Object>& objects);
