@@ -11,6 +11,7 @@
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/rehearsal/report/trial.h"
 
 namespace kubus::rehearsal {
@@ -97,6 +98,25 @@ std::set<std::string> kinds_with_operators(Trial& trial, bool* any) {
   return out;
 }
 
+// The fork runs no CronJobs and no autoscalers, and has no certificates.
+void add_timed(Trial& trial) {
+  std::vector<std::string> names;
+  for (const ObjectKey& key : trial.written) {
+    std::string_view resource = key.kind->builtin_resource();
+    if (resource != "secrets" && resource != "cronjobs" && resource != "horizontalpodautoscalers")
+      continue;
+    auto present = inquiry::read_object(trial.fork.admin(), key);
+    if (present && (resource != "secrets" ||
+                    (present->field("type") == "kubernetes.io/tls" && trial.sight().reads(key))))
+      names.push_back(trial.name(key));
+  }
+  if (names.empty()) return;
+  trial.not_rehearsed.push_back(
+      {"Time", names,
+       fmt::format("runs of CronJobs, autoscaling and the end of certificates ({}).",
+                   enumeration(names))});
+}
+
 void add_skipped(Trial& trial, const char* type, std::string_view what,
                  const std::set<std::string>& skipped, bool named) {
   if (skipped.empty()) return;
@@ -117,24 +137,24 @@ void note_deletions(Trial& trial) {
         !trial.written.contains(id.first))
       deleted.push_back(id.first);
   }
-  std::map<ObjectKey, std::vector<std::string>> groups;  // by kind and namespace
+  std::map<std::string, std::vector<ObjectKey>> groups;  // by namespace
   for (const ObjectKey& key : deleted) {
     if (trial.sight().reads(key)) {
-      groups[{key.kind, key.ns, ""}].push_back(key.name);
+      groups[key.ns].push_back(key);
     } else {
-      trial.note("ObjectsDeleted", Level::kWarning, key, "");
+      trial.note("ObjectsDeleted", Level::kInfo, key, "");
     }
   }
-  for (auto& [group, names] : groups) {
-    ObjectKey first{group.kind, group.ns, names[0]};
-    for (std::string& name : names) name = trial.name({group.kind, group.ns, name});
+  for (const auto& [ns, keys] : groups) {
+    std::vector<std::string> names;
+    for (const ObjectKey& key : keys) names.push_back(trial.name(key));
     plan::Consequence& consequence =
         trial
-            .note("ObjectsDeleted", Level::kWarning, first,
+            .note("ObjectsDeleted", Level::kInfo, keys[0],
                   fmt::format("{} {} be deleted too.", enumeration(names), kWould))
             .consequence;
-    consequence.count = names.size();
-    if (names.size() > 1) consequence.object.name.clear();
+    consequence.count = keys.size();
+    if (keys.size() > 1) consequence.object = {.ns = ns};
   }
 }
 
@@ -146,6 +166,7 @@ void note_unknowns(Trial& trial) {
   } else if (!trial.changes.empty()) {
     trial.not_rehearsed.push_back({"Containers", {}, "how the running containers react."});
   }
+  add_timed(trial);
   bool any = false;
   std::set<std::string> kinds = kinds_with_operators(trial, &any);
   if (any) {

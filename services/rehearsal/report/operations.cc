@@ -127,13 +127,25 @@ Status describe_writes(Trial& trial, const wire::RequestT& request,
 
 }  // namespace
 
-Status write_operations(Trial& trial, const std::vector<Operation>& operations) {
+Status write_operations(Trial& trial, std::vector<Operation> operations) {
   if (operations.empty()) return {};
+  // The real store has checked the preconditions, and the fork may be ahead of it.
+  for (Operation& operation : operations) {
+    json::object* body = operation.admitted.is_null() ? nullptr : operation.body.if_object();
+    if (body != nullptr && !object_in(*body, "metadata").empty())
+      make_object(*body, "metadata").erase("resourceVersion");
+  }
   auto request = plan::request_of(operations, trial.fork.admin().kinds());
   if (!request) return request.error();
   std::optional<size_t> refused;
   auto answer = send_operations(trial, operations, *request, &refused);
   if (!answer && !refused) return answer.error();
+  if (!answer && !operations[*refused].admitted.is_null()) {
+    return Error(Code::kConflict,
+                 "the cluster accepts the change, but a copy without the values of Secrets refuses "
+                 "it, so it can't be rehearsed: " +
+                     answer.error().message);
+  }
   if (!answer) {
     trial.refusals.push_back({plan::name_of(operations[*refused]), answer.error().message});
     return {};

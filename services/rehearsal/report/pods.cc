@@ -40,12 +40,15 @@ struct Turnover {
 };
 
 void count_pod(const Span& span, Turnover* turnover) {
-  if (!span.first || span.first.field("spec.nodeName").value_or("").empty()) {
-    bool bound = !span.last.field("spec.nodeName").value_or("").empty();
-    if (bound && !span.is_leaving()) ++turnover->started;
+  auto has_started = [](const Object& pod) {
+    return pod &&
+           (pod.field("status.phase") == "Succeeded" ||
+            diagnosis::condition_in(pod.as<core::v1::Pod>()->status(), "Ready", "True") != nullptr);
+  };
+  if (!span.is_leaving() && has_started(span.last) && !has_started(span.first)) ++turnover->started;
+  if (!span.is_removed() || pods::is_finished(span.first) ||
+      span.first.field("spec.nodeName").value_or("").empty())
     return;
-  }
-  if (!span.is_removed() || pods::is_finished(span.first)) return;
   const auto* disrupted =
       diagnosis::condition_in(span.last.as<core::v1::Pod>()->status(), "DisruptionTarget", "True");
   if (disrupted == nullptr) {

@@ -2,10 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <cctype>
 
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/history/diagnosis/checks.h"
@@ -43,8 +45,17 @@ bool is_of_containers(std::string_view reason) {
 
 bool is_foreign_finalizer(std::string_view name) {
   std::string_view domain = name.substr(0, name.find('/'));
-  return domain != name && domain != "kubernetes.io" && domain != "batch.kubernetes.io" &&
-         domain != "kubus.io";
+  constexpr std::string_view kOurs[] = {"kubernetes",
+                                        "orphan",
+                                        "foregroundDeletion",
+                                        "kubernetes.io",
+                                        "batch.kubernetes.io",
+                                        "service.kubernetes.io",
+                                        "networking.k8s.io",
+                                        "apiextensions.k8s.io",
+                                        "customresourcecleanup.apiextensions.k8s.io",
+                                        "kubus.io"};
+  return std::ranges::count(kOurs, domain) == 0;
 }
 
 // Returns the sentence as a part of another one.
@@ -102,6 +113,14 @@ std::string_view fate_of_pods(Reason reason) {
       return "fit on no node";
     case Reason::kConfigMissing:
       return "lack configuration";
+    case Reason::kImageUnavailable:
+      return "not get the image";
+    case Reason::kCrashing:
+      return "crash";
+    case Reason::kOutOfMemory:
+      return "run out of memory";
+    case Reason::kProbeFailing:
+      return "fail the probe";
     case Reason::kVolumeMissing:
       return "wait for a volume";
     case Reason::kCannotStart:
@@ -166,19 +185,71 @@ class ProblemReader {
     if (!history.now && (!expires || trial_.written.contains(subject))) ends(subject, before);
   }
 
+  // A Problem that is open already shows no further fault of its workload. `pod` is a new one.
+  void read_hidden_fault(const Object& pod) {
+    ObjectKey subject = trial_.workload_of(pod), key = diagnosis::problem_key(subject);
+    if (!trial_.written.contains(subject) || opened_.contains(subject) || !trial_.last_known(key))
+      return;
+    std::optional<Finding> finding = diagnosis::diagnose(view_, pod);
+    if (!finding) return;
+    opened_.insert(subject);
+    finding->subject = subject;
+    finding->impact = "New Pods fail";
+    Note& note = trial_.note("ProblemStays", Level::kProblem, subject,
+                             lasting_text(trial_, *finding) + " It has a Problem already.");
+    note.consequence.reason = diagnosis::name_of(finding->reason);
+    add_doubts(finding, &note);
+  }
+
   const Status& status() const { return view_.status(); }
 
  private:
-  std::string describe(const ObjectKey& subject, const ProblemHistory& history) {
+  std::optional<Finding> present_finding(const ObjectKey& subject) {
     std::optional<Object> object;
-    if (history.now && diagnoses_++ < kMaxDiagnoses) object = view_.find(subject);
-    auto finding = object && *object ? diagnosis::diagnose(view_, *object) : std::nullopt;
-    if (finding) return lasting_text(trial_, *finding);
+    if (diagnoses_++ < kMaxDiagnoses) object = view_.find(subject);
+    return object && *object ? diagnosis::diagnose_for_list(view_, *object) : std::nullopt;
+  }
+
+  std::string recorded_text(const ObjectKey& subject, const ProblemHistory& history) const {
     auto worst = std::ranges::find_if(history.written, is_outage);
     return fmt::format(
         "{} {} have a Problem{}: {}.", trial_.name(subject), kWould,
         history.now ? "" : " " + for_how_long(history.open_ns),
         as_clause(impact_of(worst == history.written.end() ? history.written.back() : *worst)));
+  }
+
+  // Whether a program that the fork lacks may supply what the finding misses: a scheduler, or the
+  // operator or Job of an object in the change that mentions the missing name.
+  bool awaits_program(const Finding& finding) {
+    if (finding.message.ends_with(diagnosis::kNotPlaced)) return true;
+    if (!finding.missing) return false;
+    return std::ranges::any_of(trial_.written, [&](const ObjectKey& key) {
+      Object object = trial_.last_known(key);
+      if (!object || key.ns != finding.missing->ns) return false;
+      if (key == finding.subject) {
+        return finding.missing->kind->confidential &&
+               (object.annotation("cert-manager.io/cluster-issuer") ||
+                object.annotation("cert-manager.io/issuer"));
+      }
+      if (!diagnosis::is_custom(*key.kind) && key.kind->builtin_resource() != "jobs") return false;
+      if (trial_.record.problems.contains(diagnosis::problem_key(key))) return false;
+      return has_phrase(boost::json::serialize(codec::to_value(*key.kind, object.bytes())),
+                        finding.missing->name);
+    });
+  }
+
+  void add_doubts(const std::optional<Finding>& finding, Note* note) {
+    plan::Consequence& c = note->consequence;
+    note->depends_on_placement = is_one_of(c.reason, {Reason::kUnschedulable});
+    // Containers fail in a fork only as others have failed before.
+    if (diagnosis::is_restart_reason(c.reason) ||
+        is_one_of(c.reason, {Reason::kImageUnavailable}) ||
+        (is_one_of(c.reason, {Reason::kDeletionStuck}) && awaits_operator()))
+      c.certain = false;
+    if (!finding || !awaits_program(*finding)) return;
+    c.certain = false;
+    c.level = Level::kWarning;
+    c.text += " That depends on a program that isn't rehearsed.";
   }
 
   static bool is_outage(const Object& problem) {
@@ -208,13 +279,14 @@ class ProblemReader {
   }
 
   void opens(const ObjectKey& subject, const ProblemHistory& history) {
-    Note& note = trial_.note("ProblemOpens", level_of(subject, history), subject,
-                             describe(subject, history));
+    opened_.insert(subject);
+    std::optional<Finding> finding = history.now ? present_finding(subject) : std::nullopt;
+    Note& note =
+        trial_.note("ProblemOpens", level_of(subject, history), subject,
+                    finding ? lasting_text(trial_, *finding) : recorded_text(subject, history));
     note.consequence.reason = reason_of(history.written.back());
-    note.consequence.certain =
-        !is_of_containers(reason_of(history.before)) &&
-        !(is_one_of(note.consequence.reason, {Reason::kDeletionStuck}) && awaits_operator());
-    note.depends_on_placement = is_one_of(note.consequence.reason, {Reason::kUnschedulable});
+    note.consequence.certain = !is_of_containers(reason_of(history.before));
+    add_doubts(finding, &note);
   }
 
   void ends(const ObjectKey& subject, std::string_view reason) {
@@ -231,6 +303,7 @@ class ProblemReader {
   Trial& trial_;
   diagnosis::SourceView view_;
   size_t diagnoses_ = 0;
+  std::set<ObjectKey> opened_;  // the subjects with a note
 };
 
 }  // namespace
@@ -238,6 +311,9 @@ class ProblemReader {
 void note_problems(Trial& trial) {
   ProblemReader reader(trial);
   for (const auto& entry : trial.record.problems) reader.read(entry.second);
+  for (const Span* span : trial.record.of(schema::builtin_kind("", "pods"))) {
+    if (!span->first && !span->is_leaving()) reader.read_hidden_fault(span->last);
+  }
   if (trial.status) trial.status = reader.status();
 }
 

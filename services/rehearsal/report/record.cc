@@ -24,6 +24,11 @@ bool bears_on_permissions(const schema::KindInfo& kind) {
          resource == "subscriptions" || resource == "customresourcedefinitions";
 }
 
+bool lacks_room(const Object& pod) {
+  return pod && diagnosis::condition_in(pod.as<core::v1::Pod>()->status(), "PodScheduled",
+                                        "False") != nullptr;
+}
+
 void add_slice(const Object& slice, int64_t time_ns, int sign, Record* record) {
   int ready = ready_endpoints(slice);
   auto service = ready > 0 ? slice.label("kubernetes.io/service-name") : std::nullopt;
@@ -80,9 +85,7 @@ void Record::add(const kit::EventView& event, const Object& previous) {
   }
   if (resource == "problems" || resource == "clusterproblems")
     return add_problem(previous, deleted ? Object() : object, event->time(), this);
-  if (resource == "pods" && diagnosis::condition_in(object.as<core::v1::Pod>()->status(),
-                                                    "PodScheduled", "False") != nullptr)
-    met_scarcity = true;
+  if (resource == "pods" && (lacks_room(previous) || lacks_room(object))) met_scarcity = true;
   auto [at, fresh] = spans.try_emplace({object.key(), std::string(object.uid())});
   Span& span = at->second;
   if (fresh) span.first = previous;

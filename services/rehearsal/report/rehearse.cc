@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "schemas/lib/base/replaced.h"
+#include "services/history/diagnosis/finding.h"
 #include "services/rehearsal/report/trial.h"
 
 namespace kubus::rehearsal {
@@ -16,6 +17,22 @@ using plan::Question;
 constexpr size_t kUsualTrials = 4, kMaxTrials = 24;
 constexpr size_t kPodsOfAllTrials = 2'000;
 
+using Identity = std::tuple<std::string, std::string, std::string, std::string, std::string, bool>;
+
+Identity identity_of(const Note& note) {
+  const plan::Consequence& c = note.consequence;
+  return {c.type, c.object.api_version, c.object.kind, c.object.ns, c.object.name, note.visible};
+}
+
+// Whether the note is about a Problem that can open while time passes and nothing changes.
+bool may_be_of_time(const Note& note) {
+  using enum diagnosis::Reason;
+  return note.consequence.type == "ProblemOpens" &&
+         std::ranges::count(std::array{kJobFailed, kPodFailed, kScalingLimited, kScalingFailed,
+                                       kNotReady, kCertificateExpiring, kCertificateExpired},
+                            note.consequence.reason, diagnosis::name_of) > 0;
+}
+
 // The notes of all trials of one change.
 class Tally {
  public:
@@ -23,9 +40,7 @@ class Tally {
     ++trials_;
     for (Note& note : notes) {
       const plan::Consequence& c = note.consequence;
-      auto [at, fresh] = positions_.try_emplace(
-          {c.type, c.object.api_version, c.object.kind, c.object.ns, c.object.name, note.visible},
-          entries_.size());
+      auto [at, fresh] = positions_.try_emplace(identity_of(note), entries_.size());
       if (fresh) {
         entries_.push_back({std::move(note), 1});
         continue;
@@ -69,8 +84,6 @@ class Tally {
     Note note;
     size_t trials = 0;
   };
-  using Identity =
-      std::tuple<std::string, std::string, std::string, std::string, std::string, bool>;
 
   std::vector<Entry> entries_;
   std::map<Identity, size_t> positions_;
@@ -158,7 +171,11 @@ class Rehearsal {
       auto fork = Fork::open(snapshot_, {.seed = ++trials, .limits = limits_});
       if (!fork) return fork.error();
       Trial trial(**fork, asker_, sight_, home_of(question_));
-      if (Status done = run_trial(trial, node); !done) return done.error();
+      int64_t start_ns = trial.fork.admin().now_ns();
+      Status done = run_trial(trial, node);
+      if (done && std::ranges::any_of(trial.notes, may_be_of_time))
+        done = drop_inevitable(trial.fork.admin().now_ns() - start_ns, &trial.notes);
+      if (!done) return done.error();
       answer_.refusals = std::move(trial.refusals);
       if (!answer_.refusals.empty()) return plan::Case();
       if (trials == 1) answer_.changes = std::move(trial.changes);
@@ -185,6 +202,20 @@ class Rehearsal {
                             note_inputs, note_pods, note_unknowns})
       add_notes(trial);
     return trial.status;
+  }
+
+  // Removes the notes that a fork without the change has too, after the same time.
+  Status drop_inevitable(int64_t elapsed_ns, std::vector<Note>* notes) {
+    auto fork = Fork::open(snapshot_, {.limits = limits_});
+    if (!fork) return fork.error();
+    Trial control(**fork, asker_, sight_, "");
+    if (Status ran = control.fork.run_for(std::chrono::nanoseconds(elapsed_ns)); !ran) return ran;
+    for (auto* add_notes : {note_problems, note_backends, note_deletions, note_pods})
+      add_notes(control);
+    std::erase_if(*notes, [&](const Note& note) {
+      return std::ranges::count(control.notes, identity_of(note), identity_of) > 0;
+    });
+    return control.status;
   }
 
   void add_unknown(plan::NotRehearsed entry) {

@@ -42,6 +42,10 @@ Gap gap_in(const std::vector<BackendStep>& steps, int ready) {
   return out;
 }
 
+policy::End end_at(const Object& pod) {
+  return {pod, pods::address_of(pod, ip::Family::kV4)};
+}
+
 // The Pods, Services and policies before the change, or after it.
 struct Network {
   struct Route {
@@ -49,22 +53,20 @@ struct Network {
     std::vector<Object> backends;
   };
 
-  // Returns whether the Pod reaches a backend at one of the Service's ports; nullopt: there is
+  // Returns whether the caller reaches a backend at one of the Service's ports; nullopt: there is
   // none.
-  std::optional<bool> reaches(const Object& from, const Route& route,
+  std::optional<bool> reaches(const policy::End& from, const Route& route,
                               const boost::json::value& port, int64_t* work) {
-    auto end_at = [](const Object& pod) {
-      return policy::End{pod, pods::address_of(pod, ip::Family::kV4)};
-    };
     auto find_namespace = [&](std::string_view name) { return namespaces[std::string(name)]; };
     std::optional<bool> out;
     for (const Object& to : route.backends) {
-      policy::Connection c{end_at(from), end_at(to), 0, string_in(port, "protocol")};
+      policy::Connection c{from, end_at(to), 0, string_in(port, "protocol")};
       std::string_view name = text_in(port, "targetPort");
       c.port = name.empty() ? static_cast<int>(number_in(port, "targetPort"))
                             : pods::named_port(to, name, c.protocol);
       if (c.port == 0) continue;
-      const auto &near = policies[std::string(from.ns())], &far = policies[std::string(to.ns())];
+      const auto &near = policies[std::string(from.pod ? from.pod.ns() : "")],
+                 &far = policies[std::string(to.ns())];
       *work += 1 + std::ssize(near) + std::ssize(far);
       out = policy::admits(near, c, false, find_namespace) &&
             policy::admits(far, c, true, find_namespace);
@@ -157,7 +159,7 @@ class ConnectionReader {
   }
 
  private:
-  bool is_cut(const Object& was, const Object& is, const Network::Route& old_route,
+  bool is_cut(const policy::End& was, const policy::End& is, const Network::Route& old_route,
               const Network::Route& new_route) {
     for (const boost::json::value& port : new_route.ports) {
       auto old_port = std::ranges::find_if(old_route.ports, [&](const boost::json::value& other) {
@@ -172,26 +174,32 @@ class ConnectionReader {
     return false;
   }
 
+  // What the asker may not read is left out: even a count would confirm guesses about its labels.
+  bool is_visible(const ObjectKey& key) {
+    return trial_.sight().reads(key) && trial_.sight().lists(policy_kind(), key.ns);
+  }
+
   void read(const ObjectKey& key, const Object& service) {
+    if (!is_visible(key)) return;
     Network::Route old_route = before_.route_of(before_.services[key], &work_),
                    new_route = after_.route_of(service, &work_);
     std::vector<std::string> callers;
-    bool hides = false;
+    policy::End controller{.ingress_controller = true}, outside;
+    if (is_cut(controller, controller, old_route, new_route) && !routes_to(trial_, key).empty())
+      callers.emplace_back("the Ingress controller");
+    auto spec = codec::part_to_value(service.kind(), service.bytes(), "spec");
+    bool exposed = text_in(spec, "type") == "NodePort" || text_in(spec, "type") == "LoadBalancer";
+    if (exposed && is_cut(outside, outside, old_route, new_route))
+      callers.emplace_back("outside the cluster");
     for (const auto& [caller, pod] : after_.workloads) {
       if (++work_ > kMaxConnectionWork) break;
       if (!touched_.contains(key.ns) && !touched_.contains(caller.ns)) continue;
       auto was = before_.workloads.find(caller);
-      if (was == before_.workloads.end() ||
-          std::ranges::count(new_route.backends, pod.uid(), &Object::uid) > 0 ||
-          !is_cut(was->second, pod, old_route, new_route))
-        continue;
-      Sight& sight = trial_.sight();
-      bool visible = sight.reads(key) && sight.lists(policy_kind(), key.ns) &&
-                     sight.reads(caller) && sight.lists(policy_kind(), caller.ns);
-      if (visible) callers.push_back(trial_.name(caller));
-      hides = hides || !visible;
+      if (was != before_.workloads.end() &&
+          std::ranges::count(new_route.backends, pod.uid(), &Object::uid) == 0 &&
+          is_cut(end_at(was->second), end_at(pod), old_route, new_route) && is_visible(caller))
+        callers.push_back(trial_.name(caller));
     }
-    if (hides) trial_.note("ConnectionCut", Level::kWarning, key, "").visible = false;
     if (callers.empty()) return;
     trial_
         .note("ConnectionCut", Level::kWarning, key,
@@ -252,9 +260,16 @@ void note_backends(Trial& trial) {
 }
 
 void note_connections(Trial& trial) {
-  if (!may_cut_connections(trial) || ConnectionReader(trial).read()) return;
-  trial.not_rehearsed.push_back(
-      {"Connections", {}, "some connections to Services, because there are too many to check."});
+  if (!may_cut_connections(trial)) return;
+  bool complete = ConnectionReader(trial).read();
+  if (!trial.sight().lists(policy_kind(), "")) {
+    if (trial.record.of(policy_kind()).empty()) return;
+    trial.not_rehearsed.push_back(
+        {"Connections", {}, "connections of objects that you may not read."});
+  } else if (!complete) {
+    trial.not_rehearsed.push_back(
+        {"Connections", {}, "some connections to Services, because there are too many to check."});
+  }
 }
 
 }  // namespace kubus::rehearsal

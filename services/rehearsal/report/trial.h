@@ -81,7 +81,7 @@ std::string enumeration(const std::vector<std::string>& names);
 std::string for_how_long(int64_t nanoseconds);
 
 // These make the change and run the fork to rest, or add refusals.
-Status write_operations(Trial& trial, const std::vector<plan::Operation>& operations);
+Status write_operations(Trial& trial, std::vector<plan::Operation> operations);
 Status drain_node(Trial& trial, const plan::Question& question);
 Status lose_node(Trial& trial, const std::string& node);
 
