@@ -1,0 +1,7 @@
+optimize_less()
+component(plan_judge PROGRAM kubus-plan-judge DEPS kubus_sim kubus_rehearsal_report)
+use_tcmalloc(kubus-plan-judge)
+use_tcmalloc(kubus_plan_judge_test)
+# `tests/run long simulator` has 2,000 seeds.
+add_test(NAME sim_plan COMMAND kubus-plan-judge --seeds 20)
+set_tests_properties(sim_plan PROPERTIES LABELS sim TIMEOUT 300)

@@ -1,0 +1,334 @@
+// The consequences that a plan reports, and what it shows to whom.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <boost/json/serialize.hpp>
+
+#include "schemas/bus/envelope_generated.h"
+#include "tests/sim/plan/site.h"
+
+namespace kubus::sim {
+namespace {
+
+using plan::Question;
+using plan::Verdict;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using Texts = std::vector<std::string>;
+
+// `pod` and `container` are further fields, each with a comma before it.
+plan::Operation deployment(const std::string& place, int replicas, const std::string& pod = "",
+                           const std::string& container = "") {
+  return creation(
+      "deployment/" + place,
+      yaml_value("spec: {replicas: $1, selector: {matchLabels: {app: $2}}, template: "
+                 "{metadata: {labels: {app: $2}}, spec: {containers: [{name: app, "
+                 "image: 'web:1'$4}], automountServiceAccountToken: false$3}}}",
+                 {std::to_string(replicas), place.substr(place.find('/') + 1), pod, container}));
+}
+
+plan::Operation service(const std::string& place) {
+  return creation("service/" + place, yaml_value("spec: {selector: {app: $1}, ports: [{port: 80}]}",
+                                                 {place.substr(place.find('/') + 1)}));
+}
+
+plan::Operation patch(const std::string& object, const std::string& text) {
+  return merge_patch(object, yaml_value(text));
+}
+
+plan::Operation patch_container(const std::string& place, const std::string& fields) {
+  return merge_patch(
+      "deployment/" + place,
+      yaml_value("spec: {template: {spec: {containers: [{name: app, image: 'web:2'$1}]}}}",
+                 {fields}));
+}
+
+plan::Operation binding(const std::string& object, const std::string& role) {
+  return creation(object, yaml_value("{roleRef: {kind: ClusterRole, name: $1}, subjects: [{kind: "
+                                     "User, name: bob}]}",
+                                     {role}));
+}
+
+Texts texts_in(const std::vector<plan::Consequence>& consequences) {
+  Texts out;
+  for (const plan::Consequence& c : consequences) out.push_back(c.text);
+  return out;
+}
+
+class Report : public ::testing::Test {
+ protected:
+  Report() {
+    bob_.user = "bob";
+    bob_.groups = {"system:authenticated"};
+    given({creation("namespace/shop"), creation("namespace/batch")});
+  }
+
+  void given(const Operations& operations) {
+    Status written = site_.write(operations);
+    ASSERT_TRUE(written) << written.error().message;
+    site_.rest();
+  }
+  // Returns the texts of the consequences.
+  Texts ask(const Question& question, bool as_bob = false) {
+    auto answer = site_.plan(question, {.user = as_bob ? &bob_ : nullptr});
+    EXPECT_TRUE(answer) << answer.error().message;
+    answer_ = answer ? *answer : plan::Answer();
+    return texts_in(answer_.consequences);
+  }
+  Texts write(const Operations& operations, bool as_bob = false) {
+    return ask({.operations = operations}, as_bob);
+  }
+  std::string whole() const { return boost::json::serialize(plan::answer_json(answer_)); }
+
+  Site site_{1, 3, std::chrono::seconds(10)};
+  wire::IdentityT bob_;
+  plan::Answer answer_;
+};
+
+constexpr const char* kOnFirstNode = ", nodeSelector: {kubernetes.io/hostname: n1}";
+constexpr const char* kSpread =
+    ", topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, "
+    "whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor, labelSelector: {matchLabels: "
+    "{app: web}}}]";
+
+TEST_F(Report, NamesProblemsWithTheirCauseAndTheRoutes) {
+  given(
+      {deployment("shop/api", 3), deployment("shop/pay", 1), service("shop/pay"),
+       creation("ingress/shop/shop",
+                yaml_value("spec: {defaultBackend: {service: {name: pay, port: {number: 80}}}}"))});
+  EXPECT_THAT(
+      write({patch_container("shop/api", ", resources: {requests: {memory: 30Gi}}"),
+             patch("service/shop/pay", "spec: {selector: {app: payments}}")}),
+      ElementsAre("deployment/api: 1 of 4 Pods would fit on no node (3 Insufficient memory). The "
+                  "rollout would stop.",
+                  "service/pay would have no backends: no Pod has the labels app=payments. "
+                  "ingress/shop uses it."));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+  EXPECT_THAT(whole(),
+              HasSubstr(R"("path":"spec.selector.app","before":"pay","after":"payments")"));
+  EXPECT_THAT(whole(), HasSubstr("whether the containers start"));
+}
+
+TEST_F(Report, DoesNotBlameTheChangeForWhatWasUnderWay) {
+  given({deployment("shop/web", 2)});
+  ASSERT_TRUE(site_.write({deployment("shop/big", 1, "", ", resources: {requests: {cpu: 9}}")}));
+  EXPECT_THAT(write({patch_container("shop/web", "")}),
+              ElementsAre("2 Pods of deployment/web would be replaced."));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  EXPECT_THAT(write({patch_container("shop/big", "")}),
+              Contains("The Problem of deployment/big (Unschedulable) would end."));
+}
+
+TEST_F(Report, AnOpenProblemHidesNoNewFault) {
+  given({deployment("shop/web", 1, "", ", envFrom: [{configMapRef: {name: a}}]")});
+  EXPECT_THAT(write({patch_container("shop/web", ", envFrom: [{configMapRef: {name: b}}]")}),
+              ElementsAre("deployment/web: new Pods would lack configuration (ConfigMap \"b\" "
+                          "doesn't exist). It has a Problem already."));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+}
+
+TEST_F(Report, DoesNotBlameTheChangeForADeadline) {
+  given({creation(
+      "job/batch/backup",
+      yaml_value(
+          "spec: {activeDeadlineSeconds: 120, template: {spec: {restartPolicy: Never, "
+          "automountServiceAccountToken: false, containers: [{name: a, image: 'web:1'}]}}}"))});
+  EXPECT_THAT(write({creation("configmap/shop/a")}), IsEmpty());
+}
+
+TEST_F(Report, LeavesACertificateToItsIssuer) {
+  given({deployment("shop/web", 1), service("shop/web")});
+  auto ingress = [](const std::string& annotations) {
+    return creation("ingress/shop/web",
+                    yaml_value("{metadata: {annotations: {$1}}, spec: {tls: [{secretName: tls}], "
+                               "defaultBackend: {service: {name: web, port: {number: 80}}}}}",
+                               {annotations}));
+  };
+  write({ingress("")});
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+  EXPECT_THAT(write({ingress("cert-manager.io/issuer: acme")}),
+              ElementsAre(HasSubstr("may have a Problem")));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+}
+
+TEST_F(Report, ReportsARefusalOfTheStore) {
+  write({deployment("shop/web", 1), deployment("shop/bad", -1)});
+  EXPECT_EQ(answer_.verdict, Verdict::kRefused);
+  ASSERT_EQ(answer_.refusals.size(), 1U);
+  EXPECT_EQ(answer_.refusals[0].object.name, "bad");
+}
+
+TEST_F(Report, SeesAServiceWithoutBackendsForAMoment) {
+  given({deployment("shop/web", 2), service("shop/web")});
+  EXPECT_THAT(write({patch_container("shop/web", "")}), Not(Contains(HasSubstr("backends"))));
+  given({patch("deployment/shop/web", "spec: {strategy: {type: Recreate, rollingUpdate: null}}")});
+  EXPECT_THAT(write({patch_container("shop/web", "")}),
+              Contains("service/web would have no backends for a moment."));
+}
+
+TEST_F(Report, WarnsOfPodsWhoseInputsChangeAndShowsNoSecret) {
+  given({creation("configmap/shop/web", yaml_value("data: {a: one, b: two}")),
+         creation("secret/shop/web", yaml_value("stringData: {token: hunter2}")),
+         deployment("shop/web", 2, "",
+                    ", envFrom: [{secretRef: {name: web}}], env: [{name: A, valueFrom: "
+                    "{configMapKeyRef: {name: web, key: a}}}]")});
+  EXPECT_THAT(write({patch("configmap/shop/web", "data: {b: three}")}), IsEmpty());
+  EXPECT_THAT(write({patch("configmap/shop/web", "data: {a: null}")}),
+              ElementsAre("2 Pods of deployment/web would not be able to start again without the "
+                          "key a of configmap/web."));
+  EXPECT_THAT(write({patch("secret/shop/web", "data: {token: c2VzYW1l}")}),
+              ElementsAre("2 Pods of deployment/web would keep the old values of secret/web until "
+                          "a restart."));
+  EXPECT_THAT(whole(), HasSubstr(R"({"path":"data.token"})"));
+  EXPECT_THAT(whole(), Not(HasSubstr("c2VzYW1l")));
+}
+
+TEST_F(Report, NamesWhatADeletionTakesWithIt) {
+  given(
+      {creation("pvc/shop/data", yaml_value("spec: {accessModes: [ReadWriteOnce], resources: "
+                                            "{requests: {storage: 1Gi}}}")),
+       deployment("shop/db", 1, ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"),
+       creation("configmap/shop/a"), creation("configmap/shop/b")});
+  EXPECT_THAT(
+      write({deletion("namespace/shop")}),
+      ElementsAre(::testing::MatchesRegex("persistentvolumeclaim/data would be deleted. "
+                                          "persistentvolume/.* deleted with its data.*"),
+                  ::testing::MatchesRegex(".*configmap/a, configmap/b.* would be deleted too."),
+                  "1 Pod of deployment/db would be deleted."));
+  ASSERT_EQ(answer_.changes.size(), 1U);
+  EXPECT_EQ(answer_.changes[0].action, plan::Change::Action::kDelete);
+}
+
+TEST_F(Report, NamesTheCallersThatAPolicyCutsOff) {
+  given({deployment("shop/api", 1), service("shop/api"), deployment("shop/web", 1),
+         deployment("shop/admin", 1), deployment("batch/report", 1),
+         creation("ingress/shop/api",
+                  yaml_value("spec: {defaultBackend: {service: {name: api, port: {number: 80}}}}")),
+         binding("rolebinding/shop/bob", "admin")});
+  Operations policy{creation("networkpolicy/shop/api",
+                             yaml_value("spec: {podSelector: {matchLabels: {app: api}}, ingress: "
+                                        "[{from: [{podSelector: {matchLabels: {app: web}}}]}]}"))};
+  EXPECT_THAT(
+      write(policy),
+      ElementsAre("NetworkPolicies would cut connections to service/api "
+                  "from the Ingress controller, deployment/report -n batch and deployment/admin."));
+  EXPECT_THAT(write(policy, true),
+              ElementsAre("NetworkPolicies would cut connections to service/api from the Ingress "
+                          "controller and deployment/admin."));
+  EXPECT_EQ(answer_.hidden, 0U);
+  EXPECT_THAT(whole(), HasSubstr("connections of objects that you may not read"));
+}
+
+TEST_F(Report, ShowsAUserOfOneNamespaceOnlyACountOfTheRest) {
+  given({binding("rolebinding/shop/bob", "admin"),
+         creation("priorityclass/high", yaml_value("value: 100")),
+         patch("node/n3", "spec: {taints: [{key: payroll, effect: NoSchedule}]}"),
+         deployment("batch/report", 2, "", ", resources: {requests: {cpu: 3}}"),
+         creation("validatingwebhookconfiguration/gate",
+                  yaml_value("webhooks: [{name: gate.example.com, sideEffects: None, "
+                             "admissionReviewVersions: [v1], clientConfig: {url: "
+                             "'https://gate.invalid/'}, failurePolicy: Ignore, rules: [{apiGroups: "
+                             "[apps], apiVersions: [v1], operations: [CREATE], resources: "
+                             "[replicasets]}], namespaceSelector: {matchLabels: "
+                             "{kubernetes.io/metadata.name: shop}}}]"))});
+  Operations change{
+      deployment("shop/api", 3, ", priorityClassName: high", ", resources: {requests: {cpu: 3}}")};
+  EXPECT_THAT(write(change), Contains("2 Pods of deployment/report -n batch would be preempted."));
+  for (const char* word : {"payroll", "gate.example.com"}) EXPECT_THAT(whole(), HasSubstr(word));
+
+  EXPECT_THAT(write(change, true), Contains(HasSubstr("1 of 3 Pods would fit on no node")));
+  EXPECT_EQ(answer_.hidden, 2U);  // the preemption, and the Problem that follows
+  EXPECT_THAT(whole(), HasSubstr("what webhooks would do"));
+  for (const char* word : {"batch", "report", "payroll", "n1", "n2", "n3", "gate.example.com"})
+    EXPECT_THAT(whole(), Not(HasSubstr(word)));
+
+  for (Question::Type type :
+       {Question::Type::kDrain, Question::Type::kLose, Question::Type::kLoseEach}) {
+    ask({.type = type, .node = "n1"}, true);
+    EXPECT_EQ(answer_.verdict, Verdict::kRefused);
+    EXPECT_THAT(whole(), Not(HasSubstr("report")));
+  }
+}
+
+TEST_F(Report, APlannedBindingShowsNothingMore) {
+  given({creation("clusterrole/binder",
+                  yaml_value("rules: [{apiGroups: [rbac.authorization.k8s.io], resources: "
+                             "[clusterrolebindings, clusterroles], verbs: [create, bind]}, "
+                             "{apiGroups: [''], resources: [namespaces], verbs: [delete]}]")),
+         binding("clusterrolebinding/binder", "binder"), deployment("batch/report", 1)});
+  EXPECT_THAT(
+      write({binding("clusterrolebinding/all", "cluster-admin"), deletion("namespace/batch")},
+            true),
+      IsEmpty());
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  EXPECT_EQ(answer_.hidden, 2U);
+}
+
+TEST_F(Report, DrainsByTheRulesOfADrain) {
+  given({deployment("shop/web", 3, kSpread),
+         creation("pod/shop/bare", yaml_value("spec: {nodeName: n1, automountServiceAccountToken: "
+                                              "false, containers: [{name: a, image: 'web:1'}]}"))});
+  Question drain{.type = Question::Type::kDrain, .node = "n1"};
+  ask(drain);
+  EXPECT_THAT(whole(), HasSubstr("has no controller that replaces it"));
+  drain.drain.force = true;
+  EXPECT_THAT(ask(drain),
+              ElementsAre("pod/bare -n shop would be evicted, and start nowhere else.",
+                          "1 Pod of deployment/web -n shop would move to another node."));
+  given({creation("pdb/shop/web",
+                  yaml_value("spec: {minAvailable: 3, selector: {matchLabels: {app: web}}}"))});
+  EXPECT_THAT(ask(drain),
+              Contains("The drain of node/n1 would stop at a Pod of deployment/web -n shop: the "
+                       "disruption budget web needs 3 healthy pods and has 3 currently."));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+}
+
+TEST_F(Report, ALossIsSurvivedOnlyWithAMajorityAndPodsThatServe) {
+  auto verdicts = [&] {
+    ask({.type = Question::Type::kLoseEach});
+    std::vector<Verdict> out;
+    for (const plan::Case& one : answer_.cases) out.push_back(one.verdict);
+    return out;
+  };
+  auto member = [](const std::string& node) {
+    return patch("node/" + node, "metadata: {labels: {node-role.kubernetes.io/control-plane: ''}}");
+  };
+  constexpr Verdict kSafe = Verdict::kSafe, kProblems = Verdict::kProblems;
+  EXPECT_THAT(verdicts(), ElementsAre(kSafe, kSafe, kSafe));
+  EXPECT_EQ(answer_.verdict, kProblems);  // the control plane is elsewhere
+  given({member("n2")});
+  EXPECT_THAT(verdicts(), ElementsAre(kSafe, kProblems, kSafe));
+  EXPECT_THAT(whole(), HasSubstr("node/n2 carries the only store"));
+  given({member("n3")});
+  EXPECT_THAT(ask({.type = Question::Type::kLose, .node = "n3"}), Contains(HasSubstr("majority")));
+  given({member("n1"), deployment("shop/web", 3, kSpread), service("shop/web"),
+         deployment("shop/db", 1, ", nodeName: n1, tolerations: [{operator: Exists}]")});
+  EXPECT_THAT(verdicts(), ElementsAre(kProblems, kSafe, kSafe));
+}
+
+TEST_F(Report, SaysMayIfTheSchedulerDecides) {
+  // `free` may take the only node on which `bound` can run, which starts later.
+  std::string requests = ", resources: {requests: {cpu: 3}}";
+  given(
+      {deployment("shop/bound", 1,
+                  std::string(kOnFirstNode) +
+                      ", affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: "
+                      "[{topologyKey: kubernetes.io/os, labelSelector: {matchLabels: {app: "
+                      "free}}}]}}",
+                  requests)});
+  EXPECT_THAT(write({deployment("shop/free", 1, "", requests)}),
+              Contains("The Problem of deployment/bound (Unschedulable) may end."));
+}
+
+TEST_F(Report, RehearsesWhatAWebhookHasChanged) {
+  given({creation("mutatingwebhookconfiguration/sidecar")});
+  plan::Operation web = deployment("shop/web", 1);
+  web.admitted = deployment("shop/web", 1, "", ", resources: {requests: {cpu: 9}}").body;
+  EXPECT_THAT(write({web}), ElementsAre(HasSubstr("Insufficient cpu")));
+}
+
+}  // namespace
+}  // namespace kubus::sim
