@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 #include <cstdio>
+#include <set>
 
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
@@ -11,6 +12,7 @@
 #include "cli/plan/asking.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
+#include "services/history/undo/undo.h"
 
 namespace kubus::cli::verb_plan {
 namespace {
@@ -67,7 +69,7 @@ bool has_manifests(const Invocation& call) {
   return call.options.given("filename") || call.options.given("kustomize");
 }
 
-// Returns the question without its operations, which need the cluster.
+// Returns the question without its operations and the revision of `last`, which need the cluster.
 Result<Question> question_named(const Invocation& call, std::string_view form) {
   Question out;
   const OptionValues& o = call.options;
@@ -75,8 +77,8 @@ Result<Question> question_named(const Invocation& call, std::string_view form) {
   if (form == "undo") {
     out.type = Question::Type::kUndo;
     out.revision = parse_integer<uint64_t>(word).value_or(0);
-    if (out.revision != 0) return out;
-    return Error(Code::kBadRequest, "name one revision, as in `kubus plan undo 1200`");
+    if (out.revision != 0 || word == "last") return out;
+    return Error(Code::kBadRequest, "name one revision or `last`, as in `kubus plan undo 1200`");
   }
   if (form != "drain" && form != "lose") return out;
   out.type = form == "drain"  ? Question::Type::kDrain
@@ -105,7 +107,12 @@ Status add_applies(Session& session, const Invocation& call, const std::vector<M
                    Question* question) {
   auto steps = steps_of(session, call, manifests);
   if (!steps) return steps.error();
+  std::set<ObjectKey> seen;
   for (ApplyStep& step : *steps) {
+    if (!seen.insert(step.manifest.key).second) {
+      std::fprintf(stderr, "Warning: %s replaces an earlier manifest of the same object\n",
+                   printable(step.manifest.source).c_str());
+    }
     Operation& op = question->operations.emplace_back(operation_on(
         step.manifest.key, step.prunes ? Operation::Verb::kDelete : Operation::Verb::kApply));
     op.body = std::move(step.manifest.value);
@@ -134,6 +141,26 @@ Status add_deletions(Session& session, const Invocation& call,
   return {};
 }
 
+// As `kubus undo last`.
+Status find_last_change(Session& session, const Invocation& call, Question* question) {
+  auto revision = inquiry::last_change_by_person_in(
+      session, call.options.given("namespace") ? call.options.text("namespace") : "");
+  if (!revision) return revision.error();
+  question->revision = *revision;
+  return {};
+}
+
+// Starts the message of each refusal with the file and line of its manifest.
+void name_sources(const std::vector<Manifest>& manifests, plan::Answer* answer) {
+  for (plan::Refusal& r : answer->refusals) {
+    auto found = std::ranges::find_if(manifests, [&](const Manifest& m) {
+      return m.key.kind->kind == r.object.kind && m.key.ns == r.object.ns &&
+             m.key.name == r.object.name;
+    });
+    if (found != manifests.end()) r.message = fmt::format("{}: {}", found->source, r.message);
+  }
+}
+
 void print(const Invocation& call, const plan::Answer& answer, const std::string& json) {
   const std::string& format = call.options.text("output");
   if (format == "json") {
@@ -151,6 +178,7 @@ Status run(const Invocation& typed) {
   if (form == "drain" || form == "lose" || form == "delete" || form == "undo") {
     call.words.erase(call.words.begin());
   } else if (has_manifests(call)) {
+    if (form == "apply") call.words.erase(call.words.begin());
     form = "-f";
   } else {
     return Error(Code::kBadRequest,
@@ -167,10 +195,13 @@ Status run(const Invocation& typed) {
   Status added = form == "-f"       ? add_applies(**session, call, *manifests, &*question)
                  : form == "delete" ? add_deletions(**session, call, *manifests, &*question)
                                     : Status();
+  if (form == "undo" && question->revision == 0)
+    added = find_last_change(**session, call, &*question);
   if (!added) return added;
   std::string json;
   auto answer = ask_for_plan(**session, call, *question, &json);
   if (!answer) return answer.error();
+  name_sources(*manifests, &*answer);
   print(call, *answer, json);
   typed.exit_code = answer->verdict == plan::Verdict::kRefused    ? kRefused
                     : answer->verdict == plan::Verdict::kProblems ? kOpensProblem
@@ -185,7 +216,7 @@ extern const Verb kVerb{
     .group = VerbGroup::kObjects,
     .summary = "Show what a change would cause, without making it",
     .usage = {"plan -f FILE", "plan drain NODE", "plan lose NODE", "plan lose --each",
-              "plan delete KIND NAME…", "plan delete KIND/NAME…", "plan undo REVISION"},
+              "plan delete KIND NAME…", "plan delete KIND/NAME…", "plan undo REVISION|last"},
     .details =
         "Makes the change in a copy of the cluster, and runs the store's rules, the scheduler and "
         "the controllers there until they rest. It starts no container and changes nothing. You "

@@ -50,7 +50,7 @@ rests
 before=$(changes)
 
 say "plans on the machine"
-plans 0 "No Problem would open" -f "$work/good.yaml"
+plans 0 "No object would change" apply -f "$work/good.yaml"
 plans 3 "memory 256Mi → 3Ti" -f "$work/bad.yaml"
 says "password changes"
 [[ $out != *"user changes"* && $out != *zebra* && $out != *emVicmE* ]] || { say "FAILED: about the Secret: $out"; exit 1; }
@@ -63,7 +63,9 @@ plans 0 "What would happen" drain hollow-0
 plans 3 "If node/hollow-1 were lost" lose --each
 says "control plane"
 plans 1 '"nowhere" not found' lose nowhere
-plans 1 "would be refused" -f - < <(sed 's/replicas: 2/replicas: -2/' "$work/good.yaml")
+sed 's/replicas: 2/replicas: -2/; s/port: 80/port: 0/' "$work/good.yaml" >"$work/refused.yaml"
+plans 1 "service/api: $work/refused.yaml:3: " -f "$work/refused.yaml"
+says "deployment/api: $work/refused.yaml:5: "
 plans 2 "--each belongs to" drain hollow-0 --each
 plans 1 "up to 512 objects" -f - < <(seq -f '--- {apiVersion: v1, kind: ConfigMap, metadata: {name: m%g}}' 513)
 
@@ -81,6 +83,7 @@ equal "operations[0].verb: required" api '{"operations": [{}]}' .message
 say "an export"
 kubus export "$work/shop.kubus" >/dev/null
 plans 3 "memory 256Mi → 3Ti" -f "$work/bad.yaml" --file "$work/shop.kubus"
+says "compared with the old ones, of secret/db"
 
 say "no plan has changed anything, or left a process"
 equal "$before" changes
@@ -91,7 +94,6 @@ kubus apply -f "$work/bad.yaml" >/dev/null
 equal "api Unschedulable" echo "$foreseen"
 eventually 30 "$foreseen" problems
 equal "$foreseen" problems
-revision=$(kubus undo deployment/api -n shop -o json | jq .revision)
-plans 0 "memory 3Ti → 256Mi" undo "$revision" -n shop
+plans 0 "memory 3Ti → 256Mi" undo last
 says "✓"
-kubus undo "$revision" --yes >/dev/null
+kubus undo last --yes >/dev/null

@@ -164,7 +164,7 @@ class Planning {
     lost.type = "UndoIncomplete";
     lost.level = Consequence::Level::kWarning;
     lost.object = name_of_key(step.key);
-    lost.text = fmt::format("{} wouldn't be restored entirely: {}.",
+    lost.text = fmt::format("The undo would be incomplete for {}: {}.",
                             inquiry::display_name(*step.key.kind, step.key.name), step.note);
   }
 
@@ -188,20 +188,32 @@ class Planning {
     return answer ? Status() : refuse(name_of_key(key), answer.error());
   }
 
+  // The store reports only its first refusal, so the others need a dry run without that operation.
   Status dry_run() {
+    constexpr size_t kMaxRefusals = 10;
     std::vector<Operation>& all = question_.operations;
-    if (all.empty()) return {};
+    while (!all.empty() && own_.refusals.size() < kMaxRefusals) {
+      std::optional<size_t> refused;
+      Status sent = send_all(&refused);
+      if (sent || !refused) return sent;
+      if (sent.error().code == Code::kBadRequest && leave_out_conversions(all[*refused])) continue;
+      if (Status s = refuse(name_of(all[*refused]), sent.error()); !s) return s;
+      all.erase(all.begin() + static_cast<ptrdiff_t>(*refused));
+    }
+    return {};
+  }
+
+  Status send_all(std::optional<size_t>* refused) {
     size_t wrong = 0;
-    auto request = request_of(all, source_.kinds(), &wrong);
-    if (!request) return refuse(name_of(all[wrong]), request.error());
+    auto request = request_of(question_.operations, source_.kinds(), &wrong);
+    if (!request) {
+      *refused = wrong;
+      return request.error();
+    }
     request->dry_run = true;
-    std::optional<size_t> refused;
-    auto sent = inquiry::send_transaction(source_, *std::move(request), &refused);
-    if (!sent && refused && sent.error().code == Code::kBadRequest &&
-        leave_out_conversions(all[*refused]))
-      return dry_run();
-    if (!sent) return refused ? refuse(name_of(all[*refused]), sent.error()) : sent.error();
-    for (size_t i = 0; i < all.size(); ++i) {
+    auto sent = inquiry::send_transaction(source_, *std::move(request), refused);
+    if (!sent) return sent.error();
+    for (size_t i = 0; i < question_.operations.size(); ++i) {
       if (Status s = admit(*sent, i); !s) return s;
     }
     return {};

@@ -156,6 +156,9 @@ Lines lines_of(const Answer& answer) {
   }
   if (!answer.cases.empty()) {
     add_cases(answer, &lines);
+  } else if (answer.verdict == Verdict::kSafe && answer.changes.empty() &&
+             answer.consequences.empty() && answer.hidden == 0) {
+    add_line(&lines, "No object would change, and no Problem would open.", Tone::kGreen);
   } else if (answer.verdict != Verdict::kRefused) {
     add_line(&lines, "What would happen:");
     add_consequences(answer.consequences, answer.hidden,
