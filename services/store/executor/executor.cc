@@ -520,7 +520,7 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
   bool waits = false;
   const wire::Operation* awaited_home = nullptr;
   for (const wire::Operation* op : *request.operations()) {
-    // Admission would review the others without their namespace's labels or their schema.
+    // Admission would review the others with their namespace's old labels, or an old schema.
     if (awaited_home != nullptr && text_of(op->resource()) != text_of(awaited_home->resource()))
       break;
     if (incoming.reviews) incoming.reviews->begin_operation(reply->outcomes.size());

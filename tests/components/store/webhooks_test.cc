@@ -161,6 +161,21 @@ TEST_F(Webhooks, ReviewAPodThatComesWithItsNamespace) {
   EXPECT_EQ(w.get("serviceaccounts", "shop", "default").text("metadata.annotations.seen"), "yes");
 }
 
+TEST_F(Webhooks, SelectByTheLabelsThatTheSameRequestGivesANamespace) {
+  add(kValidating, "slow", "namespaces", always(allow()));
+  add(kValidating, "strict", "configmaps", always(deny("not here")),
+      R"({"namespaceSelector":{"matchLabels":{"strict":"on"}}})");
+  wire::RequestT both = w.request(wire::Verb::Patch, "namespaces", "", "default");
+  std::string_view patch = R"({"metadata":{"labels":{"strict":"on"}}})";
+  both.operations[0]->patch_type = wire::PatchType::Merge;
+  both.operations[0]->patch.assign(patch.begin(), patch.end());
+  both.operations.push_back(
+      std::move(w.request(wire::Verb::Create, "configmaps", "default", "").operations.front()));
+  both.operations[1]->object = w.encode("configmaps", parse(R"({"metadata":{"name":"m"}})"));
+  both.atomic = true;
+  EXPECT_THAT(w.call(std::move(both)).message(), HasSubstr("not here"));
+}
+
 TEST_F(Webhooks, MutateBeforeValidationAndValidateTheFinalObject) {
   add(kValidating, "check", "pods", always(allow()));
   add(kMutating, "b", "pods", always(set("/spec/containers/-", R"({"name":"side","image":"s"})")));
