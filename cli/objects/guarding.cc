@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <ratio>
 #include <set>
+#include <utility>
 
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
@@ -20,6 +21,7 @@
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/undo/request.h"
 
 namespace kubus::cli {
 namespace {
@@ -65,6 +67,7 @@ std::optional<kit::EventView> event_of_entry(Session& session, const json::value
 
 std::string name_of_entry(Session& session, const json::value& entry, std::string_view ns) {
   if (!text_in(entry, "name").empty()) return printable(text_in(entry, "name"));
+  if (number_in(entry, "revision") == 0) return "other objects";
   auto event = event_of_entry(session, entry);
   return event ? inquiry::typed_name(*event, ns) : "an object that you may not read";
 }
@@ -156,9 +159,19 @@ class GuardFollower {
   }
 
   // The revert has removed the Problem, so this asks about the moment at which it opened.
-  void explain(const json::value& problem) {
-    auto event = event_of_entry(session_, problem);
+  void explain(const Object& guard, const json::value& status) {
+    auto event = event_of_entry(session_, value_in(status, "problem"));
     if (!event) return;
+    Revision at = event->revision();
+    int64_t time_ns = (*event)->time();
+    // A Problem that is older than the command has stayed open for its failure.
+    if (std::cmp_less(at.value(), number_in(status, "firstRevision"))) {
+      auto revert =
+          inquiry::changes_with(session_, guard.revision().value(), inquiry::UndoScope::kRequest);
+      if (!revert) return;
+      at = Revision(revert->front().revision().value() - 1);
+      time_ns = revert->front()->time();
+    }
     json::value whole = inquiry::value_of(*event);
     const json::object& subject = object_in(object_in(whole, "spec"), "subject");
     const schema::KindInfo* kind =
@@ -167,14 +180,14 @@ class GuardFollower {
     auto answer = explanation::explain(
         session_,
         {kind, string_in(object_in(whole, "metadata"), "namespace"), string_in(subject, "name")},
-        {.at = event->revision(), .time_ns = (*event)->time(), .way_back = false});
+        {.at = at, .time_ns = time_ns, .way_back = false});
+    if (answer) answer->way_back = {};
     say(answer ? "\n" + to_text(*answer, key_.ns) : "no explanation: " + answer.error().message);
   }
 
   Status end(const Object& guard) {
     json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
-    if (const json::value& problem = value_in(status, "problem"); !problem.is_null())
-      explain(problem);
+    if (!value_in(status, "problem").is_null()) explain(guard, status);
     std::string result = name_ + ": " + printable(text_in(status, "message"));
     std::string_view state = text_in(status, "state");
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)

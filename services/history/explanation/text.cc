@@ -140,6 +140,9 @@ std::string trigger_text(const Change& trigger, const std::string& ns) {
     if (field.path == "spec.replicas" && field.after)
       what = fmt::format("scaling to {}", json::serialize(*field.after));
   }
+  // The name of a Guard has its writer's in front.
+  if (trigger.author.find("'s guard/") != std::string::npos)
+    return fmt::format("It took effect with the {} by {}.", what, trigger.author);
   return fmt::format("It took effect with {}'s {}.", trigger.author, what);
 }
 
