@@ -154,7 +154,8 @@ std::shared_ptr<Pool::Job> Pool::run(std::shared_ptr<const HttpRequest> client, 
                                      std::function<void(Status)> done, std::string actor,
                                      std::string share) {
   auto job = std::make_shared<Job>();
-  job->share = share.empty() ? client->peer.user : std::move(share);
+  if (share.empty()) share = client->peer.user;
+  job->share = std::move(share);
   job->actor = std::move(actor);
   job->client = std::move(client);
   job->work = std::move(work);
