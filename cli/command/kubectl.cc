@@ -32,7 +32,7 @@ const std::map<std::string_view, std::string_view>& kubectl_options() {
       {"-o --output --template --show-managed-fields --allow-missing-template-keys",
        "annotate apply create delete edit events get label patch rollout scale set taint version "
        "wait"},
-      {"--dry-run", "annotate cordon drain label rollout scale set taint uncordon"},
+      {"--dry-run", "annotate cordon drain label rollout scale taint uncordon"},
       {"--field-manager", "annotate create edit label patch rollout set taint"},
       {"-l --selector", "create rollout scale"},
       {"--all --timeout", "apply delete scale"},

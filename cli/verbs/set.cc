@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/editing.h"
 
@@ -12,6 +13,17 @@ void declare(Options* options) {
   add_namespace_options(options);
   add_selector_options(options);
   add_all_option(options);
+  options->flag("dry-run", "Check everything, change nothing").value = "client|server";
+}
+
+// Returns whether the patch changes anything.
+Result<bool> try_patch(Session& session, const ObjectKey& key, const std::string& patch) {
+  if (patch.empty()) return false;
+  wire::RequestT request = kit::merge_patch_request(key, patch, {});
+  request.dry_run = true;
+  auto answer = session.call(std::move(request));
+  if (!answer) return answer.error();
+  return true;
 }
 
 Status run(const Invocation& call) {
@@ -37,14 +49,23 @@ Status run(const Invocation& call) {
   if (!keys) return keys.error();
   auto patch = [&](const Object& object) { return patch_of_images(object, images); };
   // A wrong name of an object or a container must not leave a part of the objects changed.
+  std::vector<std::string> patches;
   for (const ObjectKey& key : *keys) {
     auto object = (*session)->get(key);
-    if (auto checked = object ? patch(*object) : object.error(); !checked) return checked.error();
+    auto checked = object ? patch(*object) : object.error();
+    if (!checked) return checked.error();
+    patches.push_back(*std::move(checked));
   }
-  for (const ObjectKey& key : *keys) {
-    auto changed = change_object(**session, key, patch);
+  bool dry_run = call.options.flag("dry-run");
+  for (size_t i = 0; i < keys->size(); ++i) {
+    const ObjectKey& key = (*keys)[i];
+    auto changed =
+        dry_run ? try_patch(**session, key, patches[i]) : change_object(**session, key, patch);
     if (!changed) return changed.error();
-    if (*changed) fmt::print("{} image updated\n", display_name(*key.kind, key.name));
+    std::string name = display_name(*key.kind, key.name);
+    // Scripts for kubectl take any output for a change.
+    if (!*changed) fmt::print(stderr, "{} has these images already\n", name);
+    if (*changed) fmt::print("{} image updated{}\n", name, dry_run ? " (dry run)" : "");
   }
   return {};
 }

@@ -117,6 +117,8 @@ equal "4" kubus get widget w -n shop -o 'jsonpath={.spec.size}'
 KUBE_EDITOR=true expect "no changes made" kubus edit widget w -n shop
 
 say "set image and get"
+equal "pod/web image updated (dry run)" kubus set image pod/web web=web:2 -n shop --dry-run=server
+equal "pod/web has these images already" kubus set image pod/web "*=web:1" -n shop
 equal "pod/web image updated" kubus set image pod/web web=web:2 -n shop
 equal "web:2" kubus get pod web -n shop -o 'jsonpath={.spec.containers[0].image}'
 table() { "$@" get configmaps -n shop --no-headers --show-labels --sort-by .metadata.resourceVersion | awk '{print $1, $4}'; }
