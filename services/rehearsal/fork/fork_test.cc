@@ -57,6 +57,7 @@ class Forks : public ::testing::Test, public inquiry::Source {
     options.node = {name, "192.0.2." + name.substr(1), "v1", {}, "", "", ""};
     options.node.machine = kubelet::HollowOptions::hollow_machine();
     options.node.machine.hostname = name;
+    options.node.machine.os_image = "test";
     kubelets[name] =
         std::make_unique<kubelet::Kubelet>(ports, machine->runtime, machine->network, options);
   }
@@ -416,6 +417,14 @@ TEST_F(Forks, ImageThatRunsElsewhereCanBePulled) {
   create("pods",
          R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"web:1"}]}})");
   EXPECT_THAT(problems(), ElementsAre("deployment.web ImageUnavailable"));
+}
+
+TEST_F(Forks, ImageThatIsNeverPulledMustBeOnTheNode) {
+  for (auto& [name, machine] : machines) machine->runtime.add_image("docker.io/library/here:1");
+  fork_after(minutes(2));
+  for (const char* name : {"here", "absent"})
+    create("deployments", deployment(name, 1, R"(,"imagePullPolicy":"Never")"));
+  EXPECT_THAT(problems(), ElementsAre("deployment.absent ImageUnavailable"));
 }
 
 TEST_F(Forks, VolumeIsAttachedToOneNodeAtATime) {

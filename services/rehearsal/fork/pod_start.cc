@@ -4,8 +4,8 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
-#include "agents/kubelet/pods/network.h"
 #include "agents/kubelet/pods/pod_admission.h"
+#include "agents/kubelet/pods/pod_supply.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
@@ -24,6 +24,8 @@ namespace kubus::rehearsal {
 namespace {
 
 constexpr const char* kConfigError = "CreateContainerConfigError";
+// A Node that lists this many images may have more.
+constexpr size_t kListedImages = 50;
 
 Quantity allocatable(const Object& node, std::string_view resource) {
   const auto* amounts =
@@ -56,6 +58,9 @@ class StartCheck {
     };
     if (auto name = kubelet::parse_image(string_of(c.image())); !name)
       return obstacle("InvalidImageName", name.error());
+    if (std::string image = string_of(c.image());
+        text_of(c.image_pull_policy()) == "Never" && is_absent(image))
+      return obstacle("ErrImageNeverPull", kubelet::PodSupply::never_pulled(image, {}));
     if (!claims_) return obstacle("ContainerCreating", claims_.error());
     if (!sources_) return obstacle(kConfigError, sources_.error());
     auto environment = kubelet::environment_of(pod_, c, facts_, lookup_, {}, files_of(c));
@@ -76,6 +81,25 @@ class StartCheck {
                      "volume \"" + used.volume + "\": the volume " + phrase::kNotAttached);
     }
     return {};
+  }
+
+  // Returns whether the node is known to lack the image, and nobody has imported it.
+  bool is_absent(const std::string& image) const {
+    Object node = present_.find(
+        {&schema::builtin_kind("", "nodes"), "", pod_.field("spec.nodeName").value_or("")});
+    const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
+    Elements listed(get(status, &core::v1::NodeStatus::images));
+    // Simulated nodes have every image.
+    bool simulated = text_of(get(get(status, &core::v1::NodeStatus::node_info),
+                                 &core::v1::NodeSystemInfo::os_image)) == "hollow";
+    if (!node || simulated || listed.size() >= kListedImages || image.find('@') != image.npos)
+      return false;
+    std::string name = agents::full_name(image);
+    for (const auto* entry : listed) {
+      if (is_among(strings_of(entry->names()), name)) return false;
+    }
+    return !present_.find(
+        {&schema::builtin_kind("kubus.io", "images"), "", agents::image_object_name(name)});
   }
 
   bool is_attached(const std::string& volume) const {
