@@ -33,7 +33,7 @@ constexpr size_t kMaxListed = 200;    // objects in a list of the status
 constexpr size_t kMaxRestarts = 500;  // they share one request
 constexpr int kMaxRevertPlans = 10;   // even a status change outdates a plan
 constexpr int64_t kMaxRefusedSeconds = 300;
-constexpr int64_t kSettlingSeconds = 30;  // for a rollout to begin, and its Problem to open
+constexpr int64_t kMaxRestartWaitSeconds = 30;  // for a webhook that fails the first restart
 constexpr std::string_view kRestartManager = "kubus-guard";
 
 // The patches of an undo require a uid, or restore more than the template.
@@ -135,11 +135,13 @@ class Round {
     return static_cast<uint64_t>(number_in(status_, "firstRevision"));
   }
 
-  // No Problem opens while no process leads, so a new leader watches for a while in any case.
+  // No Problem opens while no process leads, and nobody knows for how long none did. So a new
+  // leader watches for the entire time again.
   int64_t end_of_watch() const {
     int64_t until = time_at("watchUntil");
     if (until == 0 || ports_.leading_since <= created_) return until;
-    return std::max(until, ports_.leading_since + std::min(watch_seconds_, kSettlingSeconds));
+    return std::max(
+        until, std::min(ports_.leading_since + watch_seconds_, created_ + guards::kMaxSeconds));
   }
 
   Result<int64_t> decide() {
@@ -355,7 +357,7 @@ class Round {
       if (tried) break;
       Code code = tried.error().code;
       // A webhook that fails may recover, and would delay each of the restarts.
-      bool waits = state() != guards::kPending || now_seconds() < created_ + kSettlingSeconds;
+      bool waits = state() != guards::kPending || now_seconds() < created_ + kMaxRestartWaitSeconds;
       if (!refused || is_passing(tried.error()) || (code == Code::kInternal && waits))
         return tried.error();
       leave(*refused, code == Code::kNotFound ? nullptr : "its restart was refused");
@@ -588,8 +590,7 @@ class Round {
     if (!complete) {
       set_state(guards::kReverting, "it is reverting the changes, because " + why_it_reverts());
     } else if (!wrote && leaves_) {
-      set_state(guards::kFailed,
-                "it could revert none of the changes, although " + why_it_reverts());
+      set_state(guards::kFailed, "no change can be reverted, so all stay; " + why_it_reverts());
     } else {
       std::string ended = string_in(status_, "endTime");
       set_state(guards::kReverted, fmt::format("it reverted the changes{}, because {}",

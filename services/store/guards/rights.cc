@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json/value.hpp>
+#include <set>
 #include <vector>
 
 #include "schemas/bus/event_generated.h"
@@ -76,6 +77,47 @@ Error guard_refused(const ObjectWrite& write, std::string_view why) {
   return kinds::forbidden(*write.kind, write.name, why);
 }
 
+bool awaits_confirmation(const json::object& status) {
+  return status.contains("confirmBy") && !status.contains("confirmTime") &&
+         !guards::has_ended(text_in(status, "state"));
+}
+
+// Returns why no revert could bring back a confirmed state; "" if it can.
+std::string obstacle_to_revert(const std::vector<GuardedChange>& changes,
+                               const std::vector<Object>& others, const View& view) {
+  std::set<ObjectKey> changed;
+  for (const auto& [key, reverse] : changes) {
+    if (*key.kind == guards::kind()) return "its request writes another Guard";
+    changed.insert(key);
+    std::string_view resource = key.kind->builtin_resource();
+    Stored now = view.find(key);
+    if (reverse != wire::Verb::Patch || !now || (resource != "configmaps" && resource != "secrets"))
+      continue;
+    Payload record = view.event(now.revision);
+    if (record.empty()) continue;
+    auto paths = strings_of(flatbuffers::GetRoot<wire::Event>(record.data())->changed());
+    if (std::ranges::count(paths, "immutable") > 0 &&
+        flag_in(codec::to_value(*key.kind, now.bytes.view()), "immutable"))
+      return fmt::format("{} becomes immutable, which can't be reverted", key.str());
+  }
+  // The older Guard would leave the object, and the newer one would restore an unconfirmed state.
+  for (const Object& other : others) {
+    json::value part = codec::part_to_value(other.kind(), other.bytes(), "status");
+    const json::object& status = kinds::object_of(part);
+    if (!awaits_confirmation(status)) continue;
+    for (const GuardedChange& change :
+         guarded_changes(revision_at_key(status, "firstRevision"),
+                         revision_at_key(status, "lastRevision"), view)) {
+      if (!changed.contains(change.key)) continue;
+      return fmt::format(
+          "guard/{} still waits for the confirmation of a change of {}; confirm that, or wait for "
+          "its revert",
+          other.name(), change.key.str());
+    }
+  }
+  return "";
+}
+
 Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
                        const View& view) {
   const ObjectWrite& write = guard.write;
@@ -86,7 +128,8 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
   auto runs = [](const Object& other) {
     return !guards::has_ended(other.field("status.state").value_or(""));
   };
-  if (std::ranges::count_if(stored_objects(*write.kind, write.ns, view), runs) >= kMaxRunningGuards)
+  std::vector<Object> others = stored_objects(*write.kind, write.ns, view);
+  if (std::ranges::count_if(others, runs) >= kMaxRunningGuards)
     return guard_refused(write, fmt::format("{} Guards run in this namespace", kMaxRunningGuards));
   json::object status{{"writer", recorded_writer(write, view)}, {"state", guards::kPending}};
   Revision last(write.revision.value() - 1);
@@ -94,10 +137,9 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
     status["firstRevision"] = guard.request_start.value();
     status["lastRevision"] = last.value();
   }
-  for (const GuardedChange& change : guarded_changes(guard.request_start, last, view)) {
-    if (*change.key.kind == guards::kind())
-      return guard_refused(write, "its request writes another Guard");
-  }
+  std::string obstacle =
+      obstacle_to_revert(guarded_changes(guard.request_start, last, view), others, view);
+  if (!obstacle.empty()) return guard_refused(write, obstacle);
   if (Status st = GuardWriter(status).check_revert(authorizer, roles, view); !st) {
     return guard_refused(
         write, fmt::format("its writer couldn't revert the changes: {}", st.error().message));

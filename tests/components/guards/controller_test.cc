@@ -337,7 +337,7 @@ TEST_F(GuardController, WatchesOnAfterATimeWithoutControllers) {
   kill_controllers();
   run(100);
   start_controllers();
-  run(10);
+  run(55);
   open("deployment.web");
   run();
   EXPECT_EQ(image(), "web:1");

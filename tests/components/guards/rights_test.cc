@@ -101,6 +101,18 @@ TEST_F(GuardRights, IgnoreTheCommandsOwnBindingsUntilSomebodyElseChangesThem) {
   EXPECT_EQ(check().code(), Code::kForbidden);
 }
 
+TEST_F(GuardRights, RefuseASecondUnconfirmedChangeAndOneThatCannotBeReverted) {
+  put(guarded({config("a", "1")}, R"({"confirmSeconds":10})"), "bob");
+  auto second = guarded({config("a", "2")}, R"({"confirmSeconds":10})");
+  second.back().name = "h";
+  EXPECT_THAT(send(second, "bob").message(), HasSubstr("guard/g still waits"));
+  EXPECT_TRUE(confirm("bob"));
+  auto frozen = second;
+  frozen.front().body = R"({"immutable":true})";
+  EXPECT_THAT(send(frozen, "bob").message(), HasSubstr("becomes immutable"));
+  EXPECT_TRUE(send(second, "bob"));
+}
+
 TEST_F(GuardRights, LendNothingInAnotherNamespace) {
   GuardedWrite elsewhere = binding("bob", "admin", "bob");
   elsewhere.ns = "default";
