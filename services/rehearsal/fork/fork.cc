@@ -19,7 +19,7 @@
 namespace kubus::rehearsal {
 namespace {
 
-// Of every message and job. It is fixed, so seeds differ only in the components' own choices.
+// Of every message and job. Unless the fork is brisk, seeds differ only in the components' choices.
 constexpr bus::Duration kLatency = std::chrono::milliseconds(1);
 // Work of the snapshot that takes longer goes on beside the change.
 constexpr bus::Duration kMaxPreparation = std::chrono::minutes(15);
@@ -47,6 +47,7 @@ struct Fork::Parts {
   Parts(std::shared_ptr<const Snapshot> from, ForkOptions given)
       : snapshot(std::move(from)), options(std::move(given)), world(options.seed) {
     world.faults().latency_least = world.faults().latency_most = kLatency;
+    if (options.brisk) world.faults().latency_most = 4 * kLatency;
     world.jump_wall_clock(bus::Duration(snapshot->time_ns() - store_ports.clock.wall_ns()));
   }
 
@@ -126,7 +127,7 @@ Status Fork::Parts::start_components() {
       [this](const kit::EventView& event) { on_event(event); }, [] {});
   admin = std::make_unique<Reader>(*this, Actor("admin"));
   reviewers = std::make_unique<Reviewers>(own_ports, client->subjects(), present);
-  kubelets = std::make_unique<Kubelets>(own_ports, cluster, present);
+  kubelets = std::make_unique<Kubelets>(own_ports, cluster, present, options.brisk);
   platform = std::make_unique<Platform>(own_ports, cluster, present);
   scheduler = std::make_unique<scheduler::Scheduler>(
       world.add_host("scheduler").ports(),

@@ -28,6 +28,9 @@ namespace kubus::rehearsal {
 struct ForkOptions {
   uint64_t seed = 1;
   Limits limits = {};
+  // Another pace, which decides races otherwise: Pods start and end at once, Jobs take longer, and
+  // the delays of messages vary.
+  bool brisk = false;
 };
 
 // The outside programs that would have reviewed a write in the real cluster. The fork admits such a

@@ -26,6 +26,8 @@ using core::v1::PodSpec;
 constexpr bus::Duration kHeartbeatInterval = std::chrono::seconds(15);
 // To start a Pod, to do the work of a Job's Pod, and to end a Pod.
 constexpr bus::Duration kStepTime = std::chrono::seconds(1);
+constexpr bus::Duration kBriskStepTime = std::chrono::milliseconds(15);
+constexpr bus::Duration kBriskWorkTime = std::chrono::seconds(5);
 constexpr int kExitAfterTerm = 143;
 // Further Pods of the Job keep running.
 constexpr int kMaxCompletions = 50;
@@ -71,11 +73,12 @@ struct Kubelets::Node {
   std::unique_ptr<kubelet::VolumeKeeper> volumes;
 };
 
-Kubelets::Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present)
+Kubelets::Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present, bool brisk)
     : ports_(ports),
       subjects_(cluster),
       cluster_(cluster),
       present_(present),
+      brisk_(brisk),
       precedents_(present) {
   const Snapshot& snapshot = present.snapshot();
   for (const Object& node : snapshot.objects(schema::builtin_kind("", "nodes"))) {
@@ -248,8 +251,11 @@ void Kubelets::retry_waiting(std::string_view ns) {
 
 // ---- the life of a Pod ----
 
-void Kubelets::step_soon(const ObjectKey& pod) {
-  work_[pod].timer = ports_.clock.after(kStepTime, [this, pod] { step(pod); });
+// `works`: the Pod of a Job does its work meanwhile.
+void Kubelets::step_soon(const ObjectKey& pod, bool works) {
+  bus::Duration brisk_time = works ? kBriskWorkTime : kBriskStepTime;
+  work_[pod].timer =
+      ports_.clock.after(brisk_ ? brisk_time : kStepTime, [this, pod] { step(pod); });
 }
 
 void Kubelets::step(const ObjectKey& key) {
@@ -295,7 +301,7 @@ void Kubelets::start(Node& node, const Object& pod, Work& work) {
       status[field] = (*failure)[field];
   } else if (!waits && belongs_to_job(pod) &&
              ++completions_[controller_reference(pod)->uid()->str()] <= kMaxCompletions) {
-    step_soon(pod.key());
+    step_soon(pod.key(), true);
   }
   report(node, pod, status);
 }

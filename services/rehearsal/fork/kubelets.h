@@ -14,7 +14,7 @@ namespace kubus::rehearsal {
 
 class Kubelets {
  public:
-  Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present);
+  Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present, bool brisk);
   ~Kubelets();
   Kubelets(const Kubelets&) = delete;
 
@@ -45,7 +45,7 @@ class Kubelets {
   void release_volumes(Node& node);
   void retry_waiting(std::string_view ns);
   void admit(Node& node, const Object& pod);
-  void step_soon(const ObjectKey& pod);
+  void step_soon(const ObjectKey& pod, bool works = false);
   void step(const ObjectKey& key);
   void start(Node& node, const Object& pod, Work& work);
   void end(Node& node, const Object& pod, Work& work);
@@ -57,6 +57,7 @@ class Kubelets {
   bus::Subjects subjects_;
   ClusterName cluster_;
   const Present& present_;
+  bool brisk_;  // see ForkOptions
   Precedents precedents_;
   std::map<std::string, std::unique_ptr<Node>, std::less<>> nodes_;
   std::map<ObjectKey, Work> work_;

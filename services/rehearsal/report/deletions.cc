@@ -52,6 +52,12 @@ void note_volumes(Trial& trial) {
   const schema::KindInfo& volumes = schema::builtin_kind("", "persistentvolumes");
   std::set<std::string, std::less<>> covered;
   for (const Span* span : trial.record.of(schema::builtin_kind("", "persistentvolumeclaims"))) {
+    if (span->first && !span->is_leaving() &&
+        storage::requested(span->last) > storage::requested(span->first)) {
+      trial.note("VolumeGrows", Level::kWarning, span->last.key(),
+                 fmt::format("{} {} grow, and a claim can't shrink again.",
+                             trial.name(span->last.key()), kWould));
+    }
     if (!span->is_removed()) continue;
     std::string volume = storage::volume_of(span->first);
     covered.insert(volume);
@@ -71,6 +77,21 @@ void note_volumes(Trial& trial) {
     trial.note("VolumeDeleted", Level::kWarning, span->first.key(),
                fmt::format("{} {} be deleted{}.", trial.name(span->first.key()), kWould,
                            span->deleted ? "" : " once no claim uses it"));
+  }
+}
+
+void note_system_roles(Trial& trial) {
+  for (const char* resource : {"clusterroles", "clusterrolebindings"}) {
+    for (const Span* span :
+         trial.record.of(schema::builtin_kind("rbac.authorization.k8s.io", resource))) {
+      ObjectKey key = span->last.key();
+      if (!span->is_removed() || trial.last_known(key).uid() != span->first.uid() ||
+          (key.name != "cluster-admin" && !key.name.starts_with("system:")))
+        continue;
+      trial.note(
+          "SystemRoleDeleted", Level::kWarning, key,
+          fmt::format("Everybody who depends on {} {} lose permissions.", trial.name(key), kWould));
+    }
   }
 }
 
@@ -131,6 +152,7 @@ void add_skipped(Trial& trial, const char* type, std::string_view what,
 
 void note_deletions(Trial& trial) {
   note_volumes(trial);
+  note_system_roles(trial);
   std::vector<ObjectKey> deleted;
   for (const auto& [id, span] : trial.record.spans) {
     if (span.is_removed() && !span.was_expiring() && !is_derived(span.first) &&
@@ -167,6 +189,13 @@ void note_unknowns(Trial& trial) {
     trial.not_rehearsed.push_back({"Containers", {}, "how the running containers react."});
   }
   add_timed(trial);
+  auto is_balancer = [&](const Span* span) {
+    auto spec = codec::part_to_value(span->last.kind(), span->last.bytes(), "spec");
+    return !span->is_leaving() && trial.written.contains(span->last.key()) &&
+           text_in(spec, "type") == "LoadBalancer";
+  };
+  if (std::ranges::any_of(trial.record.of(schema::builtin_kind("", "services")), is_balancer))
+    trial.not_rehearsed.push_back({"LoadBalancers", {}, "whether load balancers get an address."});
   bool any = false;
   std::set<std::string> kinds = kinds_with_operators(trial, &any);
   if (any) {

@@ -201,6 +201,29 @@ class ProblemReader {
     add_doubts(finding, &note);
   }
 
+  // Reports a Problem that is open before and after. `more_idle`: how many more Pods of the subject
+  // aren't ready.
+  void read_lasting(const ObjectKey& subject, int more_idle) {
+    ObjectKey key = diagnosis::problem_key(subject);
+    Object problem = opened_.contains(subject) ? Object() : trial_.last_known(key);
+    if (!problem) return;
+    auto history = trial_.record.problems.find(key);
+    bool fails = history != trial_.record.problems.end() && history->second.before &&
+                 is_outage(problem) && !is_outage(history->second.before);
+    bool is_expected =
+        !trial_.lost_node.empty() && subject.kind->builtin_resource() == "daemonsets";
+    std::optional<Finding> finding =
+        (fails || more_idle > 0) && !is_expected ? present_finding(subject) : std::nullopt;
+    if (!finding && !trial_.written.contains(subject)) return;
+    Note& note = trial_.note(
+        "ProblemStays", finding ? Level::kProblem : Level::kWarning, subject,
+        finding ? lasting_text(trial_, *finding) + " That is worse than its present Problem."
+                : fmt::format("The Problem of {} ({}) {} stay.", trial_.name(subject),
+                              printable(reason_of(problem)), kWould));
+    note.consequence.reason = reason_of(problem);
+    add_doubts(finding, &note);
+  }
+
   const Status& status() const { return view_.status(); }
 
  private:
@@ -291,7 +314,15 @@ class ProblemReader {
 
   void ends(const ObjectKey& subject, std::string_view reason) {
     std::optional<Object> object = view_.find(subject);
-    bool unknown = object && *object && is_of_containers(reason);
+    // A Pod that starts may have a fault that only a node shows.
+    auto starts = [&](const Span* span) {
+      return span->last.ns() == subject.ns && !span->is_leaving() &&
+             (!span->first || span->first.field("status.phase") == "Pending");
+    };
+    bool unknown =
+        object && *object &&
+        (is_of_containers(reason) ||
+         std::ranges::any_of(trial_.record.of(schema::builtin_kind("", "pods")), starts));
     Note& note = trial_.note(
         "ProblemEnds", Level::kGood, subject,
         fmt::format("The Problem of {} ({}) {} end{}.", trial_.name(subject), printable(reason),
@@ -311,9 +342,19 @@ class ProblemReader {
 void note_problems(Trial& trial) {
   ProblemReader reader(trial);
   for (const auto& entry : trial.record.problems) reader.read(entry.second);
+  auto is_idle = [](const Object& pod) {
+    diagnosis::Moment any;
+    diagnosis::PodState state = pod ? diagnosis::state_of(pod, any) : diagnosis::PodState();
+    return state.live && !state.working ? 1 : 0;
+  };
+  std::map<ObjectKey, int> more_idle;
+  for (const ObjectKey& key : trial.written) more_idle[key] = 0;
   for (const Span* span : trial.record.of(schema::builtin_kind("", "pods"))) {
     if (!span->first && !span->is_leaving()) reader.read_hidden_fault(span->last);
+    more_idle[trial.workload_of(span->last)] +=
+        (span->deleted ? 0 : is_idle(span->last)) - is_idle(span->first);
   }
+  for (const auto& [subject, count] : more_idle) reader.read_lasting(subject, count);
   if (trial.status) trial.status = reader.status();
 }
 

@@ -12,9 +12,9 @@ namespace {
 
 using plan::Question;
 
-// If the scheduler has chosen at random, the change is repeated with other seeds: more often if a
-// Pod has lacked room or the trials differ, and less often in a large cluster.
-constexpr size_t kUsualTrials = 4, kMaxTrials = 24;
+// A change that touches Pods is repeated with other seeds, and every other time at another pace:
+// more often if a Pod has lacked room or the trials differ, and less often in a large cluster.
+constexpr size_t kUsualTrials = 4, kMaxTrials = 16;
 constexpr size_t kPodsOfAllTrials = 2'000;
 
 using Identity = std::tuple<std::string, std::string, std::string, std::string, std::string, bool>;
@@ -168,7 +168,9 @@ class Rehearsal {
     bool random = false, scarce = false;
     size_t trials = 0;
     while (trials < std::min(affordable, scarce || tally.differs() ? kMaxTrials : kUsualTrials)) {
-      auto fork = Fork::open(snapshot_, {.seed = ++trials, .limits = limits_});
+      ++trials;
+      auto fork =
+          Fork::open(snapshot_, {.seed = trials, .limits = limits_, .brisk = trials % 2 == 0});
       if (!fork) return fork.error();
       Trial trial(**fork, asker_, sight_, home_of(question_));
       int64_t start_ns = trial.fork.admin().now_ns();
@@ -183,7 +185,8 @@ class Rehearsal {
       tally.add(std::move(trial.notes));
       scarce = scarce || trial.record.met_scarcity;
       random = random || trial.fork.chose_at_random();
-      if (!random) break;
+      bool has_pods = !trial.record.of(schema::builtin_kind("", "pods")).empty();
+      if (!random && (!has_pods || trials >= (scarce ? kUsualTrials : 2))) break;
     }
     if (random && trials == 1 && scarce) {
       add_unknown(
@@ -198,8 +201,8 @@ class Rehearsal {
                      : question_.type == Question::Type::kDrain ? drain_node(trial, question_)
                                                                 : lose_node(trial, node);
     if (!changed || !trial.refusals.empty()) return changed;
-    for (auto* add_notes : {note_problems, note_backends, note_connections, note_deletions,
-                            note_inputs, note_pods, note_unknowns})
+    for (auto* add_notes : {note_problems, note_backends, note_ingress_classes, note_connections,
+                            note_deletions, note_inputs, note_pods, note_unknowns})
       add_notes(trial);
     return trial.status;
   }

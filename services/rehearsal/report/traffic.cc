@@ -259,6 +259,29 @@ void note_backends(Trial& trial) {
   }
 }
 
+void note_ingress_classes(Trial& trial) {
+  const schema::KindInfo& classes = schema::builtin_kind("networking.k8s.io", "ingressclasses");
+  const schema::KindInfo& ingresses = schema::builtin_kind("networking.k8s.io", "ingresses");
+  if (trial.record.of(classes).empty() && trial.record.of(ingresses).empty()) return;
+  auto has_class = [](const Object& ingress, const std::vector<Object>& all) {
+    auto spec = codec::part_to_value(ingress.kind(), ingress.bytes(), "spec");
+    std::string_view name = text_in(spec, "ingressClassName");
+    return name.empty() || std::ranges::count(all, name, &Object::name) > 0;
+  };
+  std::vector<Object> after = trial.list(classes, ""),
+                      before = before_change(trial.record, classes, after);
+  for (const Object& ingress : trial.list(ingresses, "")) {
+    auto span = trial.record.spans.find({ingress.key(), std::string(ingress.uid())});
+    const Object& was = span == trial.record.spans.end() ? ingress : span->second.first;
+    if (!was || has_class(ingress, after) || !has_class(was, before)) continue;
+    Note& note =
+        trial.note("IngressUnserved", Level::kProblem, ingress.key(),
+                   fmt::format("{} {} no longer be served, because it has no IngressClass.",
+                               trial.name(ingress.key()), kWould));
+    note.visible = note.visible && trial.sight().lists(classes, "");
+  }
+}
+
 void note_connections(Trial& trial) {
   if (!may_cut_connections(trial)) return;
   bool complete = ConnectionReader(trial).read();

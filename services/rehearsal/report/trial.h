@@ -88,6 +88,7 @@ Status lose_node(Trial& trial, const std::string& node);
 // These add the notes about one family of consequences.
 void note_problems(Trial& trial);
 void note_backends(Trial& trial);  // after note_problems()
+void note_ingress_classes(Trial& trial);
 void note_connections(Trial& trial);
 void note_pods(Trial& trial);
 void note_deletions(Trial& trial);

@@ -12,7 +12,8 @@ namespace {
 
 struct Score {
   int refused = 0, opened = 0, said_would = 0, said_may = 0, may_opened = 0;
-  int seeds_with_may = 0, missed = 0, invented = 0, other_errors = 0, failed_seeds = 0;
+  int of_images = 0, seeds_with_may = 0, missed = 0, invented = 0, other_errors = 0,
+      failed_seeds = 0;
   double planning_seconds = 0;
 };
 
@@ -48,6 +49,9 @@ std::vector<std::string> compare(const plan::Answer& answer, const Outcome& outc
       complain(&score->invented, fmt::format("{} got no Problem ({})", subject, c.reason));
   }
   score->seeds_with_may += says_may ? 1 : 0;
+  // An image that no Pod has tried to pull is beyond a plan, which says so.
+  score->of_images += static_cast<int>(
+      std::erase_if(unnamed, [](const auto& entry) { return entry.second == "ImageUnavailable"; }));
   for (const auto& [subject, reason] : unnamed)
     complain(&score->missed, fmt::format("it missed the Problem of {} ({})", subject, reason));
   if (outcome.drain_blocked ? !may_block : would_block)
@@ -102,6 +106,7 @@ int judge(const OptionValues& options) {
              s.said_would, s.said_may, s.seeds_with_may, s.may_opened);
   fmt::print("Missed: {}. Named in vain: {}. Wrong about a refusal, a drain or an end: {}.\n",
              s.missed, s.invented, s.other_errors);
+  fmt::print("Not foreseeable, because no Pod had tried the image: {}.\n", s.of_images);
   fmt::print("Processor time for a seed: {:.2f} s, of which {:.2f} s for the plan.\n",
              processor_seconds() / static_cast<double>(count),
              s.planning_seconds / static_cast<double>(count));

@@ -118,8 +118,10 @@ TEST_F(Report, DoesNotBlameTheChangeForWhatWasUnderWay) {
   EXPECT_THAT(write({patch_container("shop/web", "")}),
               ElementsAre("2 Pods of deployment/web would be replaced."));
   EXPECT_EQ(answer_.verdict, Verdict::kSafe);
-  EXPECT_THAT(write({patch_container("shop/big", "")}),
-              Contains("The Problem of deployment/big (Unschedulable) would end."));
+  EXPECT_THAT(
+      write({patch_container("shop/big", "")}),
+      Contains(
+          "The Problem of deployment/big (Unschedulable) may end, if the new containers work."));
 }
 
 TEST_F(Report, AnOpenProblemHidesNoNewFault) {
@@ -128,6 +130,34 @@ TEST_F(Report, AnOpenProblemHidesNoNewFault) {
               ElementsAre("deployment/web: new Pods would lack configuration (ConfigMap \"b\" "
                           "doesn't exist). It has a Problem already."));
   EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+}
+
+TEST_F(Report, SaysThatAnOpenProblemStaysOrGetsWorse) {
+  given({deployment("shop/web", 4, "", ", resources: {requests: {cpu: 3}}")});
+  EXPECT_THAT(write({patch("deployment/shop/web", "metadata: {labels: {team: a}}")}),
+              ElementsAre("The Problem of deployment/web (Unschedulable) would stay."));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  EXPECT_THAT(ask({.type = Question::Type::kDrain, .node = "n1"}),
+              Contains(HasSubstr("2 of 4 Pods would fit on no node")));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+}
+
+TEST_F(Report, NamesLossesThatOpenNoProblem) {
+  given(
+      {creation("ingressclass/edge", yaml_value("spec: {controller: kubus.io/ingress}")),
+       deployment("shop/web", 1,
+                  ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"),
+       creation("pvc/shop/data",
+                yaml_value(
+                    "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}")),
+       service("shop/web"), binding("clusterrolebinding/system:ops", "view"),
+       creation("ingress/shop/web", yaml_value("spec: {ingressClassName: edge, defaultBackend: "
+                                               "{service: {name: web, port: {number: 80}}}}"))});
+  EXPECT_THAT(write({deletion("ingressclass/edge"), deletion("clusterrolebinding/system:ops"),
+                     patch("pvc/shop/data", "spec: {resources: {requests: {storage: 2Gi}}}")}),
+              ElementsAre("ingress/web would no longer be served, because it has no IngressClass.",
+                          HasSubstr("persistentvolumeclaim/data would grow"),
+                          HasSubstr("system:ops would lose permissions")));
 }
 
 TEST_F(Report, DoesNotBlameTheChangeForADeadline) {
@@ -320,7 +350,7 @@ TEST_F(Report, SaysMayIfTheSchedulerDecides) {
                       "free}}}]}}",
                   requests)});
   EXPECT_THAT(write({deployment("shop/free", 1, "", requests)}),
-              Contains("The Problem of deployment/bound (Unschedulable) may end."));
+              Contains("1 Pod of deployment/bound may start."));
 }
 
 TEST_F(Report, RehearsesWhatAWebhookHasChanged) {
