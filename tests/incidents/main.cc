@@ -6,6 +6,7 @@
 #include "schemas/lib/codec/yaml.h"
 #include "schemas/lib/options/program.h"
 #include "services/common/host/os/files.h"
+#include "tests/incidents/foresight.h"
 #include "tests/incidents/guarded.h"
 #include "tests/incidents/trial.h"
 
@@ -40,6 +41,7 @@ json::object read_table(const std::string& folder, const std::string& only) {
 int judge(const OptionValues& options) {
   json::object common = read_yaml(options.text("folder") + "/common.yaml");
   json::object table = read_table(options.text("folder") + "/table", options.text("only"));
+  if (options.flag("foresee")) return foresee(common, table);
   if (options.flag("guard")) return judge_guards(common, table, options.flag("verbose")), 0;
   auto first = static_cast<int>(options.number("round"));
   int64_t end = first + (options.given("round") ? 1 : options.number("rounds"));
@@ -82,6 +84,7 @@ int main(int argc, char** argv) {
       .range(1, 10'000);
   options.number("round", "N", "Run only this round").range(0, 10'000);
   options.flag("guard", "Put the culprit's writes under Guards, and print what they revert");
+  options.flag("foresee", "Plan the culprit's writes, and print what the plans foresee");
   options.flag("answers", "Also print the true answers");
   options.flag("verbose", "Print each write, and the answer as JSON");
   options.text("folder", "DIR", "Where common.yaml and table/ are", "tests/incidents");
