@@ -105,6 +105,7 @@ class GuardedUser : public User {
           .was_troubled = static_cast<bool>(stage_.chronicle.find(problem_))};
     }
     auto guard = guards::guard_behind(text_of(event->actor()), text_of(event->source()));
+    if (is_guard) guard = changed;
     if (!guard || !commands_.contains(guard->name)) return;
     Command& command = commands_.at(guard->name);
     if (text_of(event->manager()) == "kubus-guard" && command.reverts.empty()) ++command.restarts;
