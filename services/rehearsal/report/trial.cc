@@ -43,8 +43,8 @@ Object Trial::last_known(const ObjectKey& key) {
   auto [at, fresh] = read_.try_emplace(key);
   if (!fresh) return at->second;
   auto object = inquiry::read_object(fork.admin(), key);
-  if (object) at->second = *std::move(object);
-  if (!object && object.error().code != Code::kNotFound && status) status = object.error();
+  if (object) return at->second = *std::move(object);
+  if (object.error().code != Code::kNotFound && status) status = object.error();
   return at->second;
 }
 
