@@ -121,10 +121,13 @@ bool is_on_namespace(const wire::Operation& op) {
 const schema::Registry& kinds_for_operation(Environment& env, const Transaction* tx,
                                             const wire::Request& request,
                                             const wire::Operation& op) {
-  if (tx == nullptr || !wire::is_write(op.verb()) || !may_define_own_kinds(request))
+  if (tx == nullptr || !wire::is_write(op.verb()) || !request.atomic() ||
+      request.operations()->size() < 2)
     return env.ports.kinds;
   std::string definition = string_of(op.resource()).append(".").append(text_of(op.group()));
-  return kinds_defined_by(env, tx->view(), definition);
+  const schema::Registry& kinds = kinds_defined_by(env, tx->view(), definition);
+  // In this order, because a scan of all operations for each of them would be quadratic.
+  return &kinds == &env.ports.kinds || may_define_own_kinds(request) ? kinds : env.ports.kinds;
 }
 
 Error reply_is_full() {
