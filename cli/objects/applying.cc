@@ -24,6 +24,12 @@ bool is_selected(const selectors::LabelSelector& selector, const Manifest& manif
   });
 }
 
+// An object that has changed may no longer be one that --prune selects. A dry run deletes nothing,
+// so a new status needn't disturb it.
+void require_unchanged(const ApplyStep& step, bool dry_run, wire::OperationT* op) {
+  if (step.prunes && !dry_run) op->precondition_revision = step.before.revision().value();
+}
+
 }  // namespace
 
 void add_ownership_options(Options* options) {
@@ -138,6 +144,7 @@ Result<StepOutcome> send_step(Session& session, const ApplyStep& step, bool dry_
   wire::RequestT request;
   request.dry_run = dry_run;
   request.operations.push_back(operation_of(step));
+  require_unchanged(step, dry_run, request.operations[0].get());
   auto answer = call_in_command(session, std::move(request));
   if (!answer) return answer.error();
   return outcome_of(step, *answer, answer->outcome());
@@ -164,6 +171,8 @@ wire::RequestT transaction_of(Session& session, const std::vector<ApplyStep>& st
 Result<inquiry::TransactionAnswer> send_steps(Session& session, const std::vector<ApplyStep>& steps,
                                               wire::RequestT request) {
   bool dry_run = request.dry_run;
+  for (size_t i = 0; i < steps.size(); ++i)
+    require_unchanged(steps[i], dry_run, request.operations[i].get());
   std::optional<size_t> refused;
   auto answer = inquiry::send_transaction(session, std::move(request), &refused);
   if (answer) return answer;
@@ -176,7 +185,9 @@ Result<inquiry::TransactionAnswer> send_steps(Session& session, const std::vecto
   text += unanswered && !dry_run
               ? "\n  either everything or nothing was applied; repeat the command to be sure"
               : "\n  nothing was applied";
-  return Error(Code::kInvalid, std::move(text));
+  bool outdated =
+      why.code == Code::kConflict && refused && *refused < steps.size() && steps[*refused].prunes;
+  return Error(outdated ? Code::kConflict : Code::kInvalid, std::move(text));
 }
 
 }  // namespace kubus::cli

@@ -74,7 +74,7 @@ Result<const char*> apply_manifest(Session& session, const Manifest& manifest,
 // Returns the command's request with an operation for each step. The caller may append others.
 wire::RequestT transaction_of(Session& session, const std::vector<ApplyStep>& steps);
 // Sends that request. The error names the refused manifest or the limit, and says whether anything
-// was applied.
+// was applied. kConflict: an object to prune has changed since steps_of().
 Result<inquiry::TransactionAnswer> send_steps(Session& session, const std::vector<ApplyStep>& steps,
                                               wire::RequestT request);
 

@@ -13,7 +13,8 @@ namespace {
 // The qualified resource, the namespace and the name.
 using NeededName = std::tuple<std::string, std::string, std::string>;
 
-constexpr size_t kMaxStepsOfDryRun = 512;
+// The store runs a request without a pause, and all other writers wait for it.
+constexpr size_t kMaxStepsOfDryRun = 64;
 
 NeededName needed_name(const ObjectKey& key) {
   // All of them count for each object of their namespace.

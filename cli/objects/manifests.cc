@@ -12,7 +12,6 @@
 
 #include "cli/command/session.h"
 #include "cli/objects/printer.h"
-#include "cli/objects/private_file.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/base/printable.h"
@@ -39,19 +38,38 @@ bool is_manifest(const fs::path& path) {
   return e == ".yaml" || e == ".yml" || e == ".json";
 }
 
-// Doesn't follow links to folders, which could form a cycle.
-Result<std::vector<std::string>> files_in(const std::string& path, bool recursive) {
+// Returns why an entry that may hold manifests isn't read, or "". Links to folders aren't followed,
+// because they could form a cycle.
+std::string why_skipped(const fs::directory_entry& entry, bool recursive) {
+  std::error_code error;
+  fs::file_status target = entry.status(error);
+  bool named = is_manifest(entry.path());
+  if (error) return named || recursive ? error.message() : "";
+  if (fs::is_directory(target))
+    return recursive && entry.is_symlink(error) ? "-R doesn't follow links to folders" : "";
+  return named && !fs::is_regular_file(target) ? "it isn't a regular file" : "";
+}
+
+Result<std::vector<std::string>> files_in(const std::string& path, const ManifestFiles& given) {
   std::error_code error;
   if (path == "-" || !fs::is_directory(path, error)) return std::vector<std::string>{path};
   std::vector<fs::path> found;
   fs::recursive_directory_iterator entry(path, error);
   std::string current = path;
   for (; !error && entry != fs::recursive_directory_iterator(); entry.increment(error)) {
-    if (!recursive) entry.disable_recursion_pending();
+    if (!given.recursive) entry.disable_recursion_pending();
     current = entry->path().string();
-    std::error_code dangling;
-    if (entry->is_regular_file(dangling) && is_manifest(entry->path()))
-      found.push_back(entry->path());
+    std::string why = why_skipped(*entry, given.recursive);
+    if (why.empty()) {
+      if (is_manifest(entry->path()) && entry->is_regular_file(error))
+        found.push_back(entry->path());
+    } else if (given.must_be_complete) {
+      return Error(Code::kBadRequest, "cannot read " + printable(current) + ": " + why +
+                                          "; --prune would delete its objects");
+    } else {
+      std::fprintf(stderr, "Warning: skipped %s: %s\n", printable(current).c_str(), why.c_str());
+    }
+    if (error) break;
   }
   if (error) return Error(Code::kBadRequest, "cannot read " + current + ": " + error.message());
   std::sort(found.begin(), found.end());
@@ -85,16 +103,18 @@ Result<std::string> kustomized(const std::string& folder) {
   if (command[0].empty())
     return Error(Code::kUnavailable,
                  "-k needs the program kustomize or kubectl; neither is on PATH");
-  auto file = create_private_file("kustomize");
-  if (!file) return file.error();
-  command.insert(command.end(), {"-o", *file, "--", folder});
-  auto ended = run_program(command, Capture::kBoth, "");
-  auto content = content_of(*file);
-  std::remove(file->c_str());
+  std::string program = command[0];
+  // The output can contain Secrets, so it goes into no file. The comment after it keeps the last
+  // value's newlines, which run_program() would remove.
+  command.insert(command.begin(), {"/bin/sh", "-c", "\"$@\" && echo '#'", "sh"});
+  command.insert(command.end(), {"--", folder});
+  auto ended = run_program(command, Capture::kStdout, "");
   if (!ended) return ended.error();
-  if (!ended->output.empty()) std::fprintf(stderr, "%s\n", ended->output.c_str());
-  if (ended->succeeded()) return content;
-  return Error(Code::kInvalid, command[0] + " couldn't build " + printable(folder));
+  if (!ended->succeeded())
+    return Error(Code::kInvalid, program + " couldn't build " + printable(folder));
+  if (ended->output.size() > kMaxFileBytes)
+    return Error(Code::kTooLarge, "the output of -k is too large; the limit is 64 MiB");
+  return std::move(ended->output);
 }
 
 std::string unknown_kind(const std::string& api_version, const std::string& kind,
@@ -126,7 +146,7 @@ class Reader {
       read("output of -k " + given.kustomization, content);
     }
     for (const std::string& path : given.paths) {
-      auto files = files_in(path, given.recursive);
+      auto files = files_in(path, given);
       if (!files) return files.error();
       for (const std::string& file : *files)
         read(file == "-" ? "standard input" : file, content_of(file));
@@ -313,6 +333,7 @@ void add_manifest_options(Options* options) {
 Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* verb, Names names,
                                            Definitions definitions) {
   ManifestFiles files = files_of(call);
+  files.must_be_complete = call.options.has("prune") && call.options.flag("prune");
   files.paths.insert(files.paths.begin(), call.words.begin(), call.words.end());
   auto out = read_manifests(
       files, call.options.text("namespace"), names, call.kinds,

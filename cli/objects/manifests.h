@@ -34,6 +34,7 @@ struct ManifestFiles {
   std::vector<std::string> paths;
   bool recursive = false;
   std::string kustomization = {};  // instead of paths: what kustomize or kubectl builds from it
+  bool must_be_complete = false;   // refuses the entries of a folder that it otherwise warns of
 
   bool empty() const { return paths.empty() && kustomization.empty(); }
 };

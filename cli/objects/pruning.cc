@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <cstdio>
 #include <set>
 #include <tuple>
 
+#include "cli/objects/changes.h"
+#include "cli/objects/printer.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -52,6 +55,41 @@ Result<std::vector<const schema::KindInfo*>> pruned_kinds(const Invocation& call
   return out;
 }
 
+void warn_of_spared(const Object& object, std::string_view why) {
+  std::fflush(stdout);
+  fmt::print(stderr, "Warning: --prune keeps {}{}{}: {}\n",
+             printable(display_name(object.kind(), object.name())),
+             object.ns().empty() ? "" : " -n ", object.ns(), printable(why));
+}
+
+// Returns whether -l selects the object, only this manager applies it, it has no owner, and it
+// isn't terminating. Warns if another manager is the only obstacle.
+bool is_prunable(const Object& object, const Invocation& call) {
+  boost::json::value metadata = codec::part_to_value(object.kind(), object.bytes(), "metadata");
+  if (object.terminating() || !array_in(metadata, "ownerReferences").empty()) return false;
+  auto selector = selectors::LabelSelector::parse(call.options.text("selector"));
+  const boost::json::object& labels = object_in(metadata, "labels");
+  auto label = [&](std::string_view key) {
+    return labels.contains(key) ? std::optional(text_in(labels, key)) : std::nullopt;
+  };
+  if (!selector || !selector->matches(label)) return false;
+  bool applied = false;
+  std::optional<std::string_view> other;
+  for (const boost::json::value& entry : array_in(metadata, "managedFields")) {
+    if (!text_in(entry, "subresource").empty()) continue;
+    std::string_view manager = text_in(entry, "manager");
+    bool applies = text_in(entry, "operation") == "Apply";
+    if (manager == call.options.text("field-manager")) {
+      applied |= applies;
+    } else if (applies || manager == "helm") {  // Helm 3 creates and patches
+      other = manager;
+    }
+  }
+  if (applied && other)
+    warn_of_spared(object, fmt::format("the manager \"{}\" applies it too", *other));
+  return applied && !other;
+}
+
 }  // namespace
 
 void add_prune_options(Options* options) {
@@ -77,15 +115,6 @@ Status check_prune_options(const Invocation& call, const selectors::LabelSelecto
                "--prune needs -l to select the objects that it may delete, or --all");
 }
 
-bool is_prunable(const Object& object, std::string_view field_manager) {
-  boost::json::value metadata = codec::part_to_value(object.kind(), object.bytes(), "metadata");
-  if (object.terminating() || !array_in(metadata, "ownerReferences").empty()) return false;
-  return std::ranges::any_of(array_in(metadata, "managedFields"), [&](const auto& entry) {
-    return text_in(entry, "manager") == field_manager && text_in(entry, "operation") == "Apply" &&
-           text_in(entry, "subresource").empty();
-  });
-}
-
 Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& call,
                                             const std::vector<Manifest>& manifests) {
   std::vector<ApplyStep> out;
@@ -97,7 +126,13 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
     return std::tuple(key.kind->qualified_resource(), key.ns, key.name);
   };
   std::set<std::tuple<std::string, std::string, std::string>> kept;
-  for (const Manifest& m : manifests) kept.insert(identity(m.key));
+  for (const Manifest& m : manifests) {
+    kept.insert(identity(m.key));
+    // Deleting either of these would delete the manifest's object.
+    kept.emplace("namespaces", "", m.key.ns);
+    kept.emplace("customresourcedefinitions.apiextensions.k8s.io", "",
+                 m.key.kind->qualified_resource());
+  }
   std::set<std::string> namespaces{""};
   for (const Manifest& m : selected_manifests(call, manifests)) namespaces.insert(m.key.ns);
   for (const std::string& ns : namespaces) {
@@ -113,9 +148,7 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
       }
       for (Object& object : page->items) {
         ObjectKey key = object.key();
-        if (kept.contains(identity(key)) ||
-            !is_prunable(object, call.options.text("field-manager")))
-          continue;
+        if (kept.contains(identity(key)) || !is_prunable(object, call)) continue;
         out.push_back({.manifest = {"--prune", std::move(key), nullptr},
                        .prunes = true,
                        .before = std::move(object)});
@@ -123,6 +156,24 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
     }
   }
   return out;
+}
+
+Result<bool> send_deletion(Session& session, const Invocation& call, ApplyStep step) {
+  bool spared = false;
+  Status done = retry_on_conflict([&]() -> Status {
+    auto outcome = send_step(session, step, call.options.flag("dry-run"));
+    if (outcome) return {};
+    if (outcome.error().code != Code::kConflict) return outcome.error();
+    auto current = session.get(step.manifest.key);
+    if (!current) return current.error();
+    spared = current->uid() != step.before.uid() || !is_prunable(*current, call);
+    step.before = *std::move(current);
+    return spared ? Status() : Status(outcome.error());
+  });
+  if (spared) warn_of_spared(step.before, "it changed while the command ran");
+  if (done) return !spared;
+  if (done.error().code == Code::kNotFound) return false;
+  return done.error();
 }
 
 }  // namespace kubus::cli

@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "cli/objects/applying.h"
+#include "cli/objects/changes.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
@@ -91,8 +92,10 @@ class Report {
   size_t refused_ = 0;
 };
 
-Status apply_atomically(Session& session, const Invocation& call,
-                        const std::vector<Manifest>& manifests, GuardTimes times, Report* report) {
+// Sets `outdated` if nothing was applied because an object to prune has changed.
+Status try_atomically(Session& session, const Invocation& call,
+                      const std::vector<Manifest>& manifests, GuardTimes times, Report* report,
+                      bool* outdated) {
   auto steps = steps_of(session, call, manifests);
   if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
   wire::RequestT request = transaction_of(session, *steps);
@@ -102,6 +105,7 @@ Status apply_atomically(Session& session, const Invocation& call,
   if (!guard) return guard.error();
   if (!request.dry_run) Report::announce(*steps);
   auto answer = send_steps(session, *steps, std::move(request));
+  *outdated = !answer && answer.error().code == Code::kConflict;
   if (!answer) return answer.error();
   for (size_t i = 0; i < steps->size(); ++i) {
     const ApplyStep& step = (*steps)[i];
@@ -116,6 +120,17 @@ Status apply_atomically(Session& session, const Invocation& call,
   if (!times || report->is_dry_run()) return printed;
   Status followed = follow_guard(session, call, times, *guard);
   return followed && call.exit_code == 0 ? printed : followed;
+}
+
+Status apply_atomically(Session& session, const Invocation& call,
+                        const std::vector<Manifest>& manifests, GuardTimes times, Report* report) {
+  Status done;
+  (void)retry_on_conflict([&] {
+    bool outdated = false;
+    done = try_atomically(session, call, manifests, times, report, &outdated);
+    return outdated ? done : Status();
+  });
+  return done;
 }
 
 void send_each(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
@@ -151,13 +166,13 @@ void try_each(Session& session, const Invocation& call, const std::vector<Manife
   }
 }
 
-Status prune(Session& session, const std::vector<ApplyStep>& deletions, Report* report) {
+Status prune(Session& session, const Invocation& call, const std::vector<ApplyStep>& deletions,
+             Report* report) {
   if (!report->is_dry_run()) Report::announce(deletions);
   for (const ApplyStep& step : deletions) {
-    auto outcome = send_step(session, step, report->is_dry_run());
-    if (!outcome && outcome.error().code == Code::kNotFound) continue;
-    if (!outcome) return refusal_of(step.manifest, outcome.error());
-    report->accepted(step, *std::move(outcome));
+    auto deleted = send_deletion(session, call, step);
+    if (!deleted) return refusal_of(step.manifest, deleted.error());
+    if (*deleted) report->accepted(step, {"pruned", {}});
   }
   return {};
 }
@@ -169,7 +184,7 @@ Status apply_one_by_one(Session& session, const Invocation& call, const std::vec
   if (!deletions) return deletions.error();
   std::vector<Manifest> manifests = in_order_of_need(selected_manifests(call, all), session);
   (report->is_dry_run() ? try_each : send_each)(session, call, manifests, report);
-  Status pruned = report->has_refusals() ? Status() : prune(session, *deletions, report);
+  Status pruned = report->has_refusals() ? Status() : prune(session, call, *deletions, report);
   Status finished = report->finish(manifests.size());
   return pruned ? finished : pruned;
 }

@@ -9,6 +9,7 @@
 #include "cli/objects/pruning.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/history/inquiry/difference.h"
 #include "services/history/undo/revert.h"
@@ -92,14 +93,19 @@ Status compare_manifests(const Invocation& call, const std::string& output, bool
   if (!steps) return steps.error();
   auto outcomes = dry_run_steps(**session, *steps, true);
   std::string refusals;
+  bool has_refused_manifest = false;
   for (size_t i = 0; i < steps->size(); ++i) {
     const ApplyStep& step = (*steps)[i];
+    // The deletions come last, and apply sends none of them after a refused manifest.
+    if (step.prunes && has_refused_manifest) break;
     if (outcomes[i] && !step.prunes && !outcomes[i]->object)
       outcomes[i] = Error(Code::kInternal, "the answer lacks the object");
     if (!outcomes[i]) {
       refusals.append("\n  ").append(refusal_of(step.manifest, outcomes[i].error()).message);
+      has_refused_manifest |= !step.prunes;
       continue;
     }
+    if (!step.warning.empty()) fmt::print(stderr, "Warning: {}\n", printable(step.warning));
     ObjectChange change = change_of(step, outcomes[i]->object, call.options.flag("with-secrets"));
     if (change.sign == '~' && change.fields.empty()) continue;
     call.exit_code = 1;

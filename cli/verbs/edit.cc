@@ -1,6 +1,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <array>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 
@@ -34,8 +36,44 @@ std::string without_header(std::string_view text) {
   return std::string(text);
 }
 
-// Returns the file's text after the user has edited it.
-Result<std::string> run_editor(const std::string& file) {
+// Removes a file at the end of its scope, and if a signal ends the process before that. Only one
+// may exist at a time.
+class FileRemoval {
+ public:
+  explicit FileRemoval(std::string file) : file_(std::move(file)) {
+    path_ = file_.c_str();
+    for (size_t i = 0; i < kSignals.size(); ++i) {
+      ::sigaction(kSignals[i], nullptr, &before_[i]);
+      if (before_[i].sa_handler != SIG_IGN) std::signal(kSignals[i], remove_and_end);
+    }
+  }
+  FileRemoval(const FileRemoval&) = delete;
+  FileRemoval& operator=(const FileRemoval&) = delete;
+  ~FileRemoval() {
+    ::unlink(path_);
+    for (size_t i = 0; i < kSignals.size(); ++i) ::sigaction(kSignals[i], &before_[i], nullptr);
+  }
+
+ private:
+  static void remove_and_end(int number) {
+    ::unlink(path_);
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+  }
+
+  static constexpr std::array kSignals{SIGINT, SIGHUP, SIGTERM};
+  static inline const char* path_ = nullptr;
+  const std::string file_;
+  std::array<struct sigaction, kSignals.size()> before_{};
+};
+
+// Lets the user edit the text, which also has the saved changes if the editor fails. It is in a
+// file only while the editor runs, because it can contain a Secret.
+Status run_editor(std::string* text) {
+  auto file = create_private_file("edit");
+  if (!file) return file.error();
+  FileRemoval removal(*file);
+  if (Status s = write_in_place(*file, *text, {.mode = kSecretMode}); !s) return s;
   std::string editor = "vi";
   for (const char* variable : {"EDITOR", "KUBE_EDITOR"}) {
     const char* value = std::getenv(variable);
@@ -43,9 +81,12 @@ Result<std::string> run_editor(const std::string& file) {
   }
   std::fflush(stdout);
   // The variable is a command line, as in `code --wait`. The file's name is an argument.
-  auto ended = run_program({"/bin/sh", "-c", editor + " \"$1\"", "sh", file}, Capture::kNothing);
+  auto ended = run_program({"/bin/sh", "-c", editor + " \"$1\"", "sh", *file}, Capture::kNothing);
   if (!ended) return ended.error();
-  if (ended->succeeded()) return read_file(file);
+  auto saved = read_file(*file);
+  if (!saved) return saved.error();
+  *text = *std::move(saved);
+  if (ended->succeeded()) return {};
   return Error(Code::kInternal,
                fmt::format("the editor \"{}\" failed; KUBE_EDITOR or EDITOR names another one",
                            printable(editor)));
@@ -53,22 +94,22 @@ Result<std::string> run_editor(const std::string& file) {
 
 class Edit {
  public:
-  Edit(const Invocation& call, const Object& object, std::string file)
+  Edit(const Invocation& call, const Object& object)
       : call_(call),
         key_(object.key()),
         original_(document_of(object)),
-        unedited_(codec::to_yaml(original_)),
-        file_(std::move(file)) {}
+        unedited_(codec::to_yaml(original_)) {}
 
-  // Removes the file, unless it has changes that the cluster doesn't have.
+  // Leaves a file if there are changes that the cluster doesn't have.
   Status run() {
     Status done = edit_until_accepted();
-    if (done || without_header(read_or_empty(file_)) == unedited_) {
-      ::unlink(file_.c_str());
-      return done;
-    }
-    return Error(Code::kInvalid, fmt::format("{}\n  your changes are in {}",
-                                             printable(done.error().message), file_));
+    if (done || without_header(text_) == unedited_) return done;
+    auto file = create_private_file("edit");
+    Status saved = file ? write_in_place(*file, text_, {.mode = kSecretMode}) : file.error();
+    std::string where = saved ? "are in " + *file : "are lost: " + saved.error().message;
+    if (saved && key_.kind->confidential) where += "; it has secret values, so remove it after use";
+    return Error(Code::kInvalid,
+                 fmt::format("{}\n  your changes {}", printable(done.error().message), where));
   }
 
  private:
@@ -76,23 +117,20 @@ class Edit {
     std::string body = unedited_;
     for (Status last;;) {
       std::string reason = last ? "" : " Refused: " + printable(last.error().message);
-      Status written = write_in_place(file_, fmt::format("{}#{}\n{}", kHeader, reason, body),
-                                      {.mode = kSecretMode});
-      if (!written) return written;
-      auto text = run_editor(file_);
-      if (!text) return text.error();
-      std::string edited = without_header(*text);
+      text_ = fmt::format("{}#{}\n{}", kHeader, reason, body);
+      if (Status s = run_editor(&text_); !s) return s;
+      std::string edited = without_header(text_);
       if (edited == unedited_ || edited.find_first_not_of(" \t\r\n") == std::string::npos) {
         fmt::print(stderr, "Edit cancelled, no changes made.\n");
         return {};
       }
       if (edited == body) return last;
       body = std::move(edited);
-      last = submit(*text);
+      last = submit(text_);
       bool can_be_fixed =
           !last && (last.error().code == Code::kInvalid || last.error().code == Code::kBadRequest);
       // A script as the editor would never give up.
-      if (!can_be_fixed || ::isatty(STDIN_FILENO) == 0) return last;
+      if (!can_be_fixed || is_overtaken_ || ::isatty(STDIN_FILENO) == 0) return last;
     }
   }
 
@@ -112,6 +150,7 @@ class Edit {
     if (current->uid() != text_in(object_in(original_, "metadata"), "uid"))
       return Error(Code::kNotFound, name + " was deleted and created again while you edited it");
     auto patch = patch_of_edit(*key_.kind, original_, edited, document_of(*current));
+    is_overtaken_ = !patch;
     if (!patch) return patch.error();
     kit::WriteOptions options;
     options.revision = current->revision();
@@ -128,7 +167,10 @@ class Edit {
   const Invocation& call_;
   const ObjectKey key_;
   const boost::json::value original_;
-  const std::string unedited_, file_;
+  const std::string unedited_;
+  std::string text_;
+  // Somebody else changed an edited field, so another value would be refused too.
+  bool is_overtaken_ = false;
 };
 
 Status run(const Invocation& call) {
@@ -149,9 +191,7 @@ Status run(const Invocation& call) {
   }
   if (objects.empty()) return Error(Code::kNotFound, "nothing found");
   for (const Object& object : objects) {
-    auto file = create_private_file("edit");
-    if (!file) return file.error();
-    if (Status s = Edit(call, object, *file).run(); !s) return s;
+    if (Status s = Edit(call, object).run(); !s) return s;
   }
   return {};
 }

@@ -29,7 +29,7 @@ Y
 cat >shop/more/b.yaml <<'Y'
 {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 9}
 ---
-{apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {team: shop}}}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -86,6 +86,47 @@ expect "configmap/old pruned" kubus apply -f shop --prune -l app=shop --atomic
 expect "configmap/unlabeled pruned" remote apply -f shop --prune --all
 equal $'configmap/foreign\nconfigmap/kube-root-ca.crt' kubus get configmaps -n shop -o name
 
+say "what prune keeps"
+map() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $1, namespace: shop, labels: {app: shop}}}"; }
+for manager in kubus blog; do map shared | kubus apply -f - --field-manager $manager >/dev/null; done
+expect 'keeps configmap/shared -n shop: the manager "blog"' kubus apply -f shop --prune --all
+expect shared kubus get configmap shared -n shop
+kubus delete configmap shared -n shop >/dev/null
+lacks pruned kubus apply -f shop --prune --all --dry-run --prune-allowlist core/v1/Namespace \
+  --prune-allowlist apiextensions.k8s.io/v1/CustomResourceDefinition
+for link in db.yaml:missing.yaml db:missing db:../shop/more; do
+  mkdir linked
+  cp shop/a.yaml linked
+  ln -s "${link#*:}" "linked/${link%:*}"
+  refuse "cannot read linked/db" kubus apply -R -f linked --prune --all --dry-run
+  expect "Warning: skipped linked/db" kubus apply -R -f linked --dry-run
+  rm -r linked
+done
+map old | kubus apply -f - >/dev/null
+exits 2 kubus diff -f shop -f bad.yaml --prune --all
+lacks configmap/old cat out
+# Between its list and its deletions, the command announces them into a full pipe and so waits.
+cat >meanwhile.py <<'PY'
+import fcntl, os, pathlib, subprocess, sys, time
+kubus = sys.argv[1]
+reader, writer = os.pipe()
+os.write(writer, b"\n" * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+command = subprocess.Popen(sys.argv[1:], stderr=writer)
+os.close(writer)
+while "pipe_write" not in pathlib.Path(f"/proc/{command.pid}/wchan").read_text():
+    assert command.poll() is None
+    time.sleep(0.01)
+for name, label in ("moved", "app=blog"), ("old", "touched=yes"):
+    subprocess.run([kubus, "label", "configmap", name, label, "-n", "shop", "--overwrite"], check=True)
+print(os.fdopen(reader).read().strip())
+sys.exit(command.wait())
+PY
+for atomic in "" --atomic; do
+  for name in old moved; do map $name | kubus apply -f - >/dev/null; done
+  expect "configmap/old pruned" timeout 60 python3 meanwhile.py "$bin/kubus" apply -f shop --prune -l app=shop $atomic
+  expect "deleted" kubus delete configmap moved -n shop
+done
+
 say "kustomize"
 mkdir base
 printf 'namespace: shop\ngeneratorOptions: {disableNameSuffixHash: true}\nconfigMapGenerator: [{name: made, literals: [a=1, b=1]}]\n' >base/kustomization.yaml
@@ -93,6 +134,10 @@ expect "configmap/made serverside-applied" kubus apply -k base --server-side
 refuse "-k FOLDER builds a kustomization" kubus apply -f base
 refuse "couldn't build shop" kubus apply -k shop
 equal "configmap/made deleted (dry run)" kubus delete -k base --dry-run=server
+mkdir last
+printf 'apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: last}\ntext: "a\\n\\n"\n' >last/w.yaml
+echo 'resources: [w.yaml]' >last/kustomization.yaml
+expect '"a\n\n"' kubus apply -k last --dry-run=client -o json
 
 say "edit"
 data() { kubus get configmap made -n shop -o 'jsonpath={.data.a}{.data.b}'; }
@@ -114,6 +159,13 @@ on_terminal() { python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$bin/kubu
 # The second attempt sees the reason and the first attempt's text.
 KUBE_EDITOR="sed -i '/Refused:.*spec.size/,\$s/size: 7/size: 4/; s/size: 1/size: 7/'" expect "w edited" on_terminal edit widget w -n shop
 equal "4" kubus get widget w -n shop -o 'jsonpath={.spec.size}'
+# No other value could resolve a conflict, so the editor opens only once.
+KUBE_EDITOR="echo once >>opened; ./editor" MINE=again OTHERS='"a":"w"' expect "your changes are in" on_terminal edit configmap made -n shop
+equal once cat opened
+rm "$TMPDIR"/kubus-edit-*
+KUBE_EDITOR="while kill \$PPID; do sleep 0.1; done; true" exits 143 kubus edit secret key -n shop
+equal "" ls "$TMPDIR"
+KUBE_EDITOR="sed -i 's/^type:/tipe:/'" refuse "it has secret values" kubus edit secret key -n shop
 KUBE_EDITOR=true expect "no changes made" kubus edit widget w -n shop
 
 say "set image and get"
