@@ -67,8 +67,8 @@ Result<int64_t> request_of(const Object& pod, const Metric& metric) {
     if (text_of(c.restart_policy()) == "Always") add(c);
   }
   if (missing.empty()) return sum;
-  return Error(Code::kInvalid, "missing request for " + metric.resource + " in container " +
-                                   missing + " of Pod " + std::string(pod.name()));
+  return Error(Code::kInvalid, kMissingRequest + metric.resource + " in container " + missing +
+                                   kOfPod + std::string(pod.name()));
 }
 
 // Returns nullopt if a container's usage isn't known.

@@ -42,6 +42,10 @@ struct Proposal {
   int64_t average = 0;      // in thousandths of the unit
 };
 
+// In an error, these enclose a request that is missing: "cpu in container app".
+inline constexpr char kMissingRequest[] = "missing request for ";
+inline constexpr char kOfPod[] = " of Pod ";
+
 // `current`: the present number of replicas. `pods`: those of the target; finished and terminating
 // ones don't count. An error says which figures are missing.
 Result<Proposal> propose(const Metric& metric, int64_t current, const std::vector<Object>& pods,

@@ -202,7 +202,7 @@ class Rehearsal {
                                                                 : lose_node(trial, node);
     if (!changed || !trial.refusals.empty()) return changed;
     for (auto* add_notes : {note_problems, note_backends, note_ingress_classes, note_connections,
-                            note_deletions, note_inputs, note_pods, note_unknowns})
+                            note_deletions, note_inputs, note_hazards, note_pods, note_unknowns})
       add_notes(trial);
     return trial.status;
   }

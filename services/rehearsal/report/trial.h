@@ -93,6 +93,7 @@ void note_connections(Trial& trial);
 void note_pods(Trial& trial);
 void note_deletions(Trial& trial);
 void note_inputs(Trial& trial);
+void note_hazards(Trial& trial);
 // Fills Trial::not_rehearsed.
 void note_unknowns(Trial& trial);
 

@@ -252,6 +252,99 @@ TEST_F(Report, NamesTheCallersThatAPolicyCutsOff) {
   EXPECT_THAT(whole(), HasSubstr("connections of objects that you may not read"));
 }
 
+plan::Operation budget(const std::string& place, const std::string& limit) {
+  return creation("poddisruptionbudget/" + place,
+                  yaml_value("spec: {$1, selector: {matchLabels: {app: web}}}", {limit}));
+}
+
+TEST_F(Report, WarnsOfBudgetsThatWouldBlockDrains) {
+  given({deployment("shop/web", 2), budget("shop/web", "minAvailable: 1")});
+  EXPECT_THAT(write({patch_container("shop/web", "")}), ElementsAre(HasSubstr("be replaced")));
+  EXPECT_THAT(write({patch("deployment/shop/web", "spec: {replicas: 1}")}),
+              Contains("poddisruptionbudget/web would allow no disruption, which blocks drains."));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  EXPECT_THAT(write({budget("shop/all", "maxUnavailable: 1")}),
+              ElementsAre("Pods of deployment/web would have several budgets, which blocks drains: "
+                          "poddisruptionbudget/all and poddisruptionbudget/web."));
+
+  given({budget("shop/all", "minAvailable: 2")});
+  EXPECT_THAT(write({patch_container("shop/web", "")}), ElementsAre(HasSubstr("be replaced")));
+}
+
+TEST_F(Report, WarnsOfQuotasWithoutRoom) {
+  given({deployment("shop/web", 2, "", ", resources: {requests: {cpu: 400m}}"),
+         creation("resourcequota/shop/team", yaml_value("spec: {hard: {pods: 4, cpu: 2}}"))});
+  EXPECT_THAT(write({patch("resourcequota/shop/team", "spec: {hard: {pods: 3}}")}), IsEmpty());
+  EXPECT_THAT(write({patch("resourcequota/shop/team", "spec: {hard: {cpu: 1}}")}),
+              ElementsAre("resourcequota/team would leave no room for a rollout of "
+                          "deployment/web."));
+  given({patch("deployment/shop/web", "spec: {strategy: {rollingUpdate: {maxUnavailable: 1}}}")});
+  EXPECT_THAT(write({patch("resourcequota/shop/team", "spec: {hard: {pods: 2}}")}),
+              ElementsAre("resourcequota/team would be used up: pods."));
+}
+
+TEST_F(Report, WarnsOfTemplatesThatWouldNotReachThePods) {
+  given({deployment("shop/web", 2)});
+  Operations pause = {patch("deployment/shop/web", "spec: {paused: true}")};
+  EXPECT_THAT(write(pause), ElementsAre("deployment/web would hold back later changes of its "
+                                        "template, because it is paused."));
+  given(pause);
+  EXPECT_THAT(write({patch_container("shop/web", "")}),
+              ElementsAre("The new template of deployment/web would not reach 2 Pods, because it "
+                          "is paused."));
+  EXPECT_THAT(write({patch("deployment/shop/web", "spec: {replicas: 3}")}),
+              ElementsAre("1 Pod of deployment/web would start."));
+}
+
+TEST_F(Report, WarnsOfADaemonSetWithoutNodes) {
+  given({patch("node/n1", "metadata: {labels: {logs: kept}}"),
+         creation("daemonset/shop/agent",
+                  yaml_value("spec: {selector: {matchLabels: {app: a}}, template: {metadata: "
+                             "{labels: {app: a}}, spec: {nodeSelector: {logs: kept}, containers: "
+                             "[{name: app, image: 'web:1'}], automountServiceAccountToken: "
+                             "false}}}"))});
+  EXPECT_THAT(write({patch("node/n1", "metadata: {labels: {logs: null}}")}),
+              Contains(HasSubstr("would run on no node")));
+  EXPECT_THAT(write({deletion("daemonset/shop/agent")}), Not(Contains(HasSubstr("no node"))));
+}
+
+TEST_F(Report, WarnsOfAnAutoscalerWithoutRequestsOnlyThoseWhoMayReadIt) {
+  given({deployment("shop/web", 1, "", ", resources: {requests: {cpu: 100m}}"),
+         creation("horizontalpodautoscaler/shop/web",
+                  yaml_value("spec: {maxReplicas: 3, scaleTargetRef: {apiVersion: apps/v1, kind: "
+                             "Deployment, name: web}}")),
+         creation("clusterrole/deployer",
+                  yaml_value("rules: [{apiGroups: ['', apps], resources: ['*'], verbs: ['*']}]")),
+         binding("rolebinding/shop/bob", "deployer")});
+  EXPECT_THAT(write({patch_container("shop/web", ", resources: {requests: {cpu: 200m}}")}),
+              Not(Contains(HasSubstr("autoscaler"))));
+  EXPECT_THAT(write({patch_container("shop/web", "")}),
+              Contains("horizontalpodautoscaler/web would not be able to measure its Pods without "
+                       "a request for cpu in container app."));
+  EXPECT_THAT(write({patch_container("shop/web", "")}, true),
+              Not(Contains(HasSubstr("autoscaler"))));
+  EXPECT_EQ(answer_.hidden, 1U);
+}
+
+TEST_F(Report, WarnsOfAWebhookThatWouldRefuseForLackOfBackends) {
+  auto gate = [](const std::string& policy) {
+    return creation(
+        "validatingwebhookconfiguration/gate",
+        yaml_value("webhooks: [{name: gate.example.com, sideEffects: None, failurePolicy: $1, "
+                   "admissionReviewVersions: [v1], clientConfig: {service: {namespace: shop, name: "
+                   "gate}}, rules: [{apiGroups: [batch], apiVersions: [v1], operations: [CREATE], "
+                   "resources: [jobs]}]}]",
+                   {policy}));
+  };
+  auto warning = Contains(HasSubstr("would refuse the requests that it reviews"));
+  EXPECT_THAT(write({gate("Fail")}), warning);
+  EXPECT_THAT(write({gate("Ignore")}), IsEmpty());
+  given({deployment("shop/gate", 1), service("shop/gate")});
+  EXPECT_THAT(write({gate("Fail")}), IsEmpty());
+  given({gate("Fail")});
+  EXPECT_THAT(write({patch("deployment/shop/gate", "spec: {replicas: 0}")}), warning);
+}
+
 TEST_F(Report, ShowsAUserOfOneNamespaceOnlyACountOfTheRest) {
   given({binding("rolebinding/shop/bob", "admin"),
          creation("priorityclass/high", yaml_value("value: 100")),
