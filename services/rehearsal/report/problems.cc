@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <cctype>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
@@ -195,9 +196,15 @@ class ProblemReader {
     opened_.insert(subject);
     finding->subject = subject;
     finding->impact = "New Pods fail";
-    Note& note = trial_.note("ProblemStays", Level::kProblem, subject,
-                             lasting_text(trial_, *finding) + " It has a Problem already.");
-    note.consequence.reason = diagnosis::name_of(finding->reason);
+    std::string text = lasting_text(trial_, *finding) + " It has a Problem already.";
+    auto [before, after] = ready_pods_of(subject);
+    if (before != after)
+      text += fmt::format(" Its ready Pods {} go from {} to {}.", kWould, before, after);
+    std::string_view reason = diagnosis::name_of(finding->reason);
+    bool repairs_in_part = after > before && reason == reason_of(trial_.last_known(key));
+    Note& note = trial_.note("ProblemStays", repairs_in_part ? Level::kWarning : Level::kProblem,
+                             subject, text);
+    note.consequence.reason = reason;
     add_doubts(finding, &note);
   }
 
@@ -227,6 +234,19 @@ class ProblemReader {
   const Status& status() const { return view_.status(); }
 
  private:
+  // Returns what the workload's status counts before the change and after it.
+  std::pair<int64_t, int64_t> ready_pods_of(const ObjectKey& workload) {
+    auto ready = [](const Object& one) {
+      auto status = codec::part_to_value(one.kind(), one.bytes(), "status");
+      return number_in(status, "readyReplicas") + number_in(status, "numberReady");
+    };
+    for (const Span* span : trial_.record.of(*workload.kind)) {
+      if (span->first && !span->deleted && span->last.key() == workload)
+        return {ready(span->first), ready(span->last)};
+    }
+    return {};
+  }
+
   std::optional<Finding> present_finding(const ObjectKey& subject) {
     std::optional<Object> object;
     if (diagnoses_++ < kMaxDiagnoses) object = view_.find(subject);

@@ -185,8 +185,9 @@ class ConnectionReader {
                    new_route = after_.route_of(service, &work_);
     std::vector<std::string> callers;
     policy::End controller{.ingress_controller = true}, outside;
-    if (is_cut(controller, controller, old_route, new_route) && !routes_to(trial_, key).empty())
-      callers.emplace_back("the Ingress controller");
+    std::string routes =
+        is_cut(controller, controller, old_route, new_route) ? routes_to(trial_, key) : "";
+    if (!routes.empty()) callers.emplace_back("the Ingress controller");
     auto spec = codec::part_to_value(service.kind(), service.bytes(), "spec");
     bool exposed = text_in(spec, "type") == "NodePort" || text_in(spec, "type") == "LoadBalancer";
     if (exposed && is_cut(outside, outside, old_route, new_route))
@@ -201,10 +202,11 @@ class ConnectionReader {
         callers.push_back(trial_.name(caller));
     }
     if (callers.empty()) return;
+    // Whether a workload calls the Service is unknown, but a route says that it does.
     trial_
-        .note("ConnectionCut", Level::kWarning, key,
-              fmt::format("NetworkPolicies {} cut connections to {} from {}.", kWould,
-                          trial_.name(key), enumeration(callers)))
+        .note("ConnectionCut", routes.empty() ? Level::kWarning : Level::kProblem, key,
+              fmt::format("NetworkPolicies {} cut connections to {} from {}.{}", kWould,
+                          trial_.name(key), enumeration(callers), routes))
         .consequence.count = callers.size();
   }
 

@@ -142,6 +142,20 @@ TEST_F(Report, SaysThatAnOpenProblemStaysOrGetsWorse) {
   EXPECT_EQ(answer_.verdict, Verdict::kProblems);
 }
 
+TEST_F(Report, TellsAnOutageFromARepairOfAnOpenProblem) {
+  auto with_cpu = [](const std::string& cpu) {
+    return Operations{
+        patch("deployment/shop/web", "spec: {strategy: {type: Recreate, rollingUpdate: null}}"),
+        patch_container("shop/web", ", resources: {requests: {cpu: " + cpu + "}}")};
+  };
+  given({deployment("shop/web", 4, "", ", resources: {requests: {cpu: 3}}")});
+  EXPECT_THAT(write(with_cpu("9")), Contains(HasSubstr("ready Pods would go from 3 to 0")));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+  given(with_cpu("9"));
+  EXPECT_THAT(write(with_cpu("3")), Contains(HasSubstr("ready Pods would go from 0 to 3")));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+}
+
 TEST_F(Report, NamesLossesThatOpenNoProblem) {
   given(
       {creation("ingressclass/edge", yaml_value("spec: {controller: kubus.io/ingress}")),
@@ -241,13 +255,13 @@ TEST_F(Report, NamesTheCallersThatAPolicyCutsOff) {
   Operations policy{creation("networkpolicy/shop/api",
                              yaml_value("spec: {podSelector: {matchLabels: {app: api}}, ingress: "
                                         "[{from: [{podSelector: {matchLabels: {app: web}}}]}]}"))};
-  EXPECT_THAT(
-      write(policy),
-      ElementsAre("NetworkPolicies would cut connections to service/api "
-                  "from the Ingress controller, deployment/report -n batch and deployment/admin."));
+  EXPECT_THAT(write(policy), ElementsAre("NetworkPolicies would cut connections to service/api "
+                                         "from the Ingress controller, deployment/report -n batch "
+                                         "and deployment/admin. ingress/api uses it."));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
   EXPECT_THAT(write(policy, true),
               ElementsAre("NetworkPolicies would cut connections to service/api from the Ingress "
-                          "controller and deployment/admin."));
+                          "controller and deployment/admin. ingress/api uses it."));
   EXPECT_EQ(answer_.hidden, 0U);
   EXPECT_THAT(whole(), HasSubstr("connections of objects that you may not read"));
 }
