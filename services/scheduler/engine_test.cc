@@ -123,6 +123,32 @@ TEST(Engine, ReportsNewReasonsToTheWholeClass) {
             "q:0/1 nodes are available: 1 Too many pods.");
 }
 
+// `rule`: podAffinity or podAntiAffinity, to the Pods of its own app in a zone.
+PodText pod_of_app(const std::string& name, const std::string& rule, const std::string& node = "") {
+  std::string terms = R"({"requiredDuringSchedulingIgnoredDuringExecution":[
+      {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "a"}}}]})";
+  std::string spec = "\"affinity\":{\"" + rule + "\":" + terms + "}";
+  return {.name = name, .spec = spec, .node = node, .labels = R"("app":"a")"};
+}
+
+TEST(Engine, WakesAPodWhenThePodOrNodeThatHeldItBackIsGone) {
+  for (bool attracts : {true, false}) {
+    for (bool node_goes : {true, false}) {
+      SCOPED_TRACE(::testing::Message() << "attracts " << attracts << ", node goes " << node_goes);
+      std::string rule = attracts ? "podAffinity" : "podAntiAffinity";
+      World w;
+      w.node({.name = "old", .labels = R"("zone":"a")", .unschedulable = true});
+      w.node({.name = "new", .labels = attracts ? R"("zone":"b")" : R"("zone":"a")"});
+      w.pod(pod_of_app("p", rule, "old"));
+      w.pod(pod_of_app("q", rule));
+      EXPECT_TRUE(w.decide().starts_with("q:0/2 nodes"));
+      w.at = w.at + seconds(5);
+      node_goes ? w.drop_node("old") : w.drop_pod("p");
+      EXPECT_EQ(w.decide(), "q->new");
+    }
+  }
+}
+
 TEST(Engine, DroppingUnusedNamesChangesNoDecision) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -350,10 +350,11 @@ ChangeSet InterPodRules::retry_on(Verdict v) {
     case Verdict::kFits:
       return kNoChange;
     case Verdict::kAffinity:
-      return kNodeAdded | kLabels | kPodAdded;
+      // Once the last Pod of its set is gone, it fits anywhere as the first.
+      return kNodeAdded | kNodeRemoved | kLabels | kPodAdded | kPodRemoved;
     case Verdict::kAntiAffinity:
     case Verdict::kExistingAntiAffinity:
-      return kNodeAdded | kLabels | kPodRemoved;
+      return kNodeAdded | kNodeRemoved | kLabels | kPodRemoved;
     case Verdict::kSkew:
       return kNodeAdded | kNodeRemoved | kLabels | kTaints | kPodAdded | kPodRemoved;
     case Verdict::kMissingLabel:
