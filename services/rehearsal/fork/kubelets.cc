@@ -26,7 +26,9 @@ using core::v1::PodSpec;
 constexpr bus::Duration kHeartbeatInterval = std::chrono::seconds(15);
 // To start a Pod, to do the work of a Job's Pod, and to end a Pod.
 constexpr bus::Duration kStepTime = std::chrono::seconds(1);
-constexpr bus::Duration kBriskStepTime = std::chrono::milliseconds(15);
+// A brisk step takes a random time up to this, because the order in which machines finish decides
+// where waiting Pods go.
+constexpr uint64_t kMaxBriskStepMs = 30;
 constexpr bus::Duration kBriskWorkTime = std::chrono::seconds(5);
 constexpr int kExitAfterTerm = 143;
 // Further Pods of the Job keep running.
@@ -253,9 +255,12 @@ void Kubelets::retry_waiting(std::string_view ns) {
 
 // `works`: the Pod of a Job does its work meanwhile.
 void Kubelets::step_soon(const ObjectKey& pod, bool works) {
-  bus::Duration brisk_time = works ? kBriskWorkTime : kBriskStepTime;
-  work_[pod].timer =
-      ports_.clock.after(brisk_ ? brisk_time : kStepTime, [this, pod] { step(pod); });
+  bus::Duration time = kStepTime;
+  if (brisk_) {
+    time = works ? kBriskWorkTime
+                 : std::chrono::milliseconds(1 + ports_.random.below(kMaxBriskStepMs));
+  }
+  work_[pod].timer = ports_.clock.after(time, [this, pod] { step(pod); });
 }
 
 void Kubelets::step(const ObjectKey& key) {
