@@ -248,12 +248,21 @@ Status Fork::run_for(bus::Duration time) {
   return parts_->run_until([&] { return over; });
 }
 
+Object Fork::restless() const {
+  auto key = parts_->waits.restless(parts_->now());
+  return key ? parts_->present.find(*key) : Object();
+}
+
 bool Fork::chose_at_random() const {
   return parts_->scheduler->engine().random_choices() > parts_->random_choices;
 }
 
 const Skipped& Fork::skipped() const {
   return parts_->reviewers->skipped;
+}
+
+void Fork::forget_reviews() {
+  parts_->reviewers->forget_reviews();
 }
 
 }  // namespace kubus::rehearsal

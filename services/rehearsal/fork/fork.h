@@ -28,8 +28,8 @@ namespace kubus::rehearsal {
 struct ForkOptions {
   uint64_t seed = 1;
   Limits limits = {};
-  // Another pace, which decides races otherwise: Pods start and end at once, Jobs take longer, and
-  // the delays of messages vary.
+  // Another pace, which decides races otherwise: Pods start and end at once and in a random order,
+  // Jobs take longer, and the delays of messages vary.
   bool brisk = false;
 };
 
@@ -78,12 +78,16 @@ class Fork {
   Status run_to_rest();
   // Runs for that virtual time, such as between the attempts of a drain. Errors as above.
   Status run_for(bus::Duration time);
+  // Returns an object that keeps the cluster from resting; an empty one if there is none.
+  Object restless() const;
 
   // Returns whether, since open(), the scheduler has chosen at random among equally good nodes.
   // Another seed may then give another outcome.
   bool chose_at_random() const;
   // Since open().
   const Skipped& skipped() const;
+  // Takes the reviews so far out of skipped(), because the real cluster has made them.
+  void forget_reviews();
 
  private:
   struct Parts;

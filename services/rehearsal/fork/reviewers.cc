@@ -15,6 +15,7 @@ namespace json = boost::json;
 
 constexpr const char* kConfigurations[] = {"mutatingwebhookconfigurations",
                                            "validatingwebhookconfigurations"};
+constexpr const char* kConversion = "conversion of ";
 
 json::value approval_of(const json::value& review) {
   json::object response{{"uid", text_in(object_in(review, "request"), "uid")}, {"allowed", true}};
@@ -70,6 +71,11 @@ void Reviewers::on_object(const Object& object) {
     names_[json::serialize(object_in(webhook, "clientConfig"))].insert(string_in(webhook, "name"));
 }
 
+void Reviewers::forget_reviews() {
+  skipped.subscribers.clear();
+  std::erase_if(skipped.webhooks, [](const auto& name) { return !name.starts_with(kConversion); });
+}
+
 // Only the fork's store publishes on this bus, so its messages need no verification.
 void Reviewers::on_webhook_call(const bus::Message& message) {
   wire::WebhookResultT result;
@@ -87,7 +93,7 @@ void Reviewers::on_webhook_call(const bus::Message& message) {
       result.error = why_unreachable(present_, text_of(call->client_config()));
       result.body = json::serialize(approval_of(*body));
     } else {
-      skipped.webhooks.insert("conversion of " + string_of(call->resource()) + "." +
+      skipped.webhooks.insert(kConversion + string_of(call->resource()) + "." +
                               std::string(version.substr(0, version.find('/'))));
       result.body = json::serialize(renamed(*std::move(body), version));
     }

@@ -22,6 +22,8 @@ class Reviewers {
 
   // Call with each new version of an object.
   void on_object(const Object& object);
+  // Leaves only the conversions in `skipped`.
+  void forget_reviews();
 
   Skipped skipped;
 

@@ -114,6 +114,8 @@ void Waits::on_change(const Object& before, const Object& object, int64_t now) {
   ObjectKey key = (object ? object : before).key();
   if (is_bookkeeping(key.kind->builtin_resource()) || is_background(before, object)) return;
   active_ = now;
+  // A Problem only follows its subject.
+  if (object && !key.kind->builtin_resource().ends_with("problems")) last_written_ = key;
   int64_t end = object ? end_of_wait(object, now) : now;
   if (end > now) {
     ends_[key] = {end, workload_of(object)};
@@ -127,6 +129,11 @@ bool Waits::are_over(int64_t now) {
   while (!ends_.empty() && ends_.begin()->second.end + kReactionSeconds <= now)
     ends_.erase(ends_.begin());
   return ends_.empty();
+}
+
+std::optional<ObjectKey> Waits::restless(int64_t now) const {
+  if (now < active_ + kQuietSeconds) return last_written_;
+  return ends_.empty() ? std::nullopt : std::optional(ends_.begin()->first);
 }
 
 int64_t Waits::end_of_wait(const Object& object, int64_t now) {

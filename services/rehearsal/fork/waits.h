@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -22,6 +23,8 @@ class Waits {
   void leave_ongoing(bool on);
   // Returns whether the cluster is at rest.
   bool are_over(int64_t now);
+  // Returns the object of the last change, unless that is long ago; else one with a long wait.
+  std::optional<ObjectKey> restless(int64_t now) const;
 
  private:
   struct Wait {
@@ -35,6 +38,7 @@ class Waits {
   int64_t end_of_pod_wait(const Object& pod, int64_t now);
 
   int64_t active_;
+  std::optional<ObjectKey> last_written_;
   int64_t max_toleration_ = 0;      // of all Pods, in seconds
   std::map<ObjectKey, Wait> ends_;  // of the objects with a long wait
   // These hold uids.

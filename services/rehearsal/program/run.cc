@@ -125,7 +125,7 @@ class PlanRun : public inquiry::Source {
     bool is_client = asker_ == "gateway";
     if (is_client && !asked_.on_behalf_of)
       return Error(Code::kInternal, "the gateway named no user");
-    bus::Instant end = ports_.clock.now() + std::chrono::milliseconds(asked_.limit_ms);
+    bus::Instant end = started_ + std::chrono::milliseconds(asked_.limit_ms);
     Limits limits{.expired = [this, end] { return ports_.clock.now() >= end; }};
     auto snapshot = Snapshot::read(*this, limits);
     if (!snapshot && snapshot.error().code == Code::kForbidden) {
@@ -142,6 +142,7 @@ class PlanRun : public inquiry::Source {
 
   bus::Host& host_;
   bus::Ports ports_;
+  bus::Instant started_ = ports_.clock.now();  // the gateway's limit also counts from the start
   kit::Client client_;
   bus::Subject answers_;
   std::string asker_;  // "": the question hasn't arrived

@@ -150,6 +150,9 @@ Status write_operations(Trial& trial, std::vector<Operation> operations) {
     trial.refusals.push_back({plan::name_of(operations[*refused]), answer.error().message});
     return {};
   }
+  // The real reviewers have seen the dry run of these writes, and none of what follows them.
+  if (std::ranges::any_of(operations, [](const Operation& op) { return !op.admitted.is_null(); }))
+    trial.fork.forget_reviews();
   if (Status rested = trial.fork.run_to_rest(); !rested) return rested;
   return describe_writes(trial, *request, *answer, trial.fork.start());
 }

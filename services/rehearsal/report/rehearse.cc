@@ -13,7 +13,7 @@ namespace {
 using plan::Question;
 
 // A change that touches Pods is repeated with other seeds, and every other time at another pace:
-// more often if a Pod has lacked room or the trials differ, and less often in a large cluster.
+// more often if a Pod has lacked room or the trials differ, and less often if there are many Pods.
 constexpr size_t kUsualTrials = 4, kMaxTrials = 16;
 constexpr size_t kPodsOfAllTrials = 2'000;
 
@@ -109,7 +109,8 @@ class Rehearsal {
         question_(question),
         asker_(asker),
         limits_(limits),
-        sight_(snapshot, asker, limits) {
+        sight_(snapshot, asker, limits_) {
+    if (limits.expired) limits_.expired = [this, &limits] { return !ending_ && limits.expired(); };
     answer_.revision = snapshot->revision().value();
   }
 
@@ -163,7 +164,7 @@ class Rehearsal {
   Result<plan::Case> rehearse_case(const std::string& node, size_t cases) {
     size_t size = snapshot_->objects(schema::builtin_kind("", "pods")).size() +
                   snapshot_->objects(schema::builtin_kind("", "nodes")).size();
-    size_t affordable = std::max<size_t>(1, kPodsOfAllTrials / (size * cases + 1));
+    size_t affordable = 1;
     Tally tally;
     bool random = false, scarce = false;
     size_t trials = 0;
@@ -177,7 +178,7 @@ class Rehearsal {
       Status done = run_trial(trial, node);
       if (done && std::ranges::any_of(trial.notes, may_be_of_time))
         done = drop_inevitable(trial.fork.admin().now_ns() - start_ns, &trial.notes);
-      if (!done) return done.error();
+      if (!done) return with_restless(trial, done.error());
       answer_.refusals = std::move(trial.refusals);
       if (!answer_.refusals.empty()) return plan::Case();
       if (trials == 1) answer_.changes = std::move(trial.changes);
@@ -185,14 +186,27 @@ class Rehearsal {
       tally.add(std::move(trial.notes));
       scarce = scarce || trial.record.met_scarcity;
       random = random || trial.fork.chose_at_random();
-      bool has_pods = !trial.record.of(schema::builtin_kind("", "pods")).empty();
-      if (!random && (!has_pods || trials >= (scarce ? kUsualTrials : 2))) break;
+      std::vector<const Span*> pods = trial.record.of(schema::builtin_kind("", "pods"));
+      auto created = std::ranges::count_if(pods, [](const Span* span) { return !span->first; });
+      affordable = kPodsOfAllTrials / ((size + static_cast<size_t>(created)) * cases + 1);
+      if (!random && (pods.empty() || trials >= (scarce ? kUsualTrials : 2))) break;
     }
     if (random && trials == 1 && scarce) {
       add_unknown(
-          {"Chance", {}, "other random choices of the scheduler: the cluster is too large."});
+          {"Chance", {}, "other random choices of the scheduler: there are too many Pods."});
     }
     return tally.result(random && trials == 1);
+  }
+
+  // Adds to a timeout what hasn't come to rest, if the asker may read it.
+  Error with_restless(Trial& trial, Error error) {
+    Object object = trial.fork.restless();
+    // With changed permissions, the answer would take another fork.
+    if (error.code != Code::kTimeout || !object || trial.record.changed_permissions) return error;
+    ending_ = true;
+    ObjectKey key = trial.workload_of(object);
+    if (trial.sight().reads(key)) error.message += "; " + trial.name(key) + " wasn't at rest";
+    return error;
   }
 
   Status run_trial(Trial& trial, const std::string& node) const {
@@ -229,7 +243,8 @@ class Rehearsal {
   const std::shared_ptr<const Snapshot>& snapshot_;
   const Question& question_;
   const Asker& asker_;
-  const Limits& limits_;
+  Limits limits_;
+  bool ending_ = false;  // the time is used up, but the error needs a few reads
   Sight sight_;
   plan::Answer answer_;
 };

@@ -467,5 +467,51 @@ TEST_F(Report, RehearsesWhatAWebhookHasChanged) {
   EXPECT_THAT(write({web}), ElementsAre(HasSubstr("Insufficient cpu")));
 }
 
+TEST_F(Report, NamesOnlyWebhooksThatNoDryRunHasAsked) {
+  auto webhook = [](const std::string& resource) {
+    return creation(
+        "validatingwebhookconfiguration/" + resource,
+        yaml_value("webhooks: [{name: $1.example.com, sideEffects: None, admissionReviewVersions: "
+                   "[v1], clientConfig: {url: 'https://$1.invalid/'}, rules: [{apiGroups: [apps], "
+                   "apiVersions: [v1], operations: [CREATE], resources: [$1]}]}]",
+                   {resource}));
+  };
+  given({webhook("deployments"), webhook("replicasets")});
+  plan::Operation web = deployment("shop/web", 1);
+  write({web});
+  EXPECT_THAT(whole(), HasSubstr("deployments.example.com"));
+  web.admitted = web.body;
+  write({web});
+  EXPECT_THAT(whole(), Not(HasSubstr("deployments.example.com")));
+  EXPECT_THAT(whole(), HasSubstr("replicasets.example.com"));
+}
+
+TEST_F(Report, ATimeoutNamesWhatIsNotAtRest) {
+  given({creation("clusterrole/creator",
+                  yaml_value("rules: [{apiGroups: [apps], resources: [deployments], verbs: "
+                             "[create]}]")),
+         binding("clusterrolebinding/creator", "creator")});
+  Question question{.operations = {deployment("shop/web", 1, ", schedulerName: other")}};
+  auto failure = [&](const rehearsal::Asker& asker, const rehearsal::Limits& limits) {
+    auto answer = site_.plan(question, asker, limits);
+    return answer ? "" : answer.error().message;
+  };
+  rehearsal::Limits brief{.virtual_time = std::chrono::minutes(3)};
+  EXPECT_THAT(failure({}, brief), HasSubstr("within 3m; deployment/web wasn't at rest"));
+  EXPECT_THAT(failure({.user = &bob_}, brief), ::testing::EndsWith("within 3m"));
+
+  given({binding("clusterrolebinding/all", "cluster-admin")});
+  question.operations = {deployment("shop/web", 1000, ", schedulerName: other")};
+  int calls = 0;
+  EXPECT_EQ(failure({.user = &bob_}, {.expired = [&] { return ++calls > 8000; }}),
+            "the rehearsal ran out of time; deployment/web wasn't at rest");
+}
+
+TEST_F(Report, ManyNewPodsGetOneTrial) {
+  EXPECT_THAT(write({deployment("shop/web", 2000, "", ", resources: {requests: {cpu: 1}}")}),
+              Contains(HasSubstr("fit on no node")));
+  EXPECT_THAT(whole(), HasSubstr("there are too many Pods"));
+}
+
 }  // namespace
 }  // namespace kubus::sim

@@ -140,10 +140,11 @@ void Site::rest() {
     throw std::runtime_error("the cluster doesn't come to rest");
 }
 
-Result<plan::Answer> Site::plan(const plan::Question& question, const rehearsal::Asker& asker) {
+Result<plan::Answer> Site::plan(const plan::Question& question, const rehearsal::Asker& asker,
+                                const rehearsal::Limits& limits) {
   auto snapshot = rehearsal::Snapshot::read(*this);
   if (!snapshot) return snapshot.error();
-  return rehearsal::rehearse(*snapshot, question, asker);
+  return rehearsal::rehearse(*snapshot, question, asker, limits);
 }
 
 void Site::drain(const plan::Question& question, Outcome* outcome) {

@@ -47,7 +47,8 @@ class Site : public inquiry::Source {
   // Writes the operations as one request.
   Status write(const Operations& operations);
   void rest();
-  Result<plan::Answer> plan(const plan::Question& question, const rehearsal::Asker& asker = {});
+  Result<plan::Answer> plan(const plan::Question& question, const rehearsal::Asker& asker = {},
+                            const rehearsal::Limits& limits = {});
   // Makes the change, and lets the cluster rest.
   Outcome make(const plan::Question& question);
 
