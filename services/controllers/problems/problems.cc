@@ -11,6 +11,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/controllers/problems/cached_view.h"
 #include "services/controllers/values.h"
+#include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
@@ -26,6 +27,27 @@ constexpr bus::Duration kGatherTime = milliseconds(200);
 constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15);
 // The pause between two writes of a Problem doubles while its meaning keeps changing.
 constexpr bus::Duration kFirstPause = seconds(1), kMaxPause = seconds(60);
+// For nodes to report after a time without a leader. No finding of a long wait needs less.
+constexpr int64_t kCatchUpSeconds = 30;
+
+// Whether a finding says only that something hasn't happened for a long time.
+bool is_long_wait(const diagnosis::Finding& finding) {
+  using enum diagnosis::Reason;
+  switch (finding.reason) {
+    case kProbeFailing:
+    case kInitWaiting:
+    case kRolloutStuck:
+    case kDeletionStuck:
+      return true;
+    case kCannotStart:
+      return finding.message == diagnosis::kBeingCreated ||
+             finding.message == diagnosis::kNotStarted;
+    case kUnschedulable:
+      return finding.message.ends_with(diagnosis::kNotPlaced);
+    default:
+      return false;
+  }
+}
 
 std::string queue_key(const ObjectKey& key) {
   return fmt::format("{}/{}/{}", key.kind->number, key.ns, key.name);
@@ -78,7 +100,10 @@ bool means_the_same(const Object& problem, const Object& subject, const diagnosi
 class Problems : public Controller {
  public:
   explicit Problems(Shared& shared);
-  void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
+  void set_fence(std::optional<kit::Fence> fence) override {
+    leading_since_ = clock_.wall_seconds();
+    reconciler_.set_fence(fence);
+  }
 
  private:
   // Of a subject with a Problem.
@@ -106,6 +131,7 @@ class Problems : public Controller {
   CachedView view_;
   kit::Reconciler reconciler_;
   std::map<std::string, Pace> paces_;  // by the reconciler's key
+  int64_t leading_since_ = clock_.wall_seconds();
 };
 
 Problems::Problems(Shared& shared)
@@ -145,13 +171,16 @@ void Problems::reconcile(kit::Pass& pass) {
   bool exists = subject && !(ns && ns.terminating());
   auto finding = exists ? diagnosis::diagnose_for_list(view_, subject) : std::nullopt;
   if (!view_.complete()) return pass.again_after(kGatherTime);
+  // The cluster may have been down for most of the wait, and then the status is out of date.
+  bool early = finding && finding->start < leading_since_ && is_long_wait(*finding) &&
+               !view_.moment().reached(leading_since_ + kCatchUpSeconds);
   if (auto next = view_.moment().next) pass.again_after(time_until(clock_, *next));
 
   ObjectKey place = diagnosis::problem_key(key);
   Object problem = stored(place);
   if (!problem || problem.terminating()) {
     paces_.erase(pass.key());
-    if (problem || !finding) return;
+    if (problem || !finding || early) return;
     return pass.create(*place.kind, place.ns,
                        json::object{{"metadata", json::object{{"name", place.name}}},
                                     {"spec", problem_spec(subject, *finding)}});
@@ -163,7 +192,7 @@ void Problems::reconcile(kit::Pass& pass) {
     return void(paces_[pass.key()].resolved.reset());
   if (!finding) return resolve(pass, problem);
   paces_[pass.key()].resolved.reset();
-  if (!means_the_same(problem, subject, *finding, kinds_))
+  if (!early && !means_the_same(problem, subject, *finding, kinds_))
     update(pass, problem, problem_spec(subject, *finding));
 }
 

@@ -82,6 +82,25 @@ TEST_F(ProblemsTest, NoticesThePassingOfTimeAndOtherObjects) {
   EXPECT_EQ(after(12), "statefulset.db ProbeFailing: Pods fail their probe. None serves;");
 }
 
+TEST_F(ProblemsTest, LetsNodesReportAfterDowntimeBeforeItBlamesAWait) {
+  const char* probe = R"("readinessProbe":{"periodSeconds":1},)";
+  for (const char* name : {"good", "bad"}) pod(name, "", false, running(), probe);
+  pod("creating", "", false, waiting("ContainerCreating"));
+  EXPECT_EQ(after(3), "");
+  process_.reset();
+  pod("crashing", "", false, crashing(3));
+  pass(400);
+  start();
+  EXPECT_EQ(after(20), "pod.crashing Crashing: The Pod crashes;");
+  c.store.erase(key("pods", "crashing"));
+  for (const char* name : {"good", "creating"}) pod(name, "", true, running(), probe);
+  EXPECT_EQ(after(11), "pod.bad ProbeFailing: The Pod fails its probe;");
+  size_t written = writes();
+  start();
+  EXPECT_EQ(after(60), "pod.bad ProbeFailing: The Pod fails its probe;");
+  EXPECT_EQ(writes(), written);
+}
+
 TEST_F(ProblemsTest, ReportsAutoscalersOnceAndOnlyIfTheirStateLasts) {
   auto autoscaler = [&](const char* name, int least, const std::string& state) {
     put("hpa", name,
