@@ -52,3 +52,28 @@ kill -TERM "$applying"
 wait "$applying" || true
 expect "goes on in the cluster" cat "$work/out"
 eventually 15 NotConfirmed ann get guards
+
+say "A custom kind keeps the name guards"
+# A new cache each time, because kubectl keeps what it has discovered.
+discovering() { kubectl --kubeconfig "$work/ann" --cache-dir "$(mktemp -d -p "$work")" -n shop "$@"; }
+expect NotConfirmed discovering get guards
+kubus apply -f - >/dev/null <<YAML
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: guards.castle.example},
+  spec: {group: castle.example, scope: Namespaced, names: {plural: guards, kind: Guard},
+    versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}
+---
+{apiVersion: castle.example/v1, kind: Guard, metadata: {name: tom, namespace: shop}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: castle, namespace: shop},
+  rules: [{apiGroups: [castle.example], resources: [guards], verbs: [list]}]}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: castle, namespace: shop},
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: castle}, subjects: [{kind: User, name: ann}]}
+YAML
+eventually 10 guard.castle.example/tom discovering get guards -o name
+expect guard.castle.example/tom discovering get guard -o name
+expect "the changes stay" ann apply -f - --guard 1s < <(shop five)
+expect NotConfirmed ann get guards.kubus.io
+expect NotConfirmed kubus get guards.kubus.io -n shop
+kubus delete crd guards.castle.example >/dev/null
+eventually 10 NotConfirmed discovering get guards

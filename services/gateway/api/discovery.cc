@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "schemas/lib/base/architecture.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/gateway/api/answers.h"
 
@@ -76,12 +78,28 @@ using Groups = std::vector<ListedGroup>;
 // Kubernetes' priorities. Clients take an ambiguous resource name from the first group that has it.
 constexpr int kBuiltinGroup = 17000, kCustomGroup = 1000, kLocalVersion = 100;
 
+// Whether listing a kind would take a name from another one. A lower priority is no way out: it
+// would change the meaning of the other names of the group.
+bool takes_a_name(const KindInfo& kind, const schema::Registry& kinds,
+                  std::span<const ForeignVersion> foreign) {
+  if (!schema::yields_to_custom_kinds(kind)) return false;
+  for (const std::string& name : {kind.resource, kind.singular}) {
+    if (const KindInfo* meant = kinds.by_user_word(name); meant && meant->custom) return true;
+    for (const ForeignVersion& f : foreign) {
+      for (const json::value& r : f.resources) {
+        if (text_in(r, "resource") == name || text_in(r, "singularResource") == name) return true;
+      }
+    }
+  }
+  return false;
+}
+
 // The core group comes first.
 Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> foreign) {
   std::map<std::string, std::map<std::string, ListedVersion>> all;
   std::map<std::string, int> priorities;
   for (const KindInfo* kind : kinds.kinds()) {
-    if (!kind->served()) continue;
+    if (!kind->served() || takes_a_name(*kind, kinds, foreign)) continue;
     ListedVersion& version = all[kind->group][kind->version];
     version.name = kind->version;
     version.priority = kLocalVersion;
