@@ -92,6 +92,16 @@ class Report {
   size_t refused_ = 0;
 };
 
+// A store of an earlier release refuses a Guard like any kind that it doesn't know.
+Error with_advice_to_upgrade(Session& session, const ObjectKey& guard, const Error& refusal) {
+  if (refusal.code != Code::kInvalid) return refusal;
+  auto listed = session.list_all(*guard.kind, guard.ns, "", "metadata.name=" + guard.name);
+  if (listed || listed.error().code != Code::kNotFound) return refusal;
+  return Error(refusal.code,
+               "a store of an earlier release has no Guards; upgrade all machines of the control "
+               "plane to use --guard or --confirm\n  nothing was applied");
+}
+
 // Sets `outdated` if nothing was applied because an object to prune has changed.
 Status try_atomically(Session& session, const Invocation& call,
                       const std::vector<Manifest>& manifests, GuardTimes times, Report* report,
@@ -106,7 +116,8 @@ Status try_atomically(Session& session, const Invocation& call,
   if (!request.dry_run) Report::announce(*steps);
   auto answer = send_steps(session, *steps, std::move(request));
   *outdated = !answer && answer.error().code == Code::kConflict;
-  if (!answer) return answer.error();
+  if (!answer)
+    return times ? with_advice_to_upgrade(session, *guard, answer.error()) : answer.error();
   for (size_t i = 0; i < steps->size(); ++i) {
     const ApplyStep& step = (*steps)[i];
     StepOutcome outcome = outcome_of(step, answer->answer(), answer->outcome(i));

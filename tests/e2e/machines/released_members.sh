@@ -56,6 +56,9 @@ else
   install_on "$follower"
 fi
 equal "a 0.1.0 b 0.1.0 c 0.1.0 n 0.1.0" versions "$follower"
+if [[ ! -e $old/../docs/guards.md ]]; then
+  refuse "upgrade all machines" on "$follower" kubus apply -f "$old/../compose/examples/shop.yaml" --guard 1s
+fi
 start_load user http://10.77.0.4:30080/
 start_writes
 expect follower grep "^$follower " <(on "$follower" kubus member list)
