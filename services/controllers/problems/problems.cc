@@ -101,7 +101,7 @@ class Problems : public Controller {
  public:
   explicit Problems(Shared& shared);
   void set_fence(std::optional<kit::Fence> fence) override {
-    leading_since_ = clock_.wall_seconds();
+    began_to_lead_ = clock_.now();
     reconciler_.set_fence(fence);
   }
 
@@ -130,8 +130,8 @@ class Problems : public Controller {
   kit::Informer& namespaces_;
   CachedView view_;
   kit::Reconciler reconciler_;
-  std::map<std::string, Pace> paces_;  // by the reconciler's key
-  int64_t leading_since_ = clock_.wall_seconds();
+  std::map<std::string, Pace> paces_;          // by the reconciler's key
+  bus::Instant began_to_lead_ = clock_.now();  // monotonic, because the wall clock can be set back
 };
 
 Problems::Problems(Shared& shared)
@@ -172,8 +172,10 @@ void Problems::reconcile(kit::Pass& pass) {
   auto finding = exists ? diagnosis::diagnose_for_list(view_, subject) : std::nullopt;
   if (!view_.complete()) return pass.again_after(kGatherTime);
   // The cluster may have been down for most of the wait, and then the status is out of date.
-  bool early = finding && finding->start < leading_since_ && is_long_wait(*finding) &&
-               !view_.moment().reached(leading_since_ + kCatchUpSeconds);
+  int64_t leading_since =
+      (clock_.wall_ns() - (clock_.now() - began_to_lead_).count()) / 1'000'000'000;
+  bool early = finding && finding->start < leading_since && is_long_wait(*finding) &&
+               !view_.moment().reached(leading_since + kCatchUpSeconds);
   if (auto next = view_.moment().next) pass.again_after(time_until(clock_, *next));
 
   ObjectKey place = diagnosis::problem_key(key);

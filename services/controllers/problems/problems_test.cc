@@ -101,6 +101,13 @@ TEST_F(ProblemsTest, LetsNodesReportAfterDowntimeBeforeItBlamesAWait) {
   EXPECT_EQ(writes(), written);
 }
 
+TEST_F(ProblemsTest, BlamesAWaitAfterTheClockWasSetBack) {
+  pass(60);
+  c.world.jump_wall_clock(std::chrono::hours(-48));
+  pod("bad", "", false, running(), R"("readinessProbe":{"periodSeconds":1},)");
+  EXPECT_EQ(after(45), "pod.bad ProbeFailing: The Pod fails its probe;");
+}
+
 TEST_F(ProblemsTest, ReportsAutoscalersOnceAndOnlyIfTheirStateLasts) {
   auto autoscaler = [&](const char* name, int least, const std::string& state) {
     put("hpa", name,
