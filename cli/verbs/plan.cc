@@ -221,8 +221,8 @@ extern const Verb kVerb{
         "Makes the change in a copy of the cluster, and runs the store's rules, the scheduler and "
         "the controllers there until they rest. It starts no container and changes nothing. You "
         "need the permissions for the change itself; for `lose`, those for a drain.\n\n"
-        "Exits with 0 if no Problem would open, with 3 if one would, and with 1 if the change "
-        "would be refused or the plan fails.",
+        "Exits with 3 if a Problem would or may open or get worse, a route would stop working or a "
+        "drain would be blocked. Exits with 1 if the change would be refused or the plan fails.",
     .examples = {{"kubus plan -f shop/"},
                  {"helm template shop ./chart --no-hooks | kubus plan -f - -o markdown"},
                  {"kubus plan drain n1 --ignore-daemonsets"},
