@@ -15,13 +15,16 @@ namespace {
 
 // A gateway ends a plan after 55 seconds.
 constexpr std::chrono::seconds kMaxPlanWait{60};
+constexpr std::chrono::seconds kMaxSearch{10};
+constexpr std::chrono::milliseconds kSearchAgainAfter{50};
 
 boost::json::value json_or_null(std::string_view text) {
   boost::system::error_code ignored;
   return boost::json::parse(text, ignored);
 }
 
-// Publishes a question, and returns the first answer. kTimeout: none came in time.
+// Publishes a question, and returns the first answer. That is empty if the bus server says that
+// no gateway listens, as while one starts. kTimeout: none came in time.
 Result<std::string> ask_on_bus(Session& session, std::string_view gateway, std::string_view route,
                                std::string_view body, bus::Duration patience) {
   bus::Ports ports = session.host().ports();
@@ -43,12 +46,17 @@ Result<std::string> ask_on_bus(Session& session, std::string_view gateway, std::
 }
 
 Result<std::string> plan_on_bus(Session& session, const std::string& body) {
-  constexpr int kSearches = 10;
-  for (int i = 0; i < kSearches && !session.interrupted(); ++i) {
+  bus::Clock& clock = session.host().ports().clock;
+  for (bus::Instant end = clock.now() + kMaxSearch; clock.now() < end && !session.interrupted();) {
     auto found = ask_on_bus(session, "", "", "", std::chrono::seconds(1));
-    if (found)
-      return ask_on_bus(session, text_in(json_or_null(*found), "gateway"), "plan", body,
-                        kMaxPlanWait);
+    if (found && !found->empty()) {
+      auto answer =
+          ask_on_bus(session, text_in(json_or_null(*found), "gateway"), "plan", body, kMaxPlanWait);
+      if (!answer || !answer->empty()) return answer;
+    }
+    bool is_due = false;
+    auto pause = clock.after(kSearchAgainAfter, [&] { is_due = true; });
+    session.run_until([&] { return is_due; });
   }
   if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
   return Error(Code::kUnavailable,

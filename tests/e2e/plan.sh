@@ -50,6 +50,7 @@ rests
 before=$(changes)
 
 say "plans on the machine"
+kill -9 "$(pid_of gateway)" # a plan waits for a gateway that is starting
 plans 0 "No object would change" apply -f "$work/good.yaml"
 plans 3 "memory 256Mi → 3Ti" -f "$work/bad.yaml"
 says "password changes"
