@@ -107,7 +107,9 @@ void Namespace::connect(const std::string& interface, const std::string& near,
   in([&] {
     run("ip address add " + far +
         "/24 dev eth0 && ip link set eth0 up && ip route add default via " + near);
+    run(wait_for_link("eth0"));
   });
+  run(wait_for_link(interface));
 }
 
 Server::Server(const Namespace* where, std::string name) : name_(std::move(name)) {

@@ -10,6 +10,12 @@ namespace kubus::proxy::testing {
 // Runs a command of a test's setup; a failure ends the test program.
 void run(const std::string& command);
 
+// A command that waits until a link carries packets. The kernel activates it in the background, up
+// to a second after both ends were set up.
+inline std::string wait_for_link(const std::string& name) {
+  return "until ip link show " + name + " | grep -q 'state UP'; do sleep 0.05; done";
+}
+
 class Namespace {
  public:
   Namespace();

@@ -18,6 +18,7 @@
 #include "agents/proxy/nft/nftables.h"
 #include "agents/proxy/policy/enforcer.h"
 #include "agents/proxy/policy/policies.h"
+#include "agents/proxy/testing/network.h"
 #include "services/common/host/node/kept_file.h"
 #include "services/controllers/testing/process.h"
 #include "services/store/testing/store_fixture.h"
@@ -25,6 +26,7 @@
 namespace kubus {
 namespace {
 
+using proxy::testing::wait_for_link;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -51,9 +53,12 @@ class Space {
               " && ip link set pod" + n + " netns " + path + " && ip address add " + net +
               ".2/24 dev eth0 && ip link set eth0 up && ip route add default via " + net + ".1");
     ::setns(node, CLONE_NEWNET);
-    ::close(node);
     ready_ = ready_ && shell("ip address add " + net + ".1/24 dev pod" + n + " && ip link set pod" +
-                             n + " up");
+                             n + " up && " + wait_for_link("pod" + n));
+    ::setns(file_, CLONE_NEWNET);
+    ready_ = ready_ && shell(wait_for_link("eth0"));
+    ::setns(node, CLONE_NEWNET);
+    ::close(node);
   }
   ~Space() { ::close(file_); }
   Space(const Space&) = delete;
