@@ -114,18 +114,21 @@ void PodSupply::fetch(const Object& pod, const std::string& container,
 void PodSupply::resolve(const Object& pod, const std::string& container, bus::Instant since,
                         std::function<void(Result<Supplies>)> done) {
   follow(pod);
-  auto finish = [this, pod, done](Supplies supplies, bool known) {
+  auto finish = [this, pod, done](Supplies supplies, Environment links) {
     auto volumes = prepare(pod);
     if (!volumes) return done(volumes.error());
     show_old_volumes(pod);
     supplies.volumes.merge(*volumes);
-    supplies.links = links_of(pod, known);
+    if (identity_.on_disk()) save_links(links_file(std::string(pod.uid())), links);
+    supplies.links = std::move(links);
     done(std::move(supplies));
   };
   auto with_mounts = [this, pod, since, done, finish](Supplies supplies) {
     if (!supplies.mounted) return done(std::move(supplies));
-    services_.fetch(std::string(pod.ns()), since,
-                    held([finish, supplies](bool known) { finish(supplies, known); }));
+    bool all = pod.as<core::v1::Pod>()->spec()->enable_service_links().value_or(true);
+    services_.links(
+        std::string(pod.ns()), all, since, earlier_links(pod),
+        held([finish, supplies](Environment links) { finish(supplies, std::move(links)); }));
   };
   fetch(pod, container, held([this, pod, done, with_mounts](const Status& fetched) {
           if (!fetched) return done(fetched.error());
@@ -168,31 +171,25 @@ Result<std::string> PodSupply::token_of(const Object& pod, const TokenKey& key) 
   return token;
 }
 
-// While the store is unavailable, the Pod's earlier variables are used.
-Environment PodSupply::links_of(const Object& pod, bool known) const {
+// Returns the variables that a container of the Pod got last.
+std::optional<Environment> PodSupply::earlier_links(const Object& pod) const {
+  if (!identity_.on_disk()) return std::nullopt;
   std::string path = links_file(std::string(pod.uid()));
-  if (!known && !identity_.on_disk()) return {};
-  if (!known) return read_links(path);
-  bool all = pod.as<core::v1::Pod>()->spec()->enable_service_links().value_or(true);
-  Environment out = services_.links(std::string(pod.ns()), all);
-  if (identity_.on_disk()) save_links(path, out);
-  return out;
+  return exists(path) ? std::optional(read_links(path)) : std::nullopt;
 }
 
 void PodSupply::find_dns(bus::Instant since, std::function<void(std::string)> done) {
   if (!identity_.dns.server.empty() || !identity_.on_disk()) return done(identity_.dns.server);
-  services_.fetch(kDnsNamespace, since, held([this, done = std::move(done)](bool answered) {
-                    ObjectKey key{&schema::builtin_kind("", "services"), kDnsNamespace, kDnsName};
-                    Object last = known_.find(key), service = last;
-                    if (answered) service = services_.find(key.ns, key.name);
-                    // The store creates a deleted Service again, and a Pod keeps its server for
-                    // life.
-                    if (!service) service = last;
-                    if (!service) return done("");
-                    if (!last || last.revision() != service.revision()) known_.keep(service);
-                    std::string address = service.field("spec.clusterIP").value_or("");
-                    done(address == "None" ? "" : address);
-                  }));
+  auto on_found = [this, done = std::move(done)](const std::optional<Object>& found) {
+    Object last = known_.find({&schema::builtin_kind("", "services"), kDnsNamespace, kDnsName});
+    // The store creates a deleted Service again, and a Pod keeps its server for life.
+    Object service = found && *found ? *found : last;
+    if (!service) return done("");
+    if (!last || last.revision() != service.revision()) known_.keep(service);
+    std::string address = service.field("spec.clusterIP").value_or("");
+    done(address == "None" ? "" : address);
+  };
+  services_.find(kDnsNamespace, kDnsName, since, held(on_found));
 }
 
 // Reads an object that no notice tells about: it isn't cached.

@@ -112,7 +112,7 @@ class PodSupply {
   void fetch(const Object& pod, const std::string& container, std::function<void(Status)> done);
   Result<std::map<std::string, std::string>> prepare(const Object& pod) const;
   Result<std::string> token_of(const Object& pod, const TokenKey& key) const;
-  Environment links_of(const Object& pod, bool known) const;
+  std::optional<Environment> earlier_links(const Object& pod) const;
   void adopt(const Object& pod);
   void show_old_volumes(const Object& pod) const;
   void on_refresh_timeout();

@@ -11,8 +11,8 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr bus::Duration kFresh = std::chrono::seconds(10);
-constexpr bus::Duration kPatience = std::chrono::seconds(1);  // then cached Services are used
-constexpr size_t kMaxNamespaces = 1024;
+constexpr bus::Duration kPatience = std::chrono::seconds(1);   // then cached Services are used
+constexpr bus::Duration kApiFresh = std::chrono::minutes(10);  // its address doesn't change
 constexpr const char* kHome = "default";
 constexpr const char* kApi = "kubernetes";
 
@@ -66,94 +66,102 @@ Environment service_links(const std::vector<Object>& services) {
   return out;
 }
 
-void ServiceCache::fetch(const std::string& ns, bus::Instant since,
-                         std::function<void(bool)> done) {
-  if (ns != kHome && !known_[kHome].answered) {
-    std::weak_ptr<bool> alive = alive_;
-    return fetch(kHome, {}, [this, alive, ns, since, done](bool good) {
-      if (alive.expired()) return;
-      good ? fetch(ns, since, done) : done(false);
+void ServiceCache::links(const std::string& ns, bool all, bus::Instant since,
+                         std::optional<Environment> earlier,
+                         std::function<void(Environment)> done) {
+  Key api{kHome, kApi};
+  bus::Instant now = ports_.clock.now();
+  since = std::max(since, now + -kFresh);
+  bool patient = !earlier;
+  auto with_api = [this, ns, all, since, patient, earlier = std::move(earlier),
+                   done = std::move(done)](const Known& home) {
+    if (!home.answered) return done(earlier.value_or(Environment()));
+    if (!all) return done(home.variables);
+    auto with_list = [ns, earlier, done, first = home.variables](const Known& list) {
+      if (!list.answered) return done(earlier.value_or(first));
+      if (ns == kHome && !list.variables.empty()) return done(list.variables);
+      Environment out = first;
+      out.insert(out.end(), list.variables.begin(), list.variables.end());
+      done(std::move(out));
+    };
+    fetch({ns, ""}, {since, with_list, patient});
+  };
+  fetch(api, {known_[api].service ? now + -kApiFresh : since, std::move(with_api), patient});
+}
+
+void ServiceCache::find(const std::string& ns, const std::string& name, bus::Instant since,
+                        std::function<void(std::optional<Object>)> done) {
+  Key key{ns, name};
+  bus::Instant oldest = ports_.clock.now() + -kFresh;
+  auto with_service = [done = std::move(done)](const Known& known) {
+    done(known.answered ? std::optional(known.service) : std::nullopt);
+  };
+  fetch(key, {std::max(since, oldest), std::move(with_service), true});
+}
+
+void ServiceCache::fetch(const Key& key, Waiting request) {
+  if (!ports_.bus.connected() && !known_.contains(key)) return request.done({});
+  Known& known = known_[key];
+  bool current = known.answered && known.read_at >= request.since;
+  if (current || !ports_.bus.connected()) return request.done(known);
+  request.patient &= !known.answered;
+  if (!request.patient && !known.patience)
+    known.patience = ports_.clock.after(kPatience, [this, key] { finish(key, Reason::kPatience); });
+  known.waiting.push_back(std::move(request));
+  if (!known.reading) read(key);
+}
+
+void ServiceCache::read(const Key& key) {
+  static const schema::KindInfo* const kServices = &schema::builtin_kind("", "services");
+  known_[key].reading = true;
+  known_[key].expiry.reset();
+  auto answered = [this, alive = std::weak_ptr(alive_), key,
+                   sent = ports_.clock.now()](const Result<std::vector<Object>>& services) {
+    if (!alive.expired()) on_read(key, sent, services);
+  };
+  if (key.second.empty()) {
+    return client_.list_all(*kServices, key.first, "", "", [answered](Result<kit::Page> page) {
+      page ? answered(std::move(page->items)) : answered(page.error());
     });
   }
-  Known& known = known_[ns];
-  since = std::max(since, ports_.clock.now() + -kFresh);
-  if (known.answered && known.read_at >= since) return done(true);
-  if (!ports_.bus.connected()) return done(known.answered);
-  known.waiting.push_back({since, std::move(done)});
-  if (!known.reading) read(ns);
-  if (known.answered && !known.patience)
-    known.patience = ports_.clock.after(kPatience, [this, ns] { finish(ns, true); });
+  client_.get({kServices, key.first, key.second}, [answered](const Result<Object>& service) {
+    if (service) return answered(std::vector{*service});
+    bool absent = service.error().code == Code::kNotFound;
+    absent ? answered(std::vector<Object>()) : answered(service.error());
+  });
 }
 
-void ServiceCache::read(const std::string& ns) {
-  static const schema::KindInfo* const kServices = &schema::builtin_kind("", "services");
-  known_[ns].reading = true;
-  std::weak_ptr<bool> alive = alive_;
-  auto listed = [this, alive, ns, sent = ports_.clock.now()](Result<kit::Page> page) {
-    if (!alive.expired()) on_list(ns, sent, std::move(page));
-  };
-  client_.list_all(*kServices, ns, "", "", listed);
-}
-
-void ServiceCache::on_list(const std::string& ns, bus::Instant sent, Result<kit::Page> page) {
-  Known& known = known_[ns];
+void ServiceCache::on_read(const Key& key, bus::Instant sent,
+                           const Result<std::vector<Object>>& services) {
+  Known& known = known_[key];
   known.reading = false;
-  bool failed = !page;
-  if (page) {
+  if (services) {
     known.answered = true;
     known.read_at = sent;
-    known.services = std::move(page->items);
+    known.variables =
+        services->size() > kMaxLinkedServices ? Environment() : service_links(*services);
+    if (!key.second.empty()) known.service = services->empty() ? Object() : services->front();
   }
-  finish(ns, failed);
-  if (known_.size() > kMaxNamespaces) {
-    std::erase_if(known_, [](const auto& k) {
-      return k.first != kHome && !k.second.reading && k.second.waiting.empty();
-    });
-  }
+  if (key.second.empty())
+    known.expiry = ports_.clock.after(kFresh, [this, key] { known_.erase(Key(key)); });
+  finish(key, services ? Reason::kAnswer : Reason::kFailure);
 }
 
-// Answers the requests that the cached Services are new enough for, or all.
-void ServiceCache::finish(const std::string& ns, bool all) {
-  Known& known = known_[ns];
-  auto waiting = std::exchange(known.waiting, {});
-  auto ready = std::partition(waiting.begin(), waiting.end(),
-                              [&](const Waiting& w) { return !all && known.read_at < w.since; });
-  std::vector<Waiting> done(std::make_move_iterator(ready), std::make_move_iterator(waiting.end()));
-  waiting.erase(ready, waiting.end());
-  known.waiting = std::move(waiting);
-  if (known.waiting.empty()) known.patience.reset();
-  if (!known.waiting.empty() && !known.reading) read(ns);
-  bool answered = known.answered;
+// Answers the requests that need not wait any longer.
+void ServiceCache::finish(const Key& key, Reason reason) {
+  Known& known = known_[key];
+  std::vector<Waiting> ready;
+  for (Waiting& w : std::exchange(known.waiting, {})) {
+    bool ends = reason == Reason::kAnswer ? known.read_at >= w.since
+                                          : reason == Reason::kFailure || !w.patient;
+    (ends ? ready : known.waiting).push_back(std::move(w));
+  }
+  if (!known.waiting.empty() && !known.reading) read(key);
+  if (known.waiting.empty() || reason == Reason::kPatience) known.patience.reset();
   std::weak_ptr<bool> alive = alive_;
-  for (const Waiting& w : done) {
-    if (!alive.expired()) w.done(answered);
+  for (const Waiting& w : ready) {
+    if (!alive.expired()) w.done(known);
   }
-}
-
-Object ServiceCache::find(const std::string& ns, std::string_view name) const {
-  auto known = known_.find(ns);
-  if (known == known_.end()) return {};
-  for (const Object& s : known->second.services) {
-    if (s.name() == name) return s;
-  }
-  return {};
-}
-
-Environment ServiceCache::links(const std::string& ns, bool all) const {
-  std::vector<Object> out;
-  auto take = [&](const std::string& from, bool everything) {
-    auto known = known_.find(from);
-    if (known == known_.end()) return;
-    if (everything && known->second.services.size() > kMaxLinkedServices) return;
-    for (const Object& s : known->second.services) {
-      if (everything || s.name() == kApi) out.push_back(s);
-    }
-  };
-  bool home = ns == kHome;
-  take(kHome, all && home && known_.count(kHome) &&
-                  known_.at(kHome).services.size() <= kMaxLinkedServices);
-  if (all && !home) take(ns, true);
-  return service_links(out);
 }
 
 }  // namespace kubus::kubelet

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,41 +21,52 @@ constexpr size_t kMaxLinkedServices = 2000;
 // address, ordered by name. Pure.
 Environment service_links(const std::vector<Object>& services);
 
-// The Services of the namespaces whose Pods run here, read when a Pod needs them. Loop thread
-// only.
+// The Services that this node's Pods need, read when they do. The list of a namespace is kept as
+// variables, and only for ten seconds: a node of a large cluster has Pods of many namespaces. Loop
+// thread only.
 class ServiceCache {
  public:
   ServiceCache(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
 
-  // Makes links() show every Service that existed at `since`, and none older than ten seconds, then
-  // calls `done`: at once if they are known, otherwise when the store has answered. While it
-  // doesn't answer, what was known before serves; `done` gets false if there is nothing.
-  void fetch(const std::string& ns, bus::Instant since, std::function<void(bool)> done);
-  // Returns the variables of default/kubernetes and, if `all`, of the namespace's Services.
-  Environment links(const std::string& ns, bool all) const;
-  // Returns an empty Object if it doesn't exist.
-  Object find(const std::string& ns, std::string_view name) const;
+  // Calls back, at once or later, with the variables of default/kubernetes and, if `all`, of every
+  // Service that the namespace had at `since` and ten seconds ago. If the store doesn't answer, the
+  // result is `earlier` after a second. Without `earlier`, it is what is known after the request
+  // has failed.
+  void links(const std::string& ns, bool all, bus::Instant since,
+             std::optional<Environment> earlier, std::function<void(Environment)> done);
+  // Calls back, at once or later, with the Service as it was up to ten seconds ago, or with an
+  // empty Object if it didn't exist at `since`. While the store doesn't answer, the result is the
+  // last known version, or nullopt.
+  void find(const std::string& ns, const std::string& name, bus::Instant since,
+            std::function<void(std::optional<Object>)> done);
 
  private:
+  using Key = std::pair<std::string, std::string>;  // namespace and name; "" : all its Services
+  struct Known;
+  using Done = std::function<void(const Known&)>;
   struct Waiting {
     bus::Instant since;
-    std::function<void(bool)> done;
+    Done done;
+    bool patient = false;  // it has no fallback, so it waits until the request fails
   };
   struct Known {
-    std::vector<Object> services;
-    bool answered = false;
-    bus::Instant read_at;  // when the request for `services` was sent
-    bool reading = false;
+    Object service;         // of a key with a name
+    Environment variables;  // of the Service, or of all
+    bool answered = false, reading = false;
+    bus::Instant read_at;  // when the answered request was sent
     std::vector<Waiting> waiting;
-    std::unique_ptr<bus::Timer> patience;
+    std::unique_ptr<bus::Timer> patience, expiry;
   };
-  void read(const std::string& ns);
-  void on_list(const std::string& ns, bus::Instant sent, Result<kit::Page> page);
-  void finish(const std::string& ns, bool all);
+  enum class Reason : uint8_t { kAnswer, kPatience, kFailure };
+
+  void fetch(const Key& key, Waiting request);
+  void read(const Key& key);
+  void on_read(const Key& key, bus::Instant sent, const Result<std::vector<Object>>& services);
+  void finish(const Key& key, Reason reason);
 
   bus::Ports ports_;
   kit::Client& client_;
-  std::map<std::string, Known> known_;
+  std::map<Key, Known> known_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -51,20 +51,25 @@ class ServiceCacheTest : public testing::Test {
                      R"(","ports":[{"port":80,"protocol":"TCP"}]}})");
   }
 
-  // The hosts that the environment names.
-  std::vector<std::string> hosts(const std::string& ns, bool all) {
-    std::vector<std::string> out;
-    for (const auto& [name, value] : cache_.links(ns, all)) {
+  using Hosts = std::vector<std::string>;
+  static Hosts hosts_in(const Environment& links) {
+    Hosts out;
+    for (const auto& [name, value] : links) {
       if (name.ends_with("_SERVICE_HOST")) out.push_back(value);
     }
     return out;
   }
 
-  std::optional<bool> fetch(const std::string& ns) {
-    std::optional<bool> good;
-    cache_.fetch(ns, host_.ports().clock.now(), [&](bool g) { good = g; });
-    cluster_.world.run_until([&] { return good.has_value(); }, std::chrono::seconds(60));
-    return good;
+  bus::Instant now() { return host_.ports().clock.now(); }
+
+  // The hosts that the environment of a Pod names. `since` nullopt: the Pod has just arrived.
+  Hosts hosts(const std::string& ns, bool all, std::optional<bus::Instant> since = {},
+              std::optional<Environment> earlier = {}) {
+    std::optional<Hosts> out;
+    cache_.links(ns, all, since.value_or(now()), std::move(earlier),
+                 [&](const Environment& links) { out = hosts_in(links); });
+    cluster_.world.run_until([&] { return out.has_value(); }, std::chrono::seconds(60));
+    return out.value();
   }
 
   kit::testing::Cluster cluster_;
@@ -74,51 +79,72 @@ class ServiceCacheTest : public testing::Test {
 };
 
 TEST_F(ServiceCacheTest, GivesTheNamespacesServicesAndTheApi) {
-  EXPECT_EQ(fetch("shop"), true);
   EXPECT_THAT(hosts("shop", true), ElementsAre("10.96.0.1", "10.96.0.3"));
   EXPECT_THAT(hosts("shop", false), ElementsAre("10.96.0.1"));
   EXPECT_THAT(hosts("default", true), ElementsAre("10.96.0.1", "10.96.0.2"));
   EXPECT_THAT(hosts("default", false), ElementsAre("10.96.0.1"));
 }
 
+TEST_F(ServiceCacheTest, PodsWithoutLinksShareOneReadOfTheApi) {
+  for (const char* ns : {"shop", "default", "other"}) {
+    EXPECT_THAT(hosts(ns, false), ElementsAre("10.96.0.1"));
+    cluster_.world.run_for(std::chrono::seconds(60));
+  }
+  EXPECT_EQ(cluster_.store.requests(), 1u);
+}
+
+TEST_F(ServiceCacheTest, AMissingApiIsReadAgain) {
+  cluster_.erase("services", "default", "kubernetes");
+  EXPECT_THAT(hosts("shop", false), ElementsAre());
+  put("default", "kubernetes", "10.96.0.1");
+  EXPECT_THAT(hosts("shop", false), ElementsAre("10.96.0.1"));
+}
+
 TEST_F(ServiceCacheTest, ShowsServicesThatWereThereAtTheGivenTime) {
-  EXPECT_EQ(fetch("shop"), true);
-  bus::Instant first = host_.ports().clock.now();
+  bus::Instant first = now();
+  EXPECT_EQ(hosts("shop", true).size(), 2u);
   put("shop", "new", "10.96.0.4");
   cluster_.world.run_for(std::chrono::seconds(1));
-  cache_.fetch("shop", {}, [](bool good) { EXPECT_TRUE(good); });
-  EXPECT_EQ(hosts("shop", true).size(), 2u) << "read again though it was new enough";
-  EXPECT_GT(host_.ports().clock.now(), first);
-  EXPECT_EQ(fetch("shop"), true);
+  EXPECT_EQ(hosts("shop", true, first).size(), 2u) << "read again though it was new enough";
   EXPECT_EQ(hosts("shop", true).size(), 3u);
 }
 
 TEST_F(ServiceCacheTest, ARequestUnderWayIsTooOldForALaterPod) {
-  EXPECT_EQ(fetch("default"), true);
-  cache_.fetch("shop", host_.ports().clock.now(), [](bool) {});
+  hosts("default", false);
+  cache_.links("shop", true, now(), {}, [](const Environment&) {});
   cluster_.world.run_for(std::chrono::microseconds(1));
+  size_t before = client_.stats().sent;
   std::optional<size_t> seen;
-  cache_.fetch("shop", host_.ports().clock.now(), [&](bool) { seen = hosts("shop", true).size(); });
+  cache_.links("shop", true, now(), {}, [&](const auto& links) { seen = hosts_in(links).size(); });
   put("shop", "new", "10.96.0.4");
   cluster_.world.run_until([&] { return seen.has_value(); }, std::chrono::seconds(60));
   EXPECT_EQ(seen, 3u);
+  EXPECT_EQ(client_.stats().sent, before + 1);
 }
 
-TEST_F(ServiceCacheTest, WithoutTheStoreWhatWasKnownServes) {
-  EXPECT_EQ(fetch("shop"), true);
+TEST_F(ServiceCacheTest, WithoutTheStoreAPodKeepsItsEarlierVariables) {
+  hosts("shop", true);
   cluster_.store.away(true);
   cluster_.world.run_for(std::chrono::seconds(60));
-  bus::Instant asked = host_.ports().clock.now();
-  EXPECT_EQ(fetch("shop"), true);
-  EXPECT_LE(host_.ports().clock.now() - asked, std::chrono::seconds(1));
-  EXPECT_EQ(hosts("shop", true).size(), 2u);
+  bus::Instant asked = now();
+  EXPECT_THAT(hosts("shop", true, {}, Environment{{"OLD_SERVICE_HOST", "10.96.0.9"}}),
+              ElementsAre("10.96.0.9"));
+  EXPECT_LE(now() - asked, std::chrono::seconds(1));
+  EXPECT_THAT(hosts("shop", true), ElementsAre("10.96.0.1")) << "the list was kept";
 }
 
-TEST_F(ServiceCacheTest, WithoutTheBusItFails) {
+TEST_F(ServiceCacheTest, ANewPodWaitsForASlowStore) {
+  cluster_.store.answer_after(std::chrono::seconds(3));
+  EXPECT_THAT(hosts("shop", true), ElementsAre("10.96.0.1", "10.96.0.3"));
+}
+
+TEST_F(ServiceCacheTest, WithoutTheBusNothingWaits) {
   host_.set_connected(false);
-  EXPECT_EQ(fetch("shop"), false);
+  bus::Instant asked = now();
+  EXPECT_THAT(hosts("shop", true), ElementsAre());
+  EXPECT_EQ(now(), asked);
   host_.set_connected(true);
-  EXPECT_EQ(fetch("shop"), true);
+  EXPECT_EQ(hosts("shop", true).size(), 2u);
 }
 
 }  // namespace
