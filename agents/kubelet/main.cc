@@ -22,7 +22,7 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
   if (!program.values().given("log-level")) host_options.log_level = bus::Level::kWarn;
   bus::Host host(std::move(host_options));
   std::vector<std::unique_ptr<kubelet::HollowMachine>> machines;
-  for (int i = 0; i < options.hollow; ++i)
+  for (size_t i = options.hollow_first; i < static_cast<size_t>(options.hollow); ++i)
     machines.push_back(std::make_unique<kubelet::HollowMachine>(host.ports().clock));
   const kubelet::NodeOptions& node = options.kubelet.node;
   kubelet::HollowNodes nodes(host.ports(), machines,
@@ -30,6 +30,7 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
                               .prefix = node.name,
                               .address = node.address,
                               .version = node.version,
+                              .first = options.hollow_first,
                               .windows = options.hollow_windows});
   return host.run();
 }

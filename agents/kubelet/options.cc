@@ -119,6 +119,8 @@ void declare_options(kubus::Options* options) {
       .range(0, INT32_MAX);
   options->number("hollow-windows", "N", "The last N of them are Windows nodes", 0)
       .range(0, INT32_MAX);
+  options->number("hollow-first", "N", "Leave the first N of them to another process", 0)
+      .range(0, INT32_MAX);
   options->text("runtime-endpoint", "ENDPOINT",
                 "CRI socket of the container runtime, unix:///path");
   options->text("state", "DIR", "Directory for the volumes and logs of Pods");
@@ -169,6 +171,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.endpoint = given.text("runtime-endpoint");
   out.hollow = static_cast<int>(given.number("hollow"));
   out.hollow_windows = static_cast<size_t>(given.number("hollow-windows"));
+  out.hollow_first = static_cast<size_t>(given.number("hollow-first"));
   out.stream_port = static_cast<uint16_t>(given.number("stream-port"));
   out.certificate_file = given.text("cert");
   out.key_file = given.text("key");

@@ -15,7 +15,7 @@ struct ProgramOptions {
   std::string certificate_file, key_file, client_ca_file;  // for HTTPS on that port; "" : none
   std::string endpoint;                                    // of the container runtime
   int hollow = 0;  // not 0: so many nodes with faked runtimes, instead of this machine's one
-  size_t hollow_windows = 0;
+  size_t hollow_windows = 0, hollow_first = 0;
   KubeletOptions kubelet;  // client is left empty
 };
 

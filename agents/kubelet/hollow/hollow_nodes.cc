@@ -54,7 +54,7 @@ void HollowNodes::start_next() {
   while (kubelets_.size() < std::min(due, machines_.size())) {
     size_t i = kubelets_.size();
     KubeletOptions o;
-    o.node.name = hollow_name(options_.prefix, static_cast<int>(i));
+    o.node.name = hollow_name(options_.prefix, static_cast<int>(options_.first + i));
     o.client = {.cluster = options_.cluster, .actor = Actor("kubelet:" + o.node.name)};
     o.node.address = options_.address;
     o.node.version = options_.version;

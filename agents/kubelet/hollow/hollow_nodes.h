@@ -28,6 +28,7 @@ class HollowMachine {
 struct HollowOptions {
   ClusterName cluster;
   std::string prefix = "hollow", address = "127.0.0.1", version;
+  size_t first = 0;    // the number of the first node
   size_t windows = 0;  // the last nodes
   Machine machine = hollow_machine();
   bus::Duration list_every = std::chrono::seconds(10);

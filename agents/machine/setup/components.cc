@@ -418,6 +418,9 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                   "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
                   std::to_string(c.hollow_windows), "--address", c.address},
          .niceness = kSimulated});
+    for (const std::string& arg : c.kubelet_args) {
+      if (arg.starts_with("hollow-first=")) out.back().argv.push_back("--" + arg);
+    }
   }
   return out;
 }
