@@ -1,5 +1,7 @@
 #include "bus/actors.h"
 
+#include "bus/selections.h"
+
 namespace kubus::bus {
 
 constexpr const char *kKubus = "kubus.io", *kNetworking = "networking.k8s.io",
@@ -75,7 +77,8 @@ const std::vector<ActorInfo>& actors() {
                    {{"get"}, {"namespaces/*", "runtimeclasses"}},
                    {{"apply"}, {"lastoutputs"}, "", kKubus},
                    {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
-      {.name = "dns", .place = kNode, .role = Role::kReader, .lanes = {kServices, kSlices}},
+      {.name = "dns", .place = kNode, .role = Role::kReader,
+       .lanes = {kServices, kSlices, {.node = kDnsSelection}}},
       // Reports which images the node has. The kind's rules limit what it can change.
       {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},
        .permits = {{{"patch"}, {"images/*"}, "", kKubus}}},

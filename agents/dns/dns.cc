@@ -1,8 +1,10 @@
 #include "agents/dns/dns.h"
 
 #include "agents/dns/zone/further_names.h"
+#include "bus/selections.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/node/dns_slices.h"
 
 namespace kubus::dns {
 namespace {
@@ -13,6 +15,9 @@ constexpr size_t kMaxInTurn = 500;  // Services: questions are answered in betwe
 constexpr bus::Duration kGiveUpAfter = std::chrono::seconds(2);
 constexpr bus::Duration kServeAgain = std::chrono::seconds(10);
 constexpr bus::Duration kKeepAfter = std::chrono::seconds(5);
+// How long and how many questions wait for the slices outside the selection.
+constexpr bus::Duration kWaitForSlices = std::chrono::seconds(1);
+constexpr size_t kMaxWaitingQuestions = 1024;
 
 }  // namespace
 
@@ -21,7 +26,8 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
       zone_(zone),
       options_(std::move(options)),
       client_(ports, options_.client),
-      services_(ports, client_) {
+      services_(ports, client_, bus::kDnsSelection) {
+  zone_.request_endpoints = std::bind_front(&Dns::request_endpoints, this);
   for (const auto& [service, records] : options_.kept.services) zone_.set(service, *records);
   wanted_ = options_.kept.address;
   options_.kept = {};
@@ -52,13 +58,35 @@ void Dns::on_turn() {
     update(dirty_.extract(dirty_.begin()).value());
   if (!dirty_.empty()) return arm();
   if (!std::exchange(complete_, true)) choose_address(services_.find(kOwnService));
+  if (widened_ && services_.has_all_slices()) {
+    zone_.request_endpoints = nullptr;
+    answer_waiting();
+  }
   keep_soon();
+}
+
+// Few programs use these names, and all nodes would receive each change of each slice for them.
+void Dns::request_endpoints(std::function<void()> done) {
+  if (!std::exchange(widened_, true)) {
+    wait_timer_ = ports_.clock.after(kWaitForSlices, [this] { answer_waiting(); });
+    services_.widen();
+    arm();
+  }
+  if (!wait_timer_ || waiting_.size() >= kMaxWaitingQuestions) return done();
+  waiting_.push_back(std::move(done));
+}
+
+void Dns::answer_waiting() {
+  wait_timer_.reset();
+  for (const auto& done : std::exchange(waiting_, {})) done();
 }
 
 void Dns::update(const std::string& key) {
   Object service = services_.find(key);
   std::vector<Record> records;
-  if (service) records = records_of(service, services_.slices_of(key), zone_.domain());
+  std::vector<Object> slices = services_.slices_of(key);
+  if (!services_.has_all_slices()) std::erase_if(slices, std::not_fn(agents::is_dns_slice));
+  if (service) records = records_of(service, slices, zone_.domain());
   if (service) add_further_names(service, zone_.domain(), &records);
   zone_.set(key, std::move(records));
   if (complete_ && key == kOwnService) choose_address(service);

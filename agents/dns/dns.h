@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "agents/dns/kept.h"
 #include "agents/dns/zone/zone.h"
@@ -28,12 +29,15 @@ struct DnsOptions {
 class Dns {
  public:
   Dns(bus::Ports ports, Zone& zone, DnsOptions options);
+  ~Dns() { zone_.request_endpoints = nullptr; }
   Dns(const Dns&) = delete;
 
  private:
   void on_synced();
   void arm();
   void on_turn();
+  void request_endpoints(std::function<void()> done);
+  void answer_waiting();
   void update(const std::string& service);
   void choose_address(const Object& service);
   void serve();
@@ -45,10 +49,12 @@ class Dns {
   kit::Client client_;
   agents::ServiceWatch services_;
   std::set<std::string> dirty_;
-  bool complete_ = false;         // the zone has all Services
-  std::string wanted_, address_;  // where it should answer, and where it does
-  std::string trouble_;           // why it can't; logged once
-  std::unique_ptr<bus::Timer> timer_, serve_timer_, keep_timer_;
+  bool complete_ = false;                       // the zone has all Services
+  std::string wanted_, address_;                // where it should answer, and where it does
+  std::string trouble_;                         // why it can't; logged once
+  bool widened_ = false;                        // a question has needed all slices
+  std::vector<std::function<void()>> waiting_;  // questions, while wait_timer_ runs
+  std::unique_ptr<bus::Timer> timer_, serve_timer_, keep_timer_, wait_timer_;
 };
 
 }  // namespace kubus::dns

@@ -11,12 +11,19 @@ constexpr int kMaxAliases = 8;  // in a row; more are a circle
 
 std::optional<Aged> Resolver::find(const Question& question, bool dnssec) {
   Answers::Answer own = answers_.find(question);
+  if (own.is_guess) return std::nullopt;
   if (own.reply) return Aged{std::move(own.reply)};
   return own.alias ? std::nullopt : forwarder_.find(question, dnssec);
 }
 
 void Resolver::ask(const Question& question, bool dnssec, Forwarder::Done done, int aliases) {
   Answers::Answer own = answers_.find(question);
+  if (own.is_guess) {
+    return answers_.zone().request_endpoints(
+        [this, name = std::string(question.name), type = question.type, done = std::move(done)] {
+          done({answers_.find({name, type}).reply});
+        });
+  }
   if (own.reply) return done({std::move(own.reply)});
   if (!own.alias) return forwarder_.ask(question, dnssec, std::move(done));
   std::string target = wire_name(own.alias->value);

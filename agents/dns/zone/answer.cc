@@ -47,7 +47,10 @@ Record record_of_pod(std::string label) {
 
 }  // namespace
 
-Answers::Answers(Zone& zone) : zone_(zone), pods_(wire_name("pod." + zone.domain())) {
+Answers::Answers(Zone& zone)
+    : zone_(zone),
+      pods_(wire_name("pod." + zone.domain())),
+      services_(wire_name("svc." + zone.domain())) {
   const std::string& domain = zone.domain();
   Record authority{domain, RecordType::kSoa, kServer + domain};
   std::vector<Record> own = {authority,
@@ -65,7 +68,11 @@ Answers::Answer Answers::find(const Question& question) {
   Zone::Name* name = zone_.find(question.name);
   if (name == nullptr) {
     if (!zone_.holds(question.name)) return {};
-    return {is_within(question.name, pods_) ? reply_about_pod(question) : no_such_name_};
+    if (is_within(question.name, pods_)) return {reply_about_pod(question)};
+    if (!zone_.request_endpoints) return {no_such_name_};
+    SharedReply guess = reply_by_label(question);
+    if (guess == no_such_name_ || !has_cluster_ip(parent_of(question.name))) return {no_such_name_};
+    return {.reply = std::move(guess), .is_guess = true};
   }
   for (const auto& [type, reply] : name->replies) {
     if (type == question.type) return {reply};
@@ -98,9 +105,25 @@ SharedReply Answers::reply_of(const Question& question, const Zone::Name& name) 
 SharedReply Answers::reply_about_pod(const Question& question) const {
   std::string_view ns = parent_of(question.name);
   if (ns == pods_) return no_such_type_;  // a namespace
-  if (parent_of(ns) != pods_) return no_such_name_;
-  Record pod = record_of_pod(
-      std::string(question.name.substr(1, static_cast<unsigned char>(question.name[0]))));
+  return parent_of(ns) == pods_ ? reply_by_label(question) : no_such_name_;
+}
+
+// Only a ClusterIP has a PTR record with the name of a Service; an endpoint's has its own name.
+bool Answers::has_cluster_ip(std::string_view name) const {
+  const Zone::Name* service = zone_.find(name);
+  if (service == nullptr || parent_of(parent_of(name)) != services_) return false;
+  auto address = std::ranges::find_if(service->records, is_address, &Record::type);
+  if (address == service->records.end()) return false;
+  const Zone::Name* back = zone_.find(wire_name(reverse_name((*address)->value)));
+  return back && std::ranges::count(back->records, (*address)->name, &Record::value) > 0;
+}
+
+// Answers with the address that the first label contains.
+SharedReply Answers::reply_by_label(const Question& question) const {
+  std::string_view label = question.name.substr(1, static_cast<unsigned char>(question.name[0]));
+  // Most absent names come from a client's search path, and are rejected here.
+  if (std::ranges::count(label, '-') < 2) return no_such_name_;
+  Record pod = record_of_pod(std::string(label));
   if (pod.type == RecordType::kNone) return no_such_name_;
   if (!matches(pod, question.type)) return no_such_type_;
   return encode(question, {&pod}, {});

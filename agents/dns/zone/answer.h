@@ -18,15 +18,21 @@ class Answers {
     SharedReply reply;  // null: the name isn't the cluster's, or `alias` is set
     // The record of a name that stands for another: the answer needs that one's records too.
     const Record* alias = nullptr;
+    // `reply` is the address that the name contains; see Zone::request_endpoints.
+    bool is_guess = false;
   };
   Answer find(const Question& question);
+  Zone& zone() { return zone_; }
 
  private:
   SharedReply reply_of(const Question& question, const Zone::Name& name) const;
   SharedReply reply_about_pod(const Question& question) const;
+  SharedReply reply_by_label(const Question& question) const;
+  bool has_cluster_ip(std::string_view name) const;
 
   Zone& zone_;
-  std::string pods_;  // the domain of the names that consist of a Pod's address
+  std::string pods_;      // the domain of the names that consist of a Pod's address
+  std::string services_;  // the domain above the namespaces of Services
   SharedReply no_such_name_, no_such_type_;
 };
 

@@ -2,6 +2,7 @@
 // names, however many there are.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -37,6 +38,10 @@ class Zone {
   const std::string& domain() const { return domain_; }
   const std::map<std::string, SharedRecords>& services() const { return services_; }
   size_t size() const { return names_.size(); }
+
+  // Set while the zone may lack names such as 10-0-0-7.SERVICE behind a ClusterIP. Requests them,
+  // and calls `done` once they are there or overdue, perhaps at once.
+  std::function<void(std::function<void()> done)> request_endpoints;
 
  private:
   struct Hash {

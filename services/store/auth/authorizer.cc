@@ -47,7 +47,9 @@ bool is(std::string_view actor, std::string_view name) {
 
 bool lane_permits(const bus::LaneId& lane, const Access& a) {
   if (!follows(a) || lane.resource.empty() != (a.kind == nullptr)) return false;
-  if (a.kind == nullptr) return a.node == (lane.node.empty() ? "" : bus::node_of_agent(a.actor));
+  if (a.kind == nullptr)
+    return a.node ==
+           (lane.node == bus::ActorInfo::kOwnNode ? bus::node_of_agent(a.actor) : lane.node);
   return a.kind->resource == lane.resource && a.kind->group == lane.group &&
          (lane.ns.empty() || lane.ns == a.ns) &&
          (!a.kind->confidential || needs(a, Permission::kFollow));

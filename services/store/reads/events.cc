@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 
+#include "bus/selections.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
@@ -11,6 +12,7 @@
 #include "services/store/reads/outline_keeper.h"
 #include "services/store/reads/reads.h"
 #include "services/store/state/event_builder.h"
+#include "services/store/write/new_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -179,6 +181,9 @@ Status run_heads(Scope& s) {
   }
   auto lane = lane_of(s.op, s.kind);
   if (!lane) return lane.error();
+  // Followers ask for the head first. An older leader would leave a gap that they can't see.
+  if (bus::is_selection(lane->node) && !members_write_selections(s.env))
+    return Error(Code::kNotFound, "this lane starts when all members of the store are upgraded");
   View view = s.env.state.committed();
   s.out->revision = view.revision();
   s.out->head = view.head(*lane);

@@ -8,6 +8,7 @@
 #include "services/store/state/event_builder.h"
 #include "services/store/state/index_terms.h"
 #include "services/store/state/requests.h"
+#include "services/store/state/selections.h"
 #include "services/store/state/stored.h"
 
 namespace kubus::store {
@@ -153,11 +154,11 @@ Revision BatchBuilder::add(const Change& change, const Origin& origin) {
   Revision revision = next_revision();
   std::string key = object_key(change.kind->number, change.ns, change.name);
 
+  RecordHeader header;
+  std::string notices = notices_of(change, &header.notices);
   uint64_t previous = 0;
   ObjectEntry entry = move_entry(change, key, &previous);
   Links lanes = advance_lanes(change);
-  RecordHeader header;
-  std::string notices = change.referable ? notices_of(change, &header.notices) : std::string();
   index(change, key, &entry);
   for (uint64_t cause : origin.cause_revisions) {
     if (cause < revision.value()) put(Keyspace::kCauses, cause_key(cause, revision.value()), {});
@@ -278,16 +279,28 @@ BatchBuilder::Links BatchBuilder::advance_lanes(const Change& c) {
   return links;
 }
 
-// For the nodes whose Pods refer to the object, except the one that gets the event itself.
+// For the nodes whose Pods refer to the object, except the one that gets the event itself, and for
+// the kind's selection. Reads the former version, so it runs before the object's entry changes.
 std::string BatchBuilder::notices_of(const Change& change, uint32_t* count) {
   std::string encoded;
-  for (const std::string& node :
-       nodes_referring(context_, *change.kind, change.ns, change.name, open_->batch->number)) {
-    if (node == change.node) continue;
+  auto add = [&](const std::string& node) {
+    if (node == change.node) return;
     NoticeEntry notice{0, false, node};
     notice.previous = advance(node_lane(node), Lane{nullptr, "", "", node}, 0, &notice.mark);
     encode_notice(&encoded, notice);
     ++*count;
+  };
+  const schema::KindInfo& kind = *change.kind;
+  if (change.referable)
+    std::ranges::for_each(
+        nodes_referring(context_, kind, change.ns, change.name, open_->batch->number), add);
+  if (const SelectionRule* rule = selection_of(kind.group, kind.resource)) {
+    Object before, now;
+    if (change.type != ChangeType::kAdded)
+      before = view().find(kind, change.ns, change.name).object(kind);
+    if (change.type != ChangeType::kDeleted)
+      now = Object::trusted(kind, Payload(change.object, nullptr));
+    if (rule->contains(before, now)) add(std::string(rule->lane));
   }
   return encoded;
 }

@@ -57,7 +57,10 @@ std::string latest_key(uint64_t oid) {
   return with_u64({}, oid);
 }
 std::string history_key(uint64_t oid, Revision revision) {
-  return with_u64(with_u64({}, oid), revision.value());
+  std::string key;
+  put_u64(&key, oid);
+  put_u64(&key, revision.value());
+  return key;
 }
 
 std::string object_prefix(uint16_t kind, const std::optional<std::string>& ns) {
@@ -150,7 +153,9 @@ std::string cause_prefix(uint64_t cause) {
   return with_u64({}, cause);
 }
 std::string cause_key(uint64_t cause, uint64_t effect) {
-  return with_u64(cause_prefix(cause), effect);
+  std::string key = cause_prefix(cause);
+  put_u64(&key, effect);
+  return key;
 }
 std::string terms_key(uint64_t oid) {
   return with_u64("t", oid);

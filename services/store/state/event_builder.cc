@@ -1,6 +1,9 @@
 #include "services/store/state/event_builder.h"
 
+#include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/schema/registry.h"
+#include "services/store/state/selections.h"
 
 namespace kubus::store {
 namespace {
@@ -64,6 +67,16 @@ Offset<wire::Before> before(FlatBufferBuilder& b, const BeforeChange* old) {
   auto old_labels = labels(b, old->labels);
   auto fields = labels(b, old->fields);
   return wire::CreateBefore(b, old->labels_changed, old_labels, fields);
+}
+
+// Returns what a selection's followers get of the event's object.
+Offset<flatbuffers::Vector<uint8_t>> selected(FlatBufferBuilder& b, const SelectionRule& rule,
+                                              const wire::Event& event) {
+  if (event.object() == nullptr) return {};
+  ByteView bytes(event.object()->data(), event.object()->size());
+  if (rule.slim == nullptr) return nested(b, bytes);
+  const schema::KindInfo& kind = schema::builtin_kind(rule.group, rule.resource);
+  return nested(b, rule.slim(Object::trusted(kind, Payload(bytes, nullptr))).bytes());
 }
 
 }  // namespace
@@ -142,8 +155,14 @@ Buffer build_notice(ByteView event, std::string_view node, uint64_t previous_nod
   auto group = copy(of->group()), resource = copy(of->resource());
   auto ns = copy(of->namespace_()), name = copy(of->name());
   auto to = b.CreateString(node.data(), node.size());
+  const auto* rule = selection_of(of->group()->string_view(), of->resource()->string_view());
+  bool in_selection = rule != nullptr && rule->lane == node;
+  auto object = in_selection ? selected(b, *rule, *of) : nested(b, {});
+  auto purged = in_selection && bus::is_pruned(*of) ? b.CreateVectorOfStrings({""}) : 0;
   wire::EventBuilder e(b);
-  e.add_type(wire::EventType::Notice);
+  e.add_type(in_selection ? of->type() : wire::EventType::Notice);
+  e.add_object(object);
+  e.add_purged(purged);
   e.add_revision(of->revision());
   e.add_time(of->time());
   e.add_group(group);

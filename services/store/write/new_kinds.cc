@@ -31,6 +31,10 @@ void note_upgraded_members(const Environment& env, Transaction& tx) {
   }
 }
 
+bool members_write_selections(const Environment& env) {
+  return is_settled(env, kGuardsFormat);  // they came with the same release
+}
+
 Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   uint32_t format = std::max(kKindsFormat, format_of_kind(kind.number));

@@ -8,6 +8,8 @@ namespace kubus::store {
 // Records with the batch which formats of kinds all members know. From then on a silent
 // member prevents no write.
 void note_upgraded_members(const Environment& env, Transaction& tx);
+// Whether every member that can become the leader writes the lanes of selections.
+bool members_write_selections(const Environment& env);
 // Returns kUnavailable if a member may not know the kind.
 Step check_members_know(Scope& s, Draft* draft);
 

@@ -11,10 +11,10 @@ std::string joined(std::string_view ns, std::string_view name) {
 
 }  // namespace
 
-ServiceWatch::ServiceWatch(bus::Ports ports, kit::Client& client)
+ServiceWatch::ServiceWatch(bus::Ports ports, kit::Client& client, std::string selection)
     : services_(ports, client, {.kind = &schema::builtin_kind("", "services")}),
-      slices_(ports, client,
-              {.kind = &schema::builtin_kind("discovery.k8s.io", "endpointslices")}) {
+      slices_(ports, client, {.kind = &schema::builtin_kind("discovery.k8s.io", "endpointslices")},
+              std::move(selection)) {
   services_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
     if (any) changed_(joined(any.ns(), any.name()));
@@ -70,7 +70,7 @@ std::vector<Object> ServiceWatch::slices_of(const std::string& service) const {
   if (names == slice_names_.end()) return out;
   std::string ns = service.substr(0, service.find('/'));
   for (const std::string& name : names->second) {
-    if (Object slice = slices_.find(ns, name)) out.push_back(std::move(slice));
+    if (Object slice = slices_.cache().find(ns, name)) out.push_back(std::move(slice));
   }
   return out;
 }
