@@ -89,10 +89,13 @@ class Api:
         listed = self.must("GET", path)
         for item in listed["items"] or []:
             yield {"type": "ADDED", "object": item}
-        version = listed["metadata"]["resourceVersion"]
+        yield from self.changes(path, listed["metadata"]["resourceVersion"])
+
+    def changes(self, path: str, version: str) -> Iterator[Json]:
+        """Yields the events after this version. The path may have a query."""
         while True:
             connection = self.connect(None)
-            connection.request("GET", f"{path}?watch=1&allowWatchBookmarks=true&resourceVersion={version}")
+            connection.request("GET", f"{path}{'&' if '?' in path else '?'}watch=1&allowWatchBookmarks=true&resourceVersion={version}")
             response = connection.getresponse()
             for line in response:
                 event = json.loads(line)

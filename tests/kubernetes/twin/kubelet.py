@@ -34,6 +34,11 @@ def report(api: Api, pod: Json, ready: bool = False, exit_code: int | None = Non
     return api.call("PATCH", pod_path(pod, "status"), {"status": status}, "strategic")
 
 
+def remove(api: Api, pod: Json) -> tuple[int, bytes]:
+    """Confirms that a terminating Pod has stopped."""
+    return api.call("DELETE", pod_path(pod), {"gracePeriodSeconds": 0, "preconditions": {"uid": pod["metadata"]["uid"]}})
+
+
 def node_for(pod: Json) -> str:
     """Returns the node that a DaemonSet has chosen. All other Pods share one node, so none is preferred when scaling down."""
     required = pod["spec"].get("affinity", {}).get("nodeAffinity", {}).get("requiredDuringSchedulingIgnoredDuringExecution")
@@ -48,7 +53,7 @@ def tick(api: Api, pods: list[Json]) -> bool:
         if meta.get("deletionGracePeriodSeconds"):
             if meta.get("finalizers") and not ended(pod):
                 report(api, pod, exit_code=143)
-            api.call("DELETE", pod_path(pod), {"gracePeriodSeconds": 0, "preconditions": {"uid": meta["uid"]}})
+            remove(api, pod)
             acted = True
         elif pod["status"]["phase"] == "Pending" and "deletionTimestamp" not in meta:
             if "nodeName" not in pod["spec"]:
