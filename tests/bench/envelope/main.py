@@ -6,6 +6,7 @@ Prints its progress to standard error, and the figures as JSON. The exit code is
 import argparse
 import contextlib
 import functools
+import gc
 import json
 import os
 import pathlib
@@ -16,11 +17,12 @@ import tempfile
 
 from tests.bench import planes
 from tests.bench.envelope import mix, stand_in
-from tests.bench.envelope.meters import API_ERRORS, Figures, child_process, connect, write_on_request
+from tests.bench.envelope.meters import API_ERRORS, OUTSIDE, Figures, child_process, connect, is_running, write_on_request
 from tests.bench.envelope.phases import PHASES, Run, Unfinished, await_nodes, log, verify_pods
 from tests.bench.envelope.zone import Zone
 
 KUBUS_ONLY = ("restart", "zone")
+SUMMARY = ("pods_per_s", "last_over_first", "write_ms.p99", "apply_percent", "cpu_ms_per_pod.total", "control_plane_gb.peak")
 HEADLINES = {"pods_per_s": "start.pods_per_s", "last_over_first": "start.last_over_first", "write_ms.p99": "start.write_ms.p99",
              "restart_s": "restart.pods_s", "zone_loss_s": "zone.loss_s"}
 
@@ -42,13 +44,17 @@ def start_cluster(stack: contextlib.ExitStack, side: str, nodes: int, args: argp
         others["stand-in"], _ = stack.enter_context(child_process(functools.partial(stand_in.run_nodes, folder, plane.server, nodes)))
     others["writer"], writer = stack.enter_context(child_process(functools.partial(write_on_request, folder, plane.server)))
     log(f"{side} with {nodes:,} nodes runs in {folder}")
-    return Run(connect(folder, plane.server), plane, lambda: plane.pids() | others, writer, nodes, args.limit, zone,
-               signal.SIGKILL if args.kill else signal.SIGTERM)
+
+    def pids() -> dict[str, int]:
+        return plane.pids() | {name: pid for name, pid in others.items() if is_running(pid)}
+
+    return Run(connect(folder, plane.server), plane, pids, writer, nodes, args.limit, zone, signal.SIGKILL if args.kill else signal.SIGTERM)
 
 
 def run_phase(run: Run, phase: str, after_failure: bool) -> bool:
     """Returns whether the phase finished in time, with the right result and without a restart that it didn't cause."""
-    before, wrong = run.plane.pids(), ""
+    before = run.pids()
+    wrong: list[str] = []
     try:
         if after_failure:
             verify_pods(run, f"{phase}.before")
@@ -56,11 +62,12 @@ def run_phase(run: Run, phase: str, after_failure: bool) -> bool:
             await_nodes(run, run.deadline() + planes.START_PATIENCE_S)
         PHASES[phase](run)
     except (Unfinished, *API_ERRORS) as error:
-        wrong = f"{error}. "
-    after = run.plane.pids()
-    if ended := [name for name, pid in before.items() if after.get(name) != pid and (phase != "restart" or name == "hollow")]:
-        wrong += f"These processes ended: {', '.join(ended)}"
-    log(f"{phase}: FAILED: {wrong}" if wrong else f"{phase}: checked")
+        wrong.append(str(error))
+    after = run.pids()
+    if ended := [name for name, pid in before.items() if after.get(name) != pid and (phase != "restart" or name in OUTSIDE)]:
+        wrong.append(f"these processes ended: {', '.join(ended)}")
+    summary = "".join(f"; {name} {run.out[f'{phase}.{name}']:.4g}" for name in SUMMARY if f"{phase}.{name}" in run.out)
+    log(f"{phase}: {'FAILED: ' + '; '.join(wrong) if wrong else 'checked'}{summary}")
     run.add(phase, {"finished": not wrong})
     return not wrong
 
@@ -127,6 +134,7 @@ def main() -> int:
             planes.install("kubernetes")
         planes.enter_namespace()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # stops the control plane too
+    gc.set_threshold(1_000_000)  # collections would slow the parsing of a large list
     theirs: Figures = {}
     ours: Figures = {}
     if args.on != "kubus":

@@ -20,10 +20,22 @@ Figures = dict[str, float]
 
 API_ERRORS = (Broken, OSError, http.client.HTTPException, json.JSONDecodeError)
 SAMPLE_S = 0.5
+BATCH_S, IDLE_S = 0.025, 0.002
 WRITE_EVERY_S = 0.2
 FAILED_WRITE_S = 60.0  # the timeout of a write, and the time that a failed one counts as
 # Their memory isn't that of the control plane.
 OUTSIDE = ("hollow", "hollow-zone", "stand-in", "client", "writer")
+
+
+def in_batches(events: Iterator[Json]) -> Iterator[Json]:
+    """Pauses after an event that it had to wait for. Waking up for each event costs more than parsing it."""
+    asked = time.monotonic()
+    for event in events:
+        waited = time.monotonic() - asked
+        yield event
+        if waited > IDLE_S:
+            time.sleep(BATCH_S)
+        asked = time.monotonic()
 
 
 class Tally:
@@ -67,7 +79,7 @@ class Tally:
         """Lists the objects again if the watch breaks."""
         while not self.closed:
             try:
-                for event in self.api.changes(self.path, version or self.load()):
+                for event in in_batches(self.api.changes(self.path, version or self.load())):
                     if self.closed:
                         return
                     with self.changed:
@@ -86,6 +98,12 @@ class Tally:
 def stat_of(pid: int) -> list[str]:
     """Returns the fields of /proc/PID/stat from the state on."""
     return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+
+
+def is_running(pid: int) -> bool:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return stat_of(pid)[0] != "Z"
+    return False
 
 
 class Usage:

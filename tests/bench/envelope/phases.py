@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from multiprocessing.connection import Connection
 
 from tests.bench.envelope import mix
-from tests.bench.envelope.meters import API_ERRORS, Figures, Tally, Usage, disk_bytes, stat_of, write_figures
+from tests.bench.envelope.meters import API_ERRORS, Figures, Tally, Usage, disk_bytes, is_running, write_figures
 from tests.bench.envelope.zone import Zone
 from tests.bench.planes import ControlPlane
 from tests.kubernetes.twin.api import Api, Json, path_of
@@ -80,9 +80,9 @@ def await_nodes(run: Run, deadline: float) -> None:
 
 
 def verify(run: Run, phase: str, check: Callable[[str], str]) -> None:
-    """Checks each namespace until it is right, and reports for how long any was seen to be wrong."""
+    """Checks each namespace until it is right, the newest first, and reports for how long any was seen to be wrong."""
     deadline, wrong_s = run.deadline(), 0.0
-    for namespace in run.namespaces:
+    for namespace in reversed(run.namespaces):
         if check(namespace):
             began = time.monotonic()
             await_right(lambda: check(namespace), deadline, CHECK_AGAIN_S)  # noqa: B023
@@ -233,7 +233,7 @@ def stop_control_plane(run: Run, deadline: float) -> None:
     try:
         for name, pid in reversed(pids.items()):
             os.kill(pid, run.stop_signal)
-            await_right(lambda: "" if stat_of(pid)[0] == "Z" else f"{name} doesn't stop", deadline, 0.005)  # noqa: B023
+            await_right(lambda: f"{name} doesn't stop" if is_running(pid) else "", deadline, 0.005)  # noqa: B023
     finally:
         os.kill(supervisor, signal.SIGCONT)
 
