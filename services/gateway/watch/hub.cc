@@ -15,11 +15,14 @@ namespace {
 constexpr size_t kRingBytes = 16 << 20;
 constexpr size_t kRingEvents = 10'000;
 constexpr bus::Duration kRingAge = std::chrono::minutes(5);
-// After an event for many watchers, further ones are collected for a moment. Each watcher then gets
-// several in one write, which costs the gateway and the client little more than one.
+// While events for many watchers follow each other closely, the watchers take turns. Each gets
+// several events in one write, which costs the gateway and the client little more than one. And
+// other answers on their connections wait behind a few of these writes, not behind all.
 constexpr size_t kManyWatchers = 32;
-constexpr bus::Duration kPausePerWatcher = std::chrono::microseconds(10);
-constexpr bus::Duration kMaxDeliveryPause = std::chrono::milliseconds(10);
+constexpr bus::Duration kBusyTime = std::chrono::milliseconds(20);  // after such an event
+constexpr bus::Duration kTurnTime = std::chrono::microseconds(20);
+constexpr bus::Duration kMaxHold = std::chrono::milliseconds(10);
+constexpr bus::Duration kReleaseAhead = std::chrono::microseconds(400);  // saves timers and writes
 
 wire::RequestT content_request(const schema::KindInfo& kind, const wire::Event& event) {
   wire::RequestT request;
@@ -93,12 +96,7 @@ Payload SharedEvent::frame(WatchEventType type, const Format& format, const bus:
 
 WatchChannel::WatchChannel(bus::Ports ports, kit::Client& client, const schema::KindInfo& kind,
                            Revision after)
-    : clock_(ports.clock),
-      client_(client),
-      kind_(kind),
-      base_(after),
-      position_(after),
-      delivered_(after) {
+    : clock_(ports.clock), client_(client), kind_(kind), base_(after), position_(after) {
   bus::LaneId lane{kind.group, kind.resource, "", "", ""};
   feed_ = std::make_unique<kit::Feed>(
       ports, client, lane, after, [this](const kit::EventView& e) { on_event(e); },
@@ -151,46 +149,63 @@ void WatchChannel::append(const kit::EventView& event, Object object) {
   // Watchers before this event can't receive it and must list again.
   if (!object) return skip_to(event.revision());
   position_ = event.revision();
-  ring_.push_back(std::make_shared<SharedEvent>(event, std::move(object)));
-  ring_bytes_ += ring_bytes_of(*ring_.back());
-  undelivered_.push_back(ring_.back());
+  auto shared = std::make_shared<SharedEvent>(event, std::move(object));
+  ring_.push_back(shared);
+  ring_bytes_ += ring_bytes_of(*shared);
   while (ring_.size() > kRingEvents || ring_bytes_ > kRingBytes ||
          is_too_old_for_ring(*ring_.front(), event)) {
     base_ = ring_.front()->revision();
     ring_bytes_ -= ring_bytes_of(*ring_.front());
     ring_.pop_front();
   }
-  if (!pause_) deliver();
+  deliver(*shared);
 }
 
-void WatchChannel::deliver() {
-  pause_.reset();
-  size_t most_watchers = 0;
-  for (const auto& event : undelivered_) {
-    const wire::Event& wire_event = event->event().event();
-    size_t watchers = 0;
-    for (const WatchIndex::Group* group : index_.candidates(wire_event, event->object())) {
-      auto type = group->filter.type_of(wire_event, event->object());
-      if (!type) continue;
-      for (WatchListener* listener : group->listeners) listener->on_event(*event, *type);
-      watchers += group->listeners.size();
-    }
-    most_watchers = std::max(most_watchers, watchers);
-    delivered_ = event->revision();
+void WatchChannel::deliver(SharedEvent& event) {
+  const wire::Event& wire_event = event.event().event();
+  matches_.clear();
+  size_t watchers = 0;
+  for (const WatchIndex::Group* group : index_.candidates(wire_event, event.object())) {
+    auto type = group->filter.type_of(wire_event, event.object());
+    if (!type) continue;
+    matches_.emplace_back(group, *type);
+    watchers += group->listeners.size();
   }
-  undelivered_.clear();
-  if (most_watchers < kManyWatchers) return;
-  bus::Duration pause = kPausePerWatcher * static_cast<int64_t>(most_watchers);
-  pause_ = clock_.after(std::min(pause, kMaxDeliveryPause), [this] { deliver(); });
+  bus::Instant now = clock_.now();
+  bool in_turns = watchers >= kManyWatchers && now < std::exchange(busy_until_, now + kBusyTime);
+  for (const auto& [group, type] : matches_) {
+    for (WatchListener* listener : group->listeners) {
+      if (in_turns) hold(*listener, now);
+      listener->on_event(event, type);
+    }
+  }
+  if (in_turns && !release_timer_) release_due();
+}
+
+void WatchChannel::hold(WatchListener& listener, bus::Instant now) {
+  std::weak_ptr<WatchListener> held = listener.hold();
+  if (held.expired()) return;
+  bus::Instant turn = std::clamp(next_turn_, now, now + kMaxHold);
+  held_.emplace_back(turn, std::move(held));
+  next_turn_ = turn + kTurnTime;
+}
+
+void WatchChannel::release_due() {
+  release_timer_.reset();
+  bus::Instant now = clock_.now();
+  for (; !held_.empty() && held_.front().first < now + kReleaseAhead; held_.pop_front()) {
+    if (auto listener = held_.front().second.lock()) listener->release();
+  }
+  if (!held_.empty())
+    release_timer_ = clock_.after(held_.front().first - now, [this] { release_due(); });
 }
 
 // Empties the ring, which then begins after the revision.
 void WatchChannel::skip_to(Revision revision) {
-  deliver();
   ring_.clear();
   ring_bytes_ = 0;
-  base_ = position_ = revision;
-  Revision delivered = std::exchange(delivered_, revision);
+  base_ = revision;
+  Revision delivered = std::exchange(position_, revision);
   for (const auto& [identity, group] : index_.groups()) {
     for (WatchListener* listener : group.listeners) listener->on_gap(delivered);
   }
@@ -200,6 +215,11 @@ std::shared_ptr<WatchChannel> Hub::channel(const schema::KindInfo& kind, Revisio
   auto& slot = channels_[kind.number];
   if (!slot) slot = std::make_shared<WatchChannel>(ports_, client_, kind, after);
   return slot;
+}
+
+const WatchChannel* Hub::find(const schema::KindInfo& kind) const {
+  auto found = channels_.find(kind.number);
+  return found == channels_.end() ? nullptr : found->second.get();
 }
 
 void Hub::retire(uint16_t number) {

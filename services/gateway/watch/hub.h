@@ -50,6 +50,9 @@ class WatchListener {
  public:
   // Called only for events that concern the listener's filter.
   virtual void on_event(SharedEvent& event, WatchEventType type) = 0;
+  // Queues all that it writes until release(). Returns itself, or nothing if it queues already.
+  virtual std::weak_ptr<WatchListener> hold() = 0;
+  virtual void release() = 0;
   // The events after `delivered`, up to the channel's new base, won't be delivered.
   virtual void on_gap(Revision delivered) = 0;
 
@@ -64,16 +67,15 @@ class WatchChannel {
 
   // The ring holds every event of the kind after this revision, up to position().
   Revision base() const { return base_; }
-  Revision position() const { return position_; }
   // The listeners have received their events up to this revision.
-  Revision delivered() const { return delivered_; }
+  Revision position() const { return position_; }
   // How often the ring restarted because the events after its position were compacted.
   uint64_t restarts() const { return restarts_; }
   // The first event in the ring after `revision`; nullptr if there is none yet. Precondition:
   // revision >= base().
   std::shared_ptr<SharedEvent> next(Revision revision) const;
 
-  // Passes on the events after delivered() until the returned token is destroyed. The channel must
+  // Passes on the events after position() until the returned token is destroyed. The channel must
   // outlive the token.
   std::shared_ptr<void> listen(const WatchFilter& filter, WatchListener* listener) {
     return index_.add(filter, listener);
@@ -84,13 +86,15 @@ class WatchChannel {
   void on_expired();
   void fetch_next_confidential();
   void append(const kit::EventView& event, Object object);
-  void deliver();
+  void deliver(SharedEvent& event);
+  void hold(WatchListener& listener, bus::Instant now);
+  void release_due();
   void skip_to(Revision revision);
 
   bus::Clock& clock_;
   kit::Client& client_;
   const schema::KindInfo& kind_;
-  Revision base_, position_, delivered_;
+  Revision base_, position_;
   uint64_t restarts_ = 0;
   std::deque<std::shared_ptr<SharedEvent>> ring_;
   size_t ring_bytes_ = 0;
@@ -98,8 +102,10 @@ class WatchChannel {
       waiting_;  // events of a confidential kind, until their content is fetched
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   WatchIndex index_;
-  std::vector<std::shared_ptr<SharedEvent>> undelivered_;
-  std::unique_ptr<bus::Timer> pause_;  // set while events are collected
+  std::vector<std::pair<const WatchIndex::Group*, WatchEventType>> matches_;  // of one event
+  std::deque<std::pair<bus::Instant, std::weak_ptr<WatchListener>>> held_;    // by their turns
+  bus::Instant busy_until_, next_turn_;
+  std::unique_ptr<bus::Timer> release_timer_;
   std::unique_ptr<kit::Feed> feed_;
 };
 
@@ -120,6 +126,8 @@ class Hub {
   Hub(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
   // Returns the kind's channel. The first call starts it after revision `after`.
   std::shared_ptr<WatchChannel> channel(const schema::KindInfo& kind, Revision after);
+  // Returns null if the kind has no channel yet.
+  const WatchChannel* find(const schema::KindInfo& kind) const;
   // Owns a watcher until it is dropped. drop() destroys it in a later turn of the event loop, since
   // the watcher may be the caller.
   Place keep(std::shared_ptr<Watch> watch) { return kept_.insert(kept_.end(), std::move(watch)); }

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "bus/kit/past_clock.h"
+#include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
@@ -17,6 +18,8 @@ constexpr auto kBookmarkEvery = std::chrono::seconds(60);
 // The deletions of a kind's objects may arrive after the deletion of its definition.
 constexpr auto kRetireAfter = std::chrono::seconds(1);
 constexpr int kMaxSeconds = 3600;
+// The store accepts this revision, and has no events after it.
+constexpr uint64_t kAfterAll = UINT64_MAX >> 1;
 
 class Watcher final : public Watch,
                       public WatchListener,
@@ -55,6 +58,8 @@ class Watcher final : public Watch,
   void time_out() override {
     if (over_) return;
     begin_stream();
+    // The client's next watch then needn't read the events that didn't concern this one.
+    if (bookmarks_ && listening_) send_bookmark(position(), false);
     finish();
   }
 
@@ -66,6 +71,17 @@ class Watcher final : public Watch,
   void on_event(SharedEvent& event, WatchEventType type) override {
     if (!live_ || event.revision() <= position_) return;
     write_event(event, type);
+    if (!holding_) disconnect_if_slow();
+  }
+
+  std::weak_ptr<WatchListener> hold() override {
+    if (!live_ || std::exchange(holding_, true)) return {};
+    return weak_from_this();
+  }
+
+  void release() override {
+    if (over_) return;
+    write_held();
     disconnect_if_slow();
   }
 
@@ -84,7 +100,7 @@ class Watcher final : public Watch,
                 },
             .frame =
                 [this](Payload frame) {
-                  if (!over_) exchange_->write(std::move(frame));
+                  if (!over_) write(std::move(frame));
                 },
             .drained =
                 [this] {
@@ -180,50 +196,84 @@ class Watcher final : public Watch,
   }
 
   // Requests the events since position_ on behalf of the client, which also authorizes the watch.
+  // It only requests the permission if there is a cheaper source than the kind's lane.
   void authorize_and_catch_up() {
     catching_up_ = true;
+    const WatchChannel* ring = channel_ ? channel_.get() : hub_.find(stored_kind());
+    bool in_ring = ring && ring->base() <= position_ && position_ <= ring->position();
+    bool permission_only = in_ring || !selected_node().empty();
     wire::RequestT r = request(wire::Verb::EventsAfter);
-    r.operations[0]->after = position_.value();
+    r.operations[0]->after = permission_only ? kAfterAll : position_.value();
     r.operations[0]->lane = std::make_unique<wire::LaneT>();
     r.operations[0]->lane->group = stored_kind().group;
     r.operations[0]->lane->resource = stored_kind().resource;
     r.operations[0]->lane->namespace_ = path_.ns;
     // Some clients may watch certain objects only.
     if (!path_.kind->namespaced || !path_.ns.empty()) r.operations[0]->lane->name = filter_.name();
-    call(std::move(r), [](Watcher& self, const kit::Answer& answer) { self.on_missed(answer); });
+    call(std::move(r), [=](Watcher& self, const kit::Answer& answer) {
+      if (!permission_only) return self.on_missed(answer);
+      if (!in_ring) return self.read_node_lane();
+      self.listen(self.position_);
+      self.pump();
+    });
+  }
+
+  // Returns the only node whose Pods the watch selects; "": there may be several.
+  std::string selected_node() const {
+    constexpr size_t kMaxNodeName = 253;
+    if (path_.kind->builtin_resource() != "pods") return "";
+    for (const auto& term : filter_.fields().terms()) {
+      if (term.equal && term.path == "spec.nodeName" && term.value.size() <= kMaxNodeName)
+        return term.value;
+    }
+    return "";
+  }
+
+  // With the gateway's own rights: the lane has other kinds too, which the client doesn't get.
+  void read_node_lane() {
+    call(kit::events_after_request({.node = selected_node()}, position_),
+         [](Watcher& self, const kit::Answer& answer) { self.on_missed(answer); });
+  }
+
+  // `start`: where the kind's channel begins if this is its first watcher.
+  void listen(Revision start) {
+    begin_stream();
+    catching_up_ = false;
+    if (listening_) return;
+    channel_ = hub_.channel(stored_kind(), start);
+    restarts_ = channel_->restarts();
+    listening_ = channel_->listen(filter_, this);
   }
 
   void on_missed(const kit::Answer& answer) {
-    begin_stream();
-    catching_up_ = false;
-    if (!channel_) channel_ = hub_.channel(stored_kind(), position_);
-    WatchChannel& channel = *channel_;
-    if (!listening_) {
-      restarts_ = channel.restarts();
-      listening_ = channel.listen(filter_, this);
-    }
-    bool live = position_ >= channel.base();
-    if (live || path_.kind->confidential) return live ? pump() : fail_confidential();
-    deliver_missed(answer);
+    // A channel that began in the past would delay the events of all other watchers.
+    listen(path_.kind->confidential ? position_ : Revision(answer.outcome().revision()));
+    if (position_ >= channel_->base()) return pump();
+    path_.kind->confidential ? fail_confidential() : deliver_missed(answer);
   }
 
   // Delivers a page of events from before the ring.
   void deliver_missed(const kit::Answer& answer) {
     const wire::Outcome& outcome = answer.outcome();
+    bool of_node = !selected_node().empty();
     for (size_t i = 0; outcome.events() && i < outcome.events()->size(); ++i) {
       const auto* bytes = outcome.events()->Get(i)->bytes();
       auto event = bytes ? kit::EventView::from(
                                answer.payload().part({bytes->data(), bytes->size()}), ports_.kinds)
                          : std::nullopt;
       if (!event) continue;
+      if (of_node && event->builtin_resource() != "pods") {
+        position_ = event->revision();
+        continue;
+      }
       auto object = event->object();
       if (!object) return fail_pruned(event->revision());
       SharedEvent shared(*event, *object);
       deliver(shared);
       if (over_) return;
     }
-    if (!outcome.events() || outcome.events()->size() == 0)
-      position_ = std::max(position_, channel_->base());
+    if (position_ >= Revision(outcome.head()))
+      position_ = std::max(position_, Revision(outcome.revision()));
     if (position_ >= channel_->base()) return pump();
     catching_up_ = true;
     continue_with_room([this] { authorize_and_catch_up(); });
@@ -250,17 +300,20 @@ class Watcher final : public Watch,
                                             " is ahead of the store; list again"));
     }
     if (position_ < channel_->base()) return authorize_and_catch_up();
+    write_held();
     while (auto event = channel_->next(position_)) {
+      // The ring's frames can exceed what a client may have queued.
+      if (queued_bytes() >= kRoomBytes) return continue_with_room([this] { pump(); });
       deliver(*event);
-      disconnect_if_slow();
       if (over_) return;
     }
+    waiting_ = nullptr;
     live_ = true;
   }
 
   // The revision up to which the client has received its events.
   Revision position() const {
-    return live_ ? std::max(position_, channel_->delivered()) : position_;
+    return live_ ? std::max(position_, channel_->position()) : position_;
   }
 
   void deliver(SharedEvent& event) {
@@ -277,7 +330,7 @@ class Watcher final : public Watch,
     }
     if (format_.shape == Shape::kTable && !columns_sent_)
       return write_object_event(type, event.object());
-    exchange_->write(event.frame(type, format_, ports_.clock));
+    write(event.frame(type, format_, ports_.clock));
   }
 
   void write_object_event(WatchEventType type, const Object& object) {
@@ -288,11 +341,25 @@ class Watcher final : public Watch,
   void send_bookmark(Revision revision, bool initial_end) {
     Payload frame = watch_frame("BOOKMARK", write_bookmark(revision, initial_end, format_));
     if (custom_) return custom_->add(std::move(frame));
-    exchange_->write(std::move(frame));
+    write(std::move(frame));
+  }
+
+  void write(Payload frame) {
+    holding_ ? held_.push_back(std::move(frame)) : exchange_->write(std::move(frame));
+  }
+
+  void write_held() {
+    holding_ = false;
+    for (Payload& frame : held_) exchange_->write(std::move(frame));
+    held_.clear();
+  }
+
+  size_t queued_bytes() const {
+    return exchange_->queued_bytes() + (custom_ ? custom_->queued_bytes() : 0);
   }
 
   void write_frame(std::string_view type, std::string_view object) {
-    exchange_->write(watch_frame(type, object));
+    write(watch_frame(type, object));
   }
 
   // Only the first event of a Table watch has column definitions.
@@ -328,13 +395,13 @@ class Watcher final : public Watch,
     finish();
   }
   void finish() {
+    write_held();
     exchange_->finish();
     end();
   }
   // The end of a finished answer would wait for the slow client too.
   void disconnect_if_slow() {
-    size_t waiting = custom_ ? custom_->queued_bytes() : 0;
-    if (over_ || exchange_->queued_bytes() + waiting <= kSlowestClientBytes) return;
+    if (over_ || queued_bytes() <= kSlowestClientBytes) return;
     end();
     exchange_.reset();
   }
@@ -361,10 +428,12 @@ class Watcher final : public Watch,
   Revision position_;                     // not updated while live_: see position()
   uint64_t restarts_ = 0;                 // of the channel, when last checked
   std::function<void()> waiting_;         // requests the next page
+  std::vector<Payload> held_;             // frames, while holding_
   std::shared_ptr<void> listening_;
   std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_;
   bool bookmarks_ = false, send_initial_end_ = false, skip_initial_ = false, streaming_ = false,
-       columns_sent_ = false, catching_up_ = false, live_ = false, over_ = false, retired_ = false;
+       columns_sent_ = false, catching_up_ = false, live_ = false, over_ = false, retired_ = false,
+       holding_ = false;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <boost/json/serialize.hpp>
 #include <sstream>
 
+#include "services/gateway/testing/exchange.h"
 #include "tests/components/gateway/world.h"
 
 namespace kubus::gateway::testing {
@@ -147,6 +148,107 @@ TEST_F(WatchTest, AllShowTheSameOrder) {
     EXPECT_FALSE(events.empty());
     EXPECT_TRUE(longest.ends_with(events)) << longest << "\n" << events;
   }
+}
+
+TEST_F(WatchTest, EndsWithACurrentBookmark) {
+  auto call = watch("labelSelector=absent&allowWatchBookmarks=true&timeoutSeconds=5");
+  std::string revision = create("a");
+  w.api.world.run_for(seconds(5));
+  ASSERT_TRUE(call->over);
+  json::value event = json::parse(call->body);
+  EXPECT_EQ(event.at("type"), "BOOKMARK");
+  EXPECT_EQ(event.at_pointer("/object/metadata/resourceVersion").as_string(), revision);
+}
+
+struct LargeWatchTest : WatchTest {
+  static constexpr size_t kObjectBytes = 100'000;
+
+  // Its client reads only when the test says so.
+  std::shared_ptr<FakeExchange> slow_watch(const std::string& target) {
+    auto exchange = std::make_shared<FakeExchange>("GET", target);
+    exchange->stuck = true;
+    w.program->gateway().handle(exchange);
+    w.api.world.run_for(seconds(1));
+    return exchange;
+  }
+  // Returns the number of events that the client has at the end.
+  ptrdiff_t read_all(FakeExchange& exchange) {
+    while (exchange.queued >= kRoomBytes && exchange.room) {
+      EXPECT_LT(exchange.queued, 1u << 20);
+      exchange.take();
+      w.api.world.run_for(seconds(1));
+    }
+    return std::ranges::count(exchange.body, '\n');
+  }
+  uint64_t requests() { return w.program->gateway().client().stats().sent; }
+  void create_pod(const std::string& name, const std::string& node, size_t bytes) {
+    ASSERT_TRUE(w.api.create("pods", "default",
+                             R"({"metadata":{"name":")" + name + R"(","annotations":{"a":")" +
+                                 std::string(bytes, 'x') + R"("}},"spec":{"nodeName":")" + node +
+                                 R"(","containers":[{"name":"c","image":"x"}]}})"));
+  }
+
+  std::string start = "?watch=1&resourceVersion=" + create("start");
+};
+
+TEST_F(LargeWatchTest, TheRingWaitsForASlowClient) {
+  auto first = watch("labelSelector=absent");
+  w.create_maps(40, kObjectBytes);
+  w.api.world.run_for(seconds(1));
+  auto slow = slow_watch(kMaps + start);
+  EXPECT_LT(slow->queued, kRoomBytes + 2 * kObjectBytes);
+  create("meanwhile");
+  EXPECT_EQ(read_all(*slow), 41);
+}
+
+TEST_F(LargeWatchTest, TheFirstWatchReadsThePastAtItsClientsPace) {
+  w.create_maps(40, kObjectBytes);
+  uint64_t before = requests();
+  auto slow = slow_watch(kMaps + start);
+  EXPECT_LE(requests() - before, 2u) << "one page, and the start of the feed";
+  EXPECT_EQ(read_all(*slow), 40);
+}
+
+TEST_F(LargeWatchTest, AWatchOfOneNodeReadsOnlyItsPods) {
+  create_pod("first", "n1", 1);
+  for (int i = 0; i < 40; ++i) create_pod("other" + std::to_string(i), "n2", kObjectBytes);
+  ASSERT_TRUE(w.api.create_node("n1"));
+  create_pod("second", "n1", 1);
+  uint64_t before = requests();
+  auto call = w.begin("GET", "/api/v1/pods" + start + "&fieldSelector=spec.nodeName%3Dn1");
+  EXPECT_EQ(seen(call), "ADDED first, ADDED second");
+  EXPECT_LE(requests() - before, 3u) << "the permission, the node's lane, the start of the feed";
+  create_pod("third", "n1", 1);
+  EXPECT_EQ(seen(call), "ADDED first, ADDED second, ADDED third");
+}
+
+TEST_F(LargeWatchTest, AWatchOfOneNodeNeedsPermission) {
+  create_pod("first", "n1", 1);
+  auto exchange = std::make_shared<FakeExchange>(
+      "GET", "/api/v1/pods" + start + "&fieldSelector=spec.nodeName%3Dn1");
+  exchange->r.peer = {"bob", {}};
+  w.program->gateway().handle(exchange);
+  w.api.world.run_for(seconds(1));
+  EXPECT_EQ(exchange->status, 403) << exchange->body;
+}
+
+TEST_F(LargeWatchTest, ManyWatchersTakeTurnsOnlyWhileEventsAreFrequent) {
+  std::vector<std::shared_ptr<sim::Call>> calls(200);
+  for (auto& call : calls) call = w.begin("GET", kMaps + start);
+  w.api.world.run_for(seconds(1));
+  auto have = [&](const std::string& name) {
+    return std::ranges::count_if(calls, [&](const auto& call) {
+      return call->body.find(R"("name":")" + name) != std::string::npos;
+    });
+  };
+  w.create_maps(2, 1);
+  ASSERT_TRUE(w.api.world.run_until([&] { return have("m100001") > 0; }));
+  EXPECT_EQ(have("m100000"), 200);
+  EXPECT_LT(have("m100001"), 100);
+  w.api.world.run_for(std::chrono::milliseconds(1));
+  EXPECT_LT(have("m100001"), 200);
+  w.program->gateway().end_watches();
+  EXPECT_EQ(have("m100001"), 200);
 }
 
 // The rest comes from the present state: the list is inconsistent, but it ends.
