@@ -4,9 +4,11 @@
 #include <deque>
 
 #include "bus/kit/calls.h"
+#include "bus/kit/informer_support.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 
 namespace kubus::kit {
@@ -16,6 +18,10 @@ constexpr int kListAttempts = 3;
 // Further calls of list_all() wait here. The store lets 128 lists of an actor wait, and each of up
 // to five machines runs a process of that actor.
 constexpr size_t kMaxListings = 24;
+// Each page waits for its turn in a busy store. With a limit, the store sends pages of 2 MiB
+// instead of 512 KiB. Only a fast link gets them, because a request is repeated after two seconds.
+constexpr uint32_t kLargePage = 4096;
+constexpr bus::Duration kFastPage = std::chrono::milliseconds(250);
 
 Result<Object> object_of(const schema::KindInfo& kind, const Payload& payload,
                          const flatbuffers::Vector<uint8_t>& bytes) {
@@ -51,7 +57,103 @@ Result<Page> page_in(const schema::KindInfo& kind, const Answer& answer, bus::Lo
   return page;
 }
 
+wire::RequestT page_request(const ListAllQuery& query, uint32_t limit, std::string_view token) {
+  wire::RequestT request = request_for(wire::Verb::List, {query.kind, query.ns, ""});
+  wire::OperationT& op = *request.operations.front();
+  op.label_selector = query.labels;
+  op.field_selector = query.fields;
+  op.limit = limit;
+  op.continue_token = token;
+  return request;
+}
+
+// The lists of all pages that a client has under way or waiting.
+class Listings {
+ public:
+  Listings(bus::Ports ports, Calls& calls) : clock_(ports.clock), log_(ports.log), calls_(calls) {}
+
+  void add(ListAllQuery query, Client::Done<Page> done) {
+    queued_.push_back(std::make_shared<Listing>(Listing{std::move(query), std::move(done)}));
+    start_queued();
+  }
+
+ private:
+  struct Listing {
+    ListAllQuery query;
+    Client::Done<Page> done;
+    Page all = {};
+    int attempts = 1;
+    bool finished = false;
+    bus::Instant requested = {};
+  };
+
+  void start_queued() {
+    for (; running_ < kMaxListings && !queued_.empty(); queued_.pop_front()) {
+      ++running_;
+      request_page(queued_.front(), 0, "");
+    }
+  }
+
+  void request_page(const std::shared_ptr<Listing>& l, uint32_t limit, std::string_view token) {
+    l->requested = clock_.now();
+    calls_.call(page_request(l->query, limit, token), [this, l](const Result<Answer>& answer) {
+      if (!l->finished) on_page(l, answer);
+    });
+  }
+
+  void on_page(const std::shared_ptr<Listing>& l, const Result<Answer>& answer) {
+    Status status = answer ? status_of(answer->outcome()) : answer.error();
+    // The list's revision was compacted: start again.
+    if (!status && status.error().code == Code::kExpired && l->attempts++ < kListAttempts) {
+      l->all = {};
+      return request_page(l, 0, "");
+    }
+    if (!status) return finish(*l, status.error());
+    // The store reads the next page while this one is verified.
+    std::string_view token = text_of(answer->outcome().continue_token());
+    bool large = l->query.keep && clock_.now() - l->requested < kFastPage;
+    if (!token.empty()) request_page(l, large ? kLargePage : 0, token);
+    auto page = page_in(*l->query.kind, *answer, log_);
+    if (!page) return finish(*l, std::move(page).error());
+    l->all.revision = page->revision;
+    for (Object& o : page->items)
+      l->all.items.push_back(l->query.keep ? l->query.keep(o) : std::move(o));
+    if (token.empty()) finish(*l, std::move(l->all));
+  }
+
+  void finish(Listing& l, Result<Page> all) {
+    l.finished = true;
+    --running_;
+    start_queued();
+    l.done(std::move(all));  // last: it may destroy the client
+  }
+
+  bus::Clock& clock_;
+  bus::Log& log_;
+  Calls& calls_;
+  size_t running_ = 0;
+  std::deque<std::shared_ptr<Listing>> queued_;
+};
+
+// Client::options() returns this, which gives informer_support.h its access.
+struct ClientParts : ClientOptions {
+  ClientParts(ClientOptions options, bus::Ports ports, Calls& calls)
+      : ClientOptions(std::move(options)), listings(ports, calls) {}
+  static const ClientParts& of(Client& c) { return static_cast<const ClientParts&>(c.options()); }
+
+  mutable Listings listings;
+  mutable std::vector<std::weak_ptr<SharedLane>> lanes;
+};
+
 }  // namespace
+
+void list_all(Client& client, ListAllQuery query, Client::Done<Page> done) {
+  ClientParts::of(client).listings.add(std::move(query), std::move(done));
+}
+
+std::vector<std::weak_ptr<SharedLane>>& shared_lanes(Client& client) {
+  return ClientParts::of(client).lanes;
+}
 
 const wire::Outcome& Answer::outcome(size_t i) const {
   KUBUS_CHECK(reply_->outcomes() && i < reply_->outcomes()->size());
@@ -60,7 +162,7 @@ const wire::Outcome& Answer::outcome(size_t i) const {
 
 struct Client::Impl {
   Impl(bus::Ports ports, ClientOptions o)
-      : options(std::move(o)),
+      : options(std::move(o), ports, calls),
         subjects(options.cluster),
         kinds(ports.kinds),
         log(ports.log),
@@ -93,66 +195,12 @@ struct Client::Impl {
                });
   }
 
-  struct Listing {
-    const schema::KindInfo* kind;
-    std::string ns, labels, fields;
-    Page all;
-    int attempts = 1;
-    Done<Page> done;
-  };
-
-  void list(const Listing& l, uint32_t limit, std::string_view token, Done<Page> done) {
-    wire::RequestT request = request_for(wire::Verb::List, {l.kind, l.ns, ""});
-    wire::OperationT& op = *request.operations.front();
-    op.label_selector = l.labels;
-    op.field_selector = l.fields;
-    op.limit = limit;
-    op.continue_token = token;
-    calls.call(std::move(request),
-               [this, kind = l.kind, done = std::move(done)](Result<Answer> answer) {
-                 if (!answer) return done(std::move(answer).error());
-                 done(page_in(*kind, *answer, log));
-               });
-  }
-
-  void start_listings() {
-    for (; listings < kMaxListings && !queued.empty(); queued.pop_front()) {
-      ++listings;
-      next_page(queued.front());
-    }
-  }
-
-  void finish(Listing& l, Result<Page> all) {
-    --listings;
-    start_listings();
-    l.done(std::move(all));  // last: it may destroy the client
-  }
-
-  void next_page(std::shared_ptr<Listing> l) {
-    list(*l, 0, l->all.continue_token, [this, l](Result<Page> page) {
-      // The list's revision was compacted: start again.
-      if (!page && page.error().code == Code::kExpired && l->attempts < kListAttempts) {
-        ++l->attempts;
-        l->all = {};
-        return next_page(l);
-      }
-      if (!page) return finish(*l, std::move(page).error());
-      l->all.revision = page->revision;
-      l->all.continue_token = std::move(page->continue_token);
-      for (Object& o : page->items) l->all.items.push_back(std::move(o));
-      if (!l->all.continue_token.empty()) return next_page(l);
-      finish(*l, std::move(l->all));
-    });
-  }
-
-  ClientOptions options;
+  ClientParts options;
   bus::Subjects subjects;
   const schema::Registry& kinds;
   bus::Log& log;
   Calls calls;
   std::vector<std::weak_ptr<const std::string>> list_failures;
-  size_t listings = 0;  // under way
-  std::deque<std::shared_ptr<Listing>> queued;
 };
 
 Client::Client(bus::Ports ports, ClientOptions options)
@@ -170,21 +218,21 @@ void Client::get(const ObjectKey& key, Done<Object> done) {
 void Client::list(const schema::KindInfo& kind, std::string_view ns,
                   std::string_view label_selector, std::string_view field_selector, uint32_t limit,
                   std::string_view continue_token, Done<Page> done) {
-  impl_->list({&kind, std::string(ns), std::string(label_selector), std::string(field_selector)},
-              limit, continue_token, std::move(done));
+  ListAllQuery query{&kind, std::string(ns), std::string(label_selector),
+                     std::string(field_selector), nullptr};
+  impl_->calls.call(page_request(query, limit, continue_token),
+                    [log = &impl_->log, &kind, done = std::move(done)](Result<Answer> answer) {
+                      if (!answer) return done(std::move(answer).error());
+                      done(page_in(kind, *answer, *log));
+                    });
 }
 
 void Client::list_all(const schema::KindInfo& kind, std::string_view ns,
                       std::string_view label_selector, std::string_view field_selector,
                       Done<Page> done) {
-  impl_->queued.push_back(std::make_shared<Impl::Listing>(Impl::Listing{&kind,
-                                                                        std::string(ns),
-                                                                        std::string(label_selector),
-                                                                        std::string(field_selector),
-                                                                        {},
-                                                                        1,
-                                                                        std::move(done)}));
-  impl_->start_listings();
+  impl_->options.listings.add(
+      {&kind, std::string(ns), std::string(label_selector), std::string(field_selector), nullptr},
+      std::move(done));
 }
 
 void Client::create(const schema::KindInfo& kind, std::string_view ns,

@@ -1,7 +1,10 @@
 #include "bus/kit/informer.h"
 
 #include <algorithm>
+#include <unordered_set>
 
+#include "bus/kit/informer_support.h"
+#include "bus/kit/shared_feed.h"
 #include "bus/list_failure.h"
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
@@ -9,6 +12,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
 
 namespace kubus::kit {
@@ -22,11 +26,28 @@ constexpr bus::Duration kMaxListBackoff = seconds(30);
 // From this many on the component is unhealthy. Fewer are normal while a store starts.
 constexpr int kMaxFailedLists = 5;
 
+using CacheKey = std::pair<std::string, std::string>;  // namespace and name
+using CacheKeyView = std::pair<std::string_view, std::string_view>;
+using CachedObjects = std::map<CacheKey, Object, std::less<>>;
+
+// Hashes and compares the entries of a cache by their keys.
+struct ByCacheKey {
+  using is_transparent = void;
+  static CacheKeyView view(CacheKeyView key) { return key; }
+  static CacheKeyView view(CachedObjects::iterator entry) { return entry->first; }
+
+  size_t operator()(const auto& one) const {
+    constexpr size_t kFactor = 31;
+    std::hash<std::string_view> hash;
+    return hash(view(one).first) * kFactor + hash(view(one).second);
+  }
+  bool operator()(const auto& a, const auto& b) const { return view(a) == view(b); }
+};
+
 }  // namespace
 
 struct Informer::Impl {
-  using Key = std::pair<std::string, std::string>;
-  using Objects = std::map<Key, Object, std::less<>>;
+  using Key = CacheKey;
 
   Impl(bus::Ports p, Client& c, InformerOptions o) : ports(p), client(c), options(std::move(o)) {
     auto parsed = selectors::FieldSelector::parse(options.field_selector);
@@ -89,12 +110,8 @@ struct Informer::Impl {
     std::weak_ptr<bool> weak = alive;
     // The notices since the feed's position are lost: one without an event stands for them.
     if (synced && !options.node.empty()) tell({});
-    if (weak.expired() || !replace(page->items)) return;
-    if (feed) {
-      feed->restart(listed);
-    } else {
-      follow();
-    }
+    if (weak.expired() || !replace(std::move(page->items))) return;
+    follow();
     mark_synced();
   }
 
@@ -170,10 +187,20 @@ struct Informer::Impl {
   void list() {
     retry.reset();
     std::weak_ptr<bool> weak = alive;
-    client.list_all(*options.kind, options.ns, options.label_selector, options.field_selector,
-                    [this, weak](Result<Page> page) {
-                      if (!weak.expired()) on_list(std::move(page));
-                    });
+    auto keep = [this, weak](const Object& o) {
+      return weak.expired() ? Object() : keep_listed(o);
+    };
+    list_all(client,
+             {options.kind, options.ns, options.label_selector, options.field_selector, keep},
+             [this, weak](Result<Page> page) {
+               if (!weak.expired()) on_list(std::move(page));
+             });
+  }
+
+  // Handlers hold the cached copy of an unchanged object, and aren't told about a new one.
+  Object keep_listed(const Object& object) const {
+    Object copy = detached(object), cached = find({object.ns(), object.name()});
+    return cached && std::ranges::equal(cached.bytes(), copy.bytes()) ? cached : copy;
   }
 
   // The values of that revision were pruned: only current objects are available.
@@ -190,19 +217,24 @@ struct Informer::Impl {
   }
 
   void follow() {
-    feed = std::make_unique<Feed>(
+    feed = std::make_unique<SharedFeed>(
         ports, client, lane(), listed, [this](const EventView& e) { on_event(e); },
         [this] { list(); }, [this](Revision) { progressed(); });
   }
 
   // Replaces the cache and reports the differences. Returns false if a callback destroyed the
   // informer.
-  bool replace(const std::vector<Object>& items) {
+  bool replace(std::vector<Object> items) {
     std::weak_ptr<bool> weak = alive;
-    Objects before = std::exchange(objects, {});
-    for (const Object& o : items) objects.emplace(Key(o.ns(), o.name()), detached(o));
-    Objects now = objects;  // handlers see the entire new state from the first change on
-    for (auto& [key, o] : now) {
+    index = {};
+    index.reserve(items.size());
+    CachedObjects before = std::exchange(objects, {});
+    for (Object& o : items) {
+      Key key(o.ns(), o.name());
+      index.insert(objects.emplace_hint(objects.end(), std::move(key), std::move(o)));
+    }
+    // Handlers see the entire new state from the first change on. They can't change it.
+    for (const auto& [key, o] : objects) {
       auto old = before.find(key);
       Object was = old == before.end() ? Object() : std::move(old->second);
       if (old != before.end()) before.erase(old);
@@ -219,19 +251,18 @@ struct Informer::Impl {
 
   void take(const EventView& event) {
     if (event->type() == wire::EventType::Notice) return tell({Object(), Object(), &event});
-    auto text = [](const flatbuffers::String* s) { return s ? s->string_view() : ""; };
     // A node's lane carries events of other kinds too.
-    if (text(event->group()) != options.kind->group ||
-        text(event->resource()) != options.kind->resource) {
+    if (text_of(event->group()) != options.kind->group ||
+        text_of(event->resource()) != options.kind->resource) {
       return;
     }
-    Key key(text(event->namespace_()), text(event->name()));
+    CacheKeyView key(text_of(event->namespace_()), text_of(event->name()));
     if (reads() && newest_of(key) > event.revision()) return;  // a read has overtaken the event
     if (event->type() == wire::EventType::Deleted) return erase(key, &event);
-    if (reads()) return has_other_labels(event) ? erase(key, &event) : read(key);
+    if (reads()) return has_other_labels(event) ? erase(key, &event) : read(Key(key));
     if (bus::is_pruned(event.event())) return list_again();
     auto object = object_in(event);
-    if (!object) return ports.log.warn("event without a well-formed object: " + key.second);
+    if (!object) return ports.log.warn("event without a well-formed object: " + Key(key).second);
     if (!selected(*object)) return erase(key, &event);
     set(detached(*object), &event);
   }
@@ -261,13 +292,21 @@ struct Informer::Impl {
     });
   }
 
-  Revision newest_of(const Key& key) const {
-    auto found = objects.find(key);
-    return found == objects.end() ? Revision() : found->second.revision();
+  Object find(CacheKeyView key) const {
+    auto found = index.find(key);
+    return found == index.end() ? Object() : (*found)->second;
+  }
+
+  Revision newest_of(CacheKeyView key) const {
+    Object found = find(key);
+    return found ? found.revision() : Revision();
   }
 
   void set(Object now, const EventView* event) {
-    Object& cached = objects[Key(now.ns(), now.name())];
+    CacheKeyView key(now.ns(), now.name());
+    auto found = index.find(key);
+    if (found == index.end()) found = index.insert(objects.try_emplace(Key(key)).first).first;
+    Object& cached = (*found)->second;
     // Only a list takes an object back to an earlier version, after a restore.
     if (!KUBUS_HOLDS(ports.log, !cached || cached.revision() <= now.revision()))
       return list_again();
@@ -275,12 +314,14 @@ struct Informer::Impl {
     tell({std::move(before), std::move(now), event});
   }
 
-  void erase(const Key& key, const EventView* event) {
-    rereads.erase(key);
-    auto found = objects.find(key);
-    if (found == objects.end()) return;
-    Object before = std::move(found->second);
-    objects.erase(found);
+  void erase(CacheKeyView key, const EventView* event) {
+    if (!rereads.empty()) rereads.erase(Key(key));
+    auto found = index.find(key);
+    if (found == index.end()) return;
+    auto entry = *found;
+    Object before = std::move(entry->second);
+    index.erase(found);
+    objects.erase(entry);
     tell({std::move(before), Object(), event});
   }
 
@@ -304,10 +345,11 @@ struct Informer::Impl {
   InformerOptions options;
   selectors::FieldSelector selector;
   selectors::LabelSelector labels;
-  Objects objects;
+  CachedObjects objects;
+  std::unordered_set<CachedObjects::iterator, ByCacheKey, ByCacheKey> index;  // of `objects`
   std::vector<OnChange> handlers;
   std::vector<std::function<void()>> synced_handlers, progress_handlers;
-  std::unique_ptr<Feed> feed;
+  std::unique_ptr<SharedFeed> feed;
   std::unique_ptr<bus::Timer> retry;
   std::map<Key, std::unique_ptr<bus::Timer>> rereads;
   Revision listed;
@@ -347,8 +389,7 @@ std::string Informer::list_failure() const {
 }
 
 Object Informer::find(std::string_view ns, std::string_view name) const {
-  auto found = impl_->objects.find(std::pair(std::string(ns), std::string(name)));
-  return found == impl_->objects.end() ? Object() : found->second;
+  return impl_->find({ns, name});
 }
 
 const std::map<std::pair<std::string, std::string>, Object, std::less<>>& Informer::all() const {

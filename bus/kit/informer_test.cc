@@ -90,6 +90,62 @@ TEST_F(InformerTest, ListsThenFollows) {
   EXPECT_FALSE(informer->find("e", "a"));
 }
 
+TEST_F(InformerTest, InformersOfALaneShareTheirRequests) {
+  auto on_node = [&](const char* resource, const char* fields) {
+    return make({.kind = &kind(resource), .field_selector = fields, .node = "n1"});
+  };
+  auto pods = on_node("pods", "spec.nodeName=n1"), nodes = on_node("nodes", "metadata.name=n1");
+  c.host("client").set_connected(false);
+  pod("a", "n1");
+  c.put("nodes", "", R"({"metadata":{"name":"n1"}})");
+  c.world.run_for(milliseconds(100));
+  size_t before = c.store.requests();
+  c.host("client").set_connected(true);
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(c.store.requests() - before, 1U);
+  EXPECT_EQ(told, "+a +n1 ");
+  nodes.reset();
+  pod("b", "n1");
+  c.world.settle();
+  EXPECT_EQ(told, "+a +n1 +b ");
+}
+
+TEST_F(InformerTest, AListThatIsBehindTheSharedFeedMissesNothingAndRepeatsNothing) {
+  auto first = make({.kind = &kind("configmaps")});
+  c.store.answer_after(seconds(1));
+  Informer late(ports, client, {.kind = &kind("configmaps")});
+  late.start();
+  c.world.run_for(milliseconds(100));
+  map("a");
+  c.world.run_for(seconds(5));
+  EXPECT_TRUE(late.find("d", "a"));
+  EXPECT_EQ(told, "+a ");
+}
+
+TEST_F(InformerTest, TrimsEachPageOnArrivalAndKeepsUnchangedCopies) {
+  for (const char* name : {"a", "b", "c"}) map(name);
+  c.store.page_size(1);
+  c.store.answer_after(seconds(1));
+  int trimmed = 0;
+  auto trim = [&](const Object& o) {
+    ++trimmed;
+    return Object::trusted(o.kind(), Payload::copy_of(o.bytes()));
+  };
+  Informer informer(ports, client, {.kind = &kind("configmaps"), .trim = trim});
+  informer.start();
+  c.world.run_for(milliseconds(2500));
+  EXPECT_EQ(trimmed, 2);
+  EXPECT_FALSE(informer.synced());
+  c.world.run_for(seconds(5));
+  Object held = informer.find("d", "a");
+  c.store.lose_events(1);
+  map("d");
+  c.store.compact(c.store.revision());
+  c.world.run_for(seconds(20));
+  ASSERT_TRUE(informer.find("d", "d"));
+  EXPECT_EQ(informer.find("d", "a").bytes().data(), held.bytes().data());
+}
+
 TEST_F(InformerTest, ListsSoonAfterALongOutage) {
   for (int outage = 300; outage < 360; outage += 5) {
     c.host("client").set_connected(false);
