@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -15,23 +16,13 @@ std::string object_topic(const schema::KindInfo& kind, std::string_view ns, std:
   return fmt::format("{}/{}/{}", kind.number, ns, name);
 }
 
-std::string list_topic(const schema::KindInfo& kind, std::string_view ns) {
-  return fmt::format("{}/{}", kind.number, ns);
+std::string label_topic(const schema::KindInfo& kind, std::string_view ns, std::string_view key,
+                        std::string_view value) {
+  return fmt::format("labels/{}/{}/{}={}", kind.number, ns, key, value);
 }
 
-std::string label_topic(std::string_view ns, std::string_view key, std::string_view value) {
-  return fmt::format("pods/{}/{}={}", ns, key, value);
-}
-
-// A reader of Pods with a label isn't woken by the others.
-std::string selection_topic(const schema::KindInfo& kind, std::string_view ns,
-                            const selectors::LabelSelector& labels) {
-  for (const auto& r : labels.requirements()) {
-    if (kind.builtin_name() == "Pod" && r.values.size() == 1 &&
-        r.op == selectors::LabelSelector::Op::kIn)
-      return label_topic(ns, r.key, r.values.front());
-  }
-  return list_topic(kind, ns);
+std::string deadlines_topic(std::string_view ns) {
+  return fmt::format("deadlines/{}", ns);
 }
 
 std::string slices_topic(std::string_view ns, std::string_view service) {
@@ -57,10 +48,15 @@ std::string group_topic(const Object& object) {
   return slices_topic(object.ns(), object.label("kubernetes.io/service-name").value_or(""));
 }
 
-// Readers of lists use the metadata and the spec.
-bool changes_list(const kit::Informer::Change& c) {
+// Readers of selected() use the metadata and the spec.
+bool changes_selection(const kit::Informer::Change& c) {
   return !c.before || !c.now || c.before.generation() != c.now.generation() ||
          !same_lifecycle(c.before, c.now) || !c.before.has_labels_of(c.now);
+}
+
+// A ReplicaSet or Job of another workload has no finding of its own until it terminates.
+bool is_sound_part(const Object& object) {
+  return !object || (!object.terminating() && !diagnosis::controller_uid(object).empty());
 }
 
 }  // namespace
@@ -121,14 +117,11 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
   if (!any) return;
   const schema::KindInfo& kind = any.kind();
   Revision revision = revision_of(change);
-  if (changes_list(change)) notify(list_topic(kind, any.ns()), revision);
+  on_pod_labels(change);
   if (kind.builtin_name() == "Pod") {
-    for (const Object* pod : {&change.before, &change.now}) {
-      if (!*pod || !changes_list(change) || pod->meta().labels() == nullptr) continue;
-      for (const auto* label : *pod->meta().labels())
-        notify(label_topic(any.ns(), text_of(label->key()), text_of(label->value())), revision);
-    }
-    on_pod(Name(any.ns(), any.name()), change.now, revision);
+    count_deadline(change.now, 1, revision);
+    count_deadline(change.before, -1, revision);
+    on_pod(key_of(any), change.now, revision);
     return arm_pod_timer();
   }
   notify(object_topic(kind, any.ns(), any.name()), revision);
@@ -141,41 +134,66 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
     groups_[topic][std::string(any.name())] = change.now;
     notify(topic, revision);
   }
+  if (is_sound_part(change.before) && is_sound_part(change.now)) return;
   // The metadata of a ConfigMap shows only a deletion.
   if (subjects && (kind.builtin_name() != "ConfigMap" || any.terminating() ||
                    (change.before && change.before.terminating())))
     on_dirty_(any.key(), revision);
 }
 
-void CachedView::count(const diagnosis::PodState& state, bool add) {
-  std::string owner = group_topic(state.pod);
+void CachedView::on_pod_labels(const kit::Informer::Change& change) {
+  const Object& any = change.now ? change.now : change.before;
+  if ((readers_.empty() && by_labels_.empty()) || !changes_selection(change)) return;
+  if (auto index = by_labels_.find({any.kind().number, std::string(any.ns())});
+      index != by_labels_.end()) {
+    if (change.before) index->second.remove(change.before);
+    if (change.now) index->second.add(change.now);
+    if (index->second.empty()) by_labels_.erase(index);
+  }
+  for (const Object* object : {&change.before, &change.now}) {
+    const auto* metadata = *object ? diagnosis::pod_metadata_of(*object) : nullptr;
+    for (const auto* label : Elements(get(metadata, &meta::v1::ObjectMeta::labels)))
+      notify(label_topic(any.kind(), any.ns(), text_of(label->key()), text_of(label->value())),
+             revision_of(change));
+  }
+}
+
+void CachedView::count_deadline(const Object& pod, int change, Revision revision) {
+  if (!pod || !pod.terminating()) return;
+  int64_t deadline = pod.meta().deletion_timestamp().value_or(0);
+  auto [entry, is_new] = deadlines_.try_emplace({std::string(pod.ns()), deadline}, 0);
+  bool is_gone = (entry->second += change) == 0;
+  if (is_gone) deadlines_.erase(entry);
+  if (is_new || is_gone) notify(deadlines_topic(pod.ns()), revision);
+}
+
+void CachedView::count(const std::string& owner, const diagnosis::PodState& state, bool add) {
   if (owner.empty()) return;
-  auto group = pod_groups_.try_emplace(std::move(owner)).first;
+  auto group = pod_groups_.try_emplace(owner).first;
   add ? group->second.add(state) : group->second.remove(state);
   if (group->second.size == 0) pod_groups_.erase(group);
 }
 
-void CachedView::on_pod(const Name& name, const Object& pod, Revision revision) {
+void CachedView::on_pod(const std::string& key, const Object& pod, Revision revision) {
   PodEntry after;
   if (pod) {
     diagnosis::Moment moment{.now = shared_.ports.clock.wall_seconds()};
     after.state = diagnosis::state_of(pod, moment);
     after.next = moment.next;
   }
-  auto entry = pods_.try_emplace(name).first;
+  auto entry = pods_.try_emplace(key).first;
   PodEntry before = std::exchange(entry->second, after);
   if (!pod) pods_.erase(entry);
   if (before.next != after.next) {
-    if (before.next) due_.erase({*before.next, name});
-    if (after.next) due_.emplace(*after.next, name);
+    if (before.next) due_.erase({*before.next, key});
+    if (after.next) due_.emplace(*after.next, key);
   }
-  count(before.state, false);
-  count(after.state, true);
   bool same = before.state.pod && pod && before.state.counts_like(after.state) &&
               same_lifecycle(before.state.pod, pod);
   for (const diagnosis::PodState* state : {&before.state, &after.state}) {
     if (!state->pod) continue;
     std::string owner = group_topic(state->pod);
+    count(owner, *state, state == &after.state);
     if (!owner.empty() && !same) notify(owner, revision);
     // A Pod that outlasts its owner is a subject itself.
     if (state->reason && (owner.empty() || state->pod.terminating()))
@@ -193,10 +211,10 @@ void CachedView::arm_pod_timer() {
 void CachedView::on_pod_timeout() {
   armed_for_.reset();
   int64_t now = shared_.ports.clock.wall_seconds();
-  std::vector<Name> names;
+  std::vector<std::string> keys;
   for (auto at = due_.begin(); at != due_.end() && at->first <= now; ++at)
-    names.push_back(at->second);
-  for (const Name& name : names) on_pod(name, Object(pods_.at(name).state.pod), Revision());
+    keys.push_back(at->second);
+  for (const std::string& key : keys) on_pod(key, Object(pods_.at(key).state.pod), Revision());
   arm_pod_timer();
 }
 
@@ -243,21 +261,38 @@ std::optional<Object> CachedView::find(const ObjectKey& key) {
   return lookup(key);
 }
 
-std::optional<diagnosis::View::Objects> CachedView::list(const schema::KindInfo& kind,
-                                                         std::string_view ns,
-                                                         const selectors::LabelSelector& labels) {
-  auto informer = informers_.find(kind.number);
-  // The diagnosis of one subject needs no other lists.
-  if (informer == informers_.end() || parts_.contains(kind.number) || ns.empty())
-    return std::nullopt;
-  subscribe(selection_topic(kind, ns, labels));
+// With the indexes, the diagnosis of one subject needs no list.
+std::optional<diagnosis::View::Objects> CachedView::list(const schema::KindInfo&, std::string_view,
+                                                         const selectors::LabelSelector&) {
+  return std::nullopt;
+}
+
+std::optional<diagnosis::View::Objects> CachedView::selected(
+    const schema::KindInfo& kind, std::string_view ns, const selectors::LabelSelector& selector) {
+  const kit::Informer& informer = *informers_.at(kind.number);
+  auto [index, is_new] = by_labels_.try_emplace({kind.number, std::string(ns)});
+  if (is_new) {
+    const auto& all = informer.all();
+    for (auto at = all.lower_bound(std::pair(std::string(ns), std::string()));
+         at != all.end() && at->first.first == ns; ++at)
+      index->second.add(at->second);
+  }
+  auto [term, names] = index->second.find(selector);
+  if (index->second.empty()) by_labels_.erase(index);
+  if (term == nullptr) return std::nullopt;
+  subscribe(label_topic(kind, ns, term->key, term->values.front()));
   Objects out;
-  const auto& all = informer->second->all();
-  for (auto at = all.lower_bound(Name(ns, "")); at != all.end() && at->first.first == ns; ++at) {
-    if (labels.matches([&](std::string_view key) { return at->second.label(key); }))
-      out.push_back(at->second);
+  for (std::string_view name : names) {
+    if (Object one = informer.find(ns, name); one && diagnosis::selects_pods_of(selector, one))
+      out.push_back(std::move(one));
   }
   return out;
+}
+
+int64_t CachedView::last_deadline(std::string_view ns) {
+  subscribe(deadlines_topic(ns));
+  auto last = deadlines_.upper_bound({std::string(ns), INT64_MAX});
+  return last != deadlines_.begin() && (--last)->first.first == ns ? last->first.second : 0;
 }
 
 diagnosis::View::Objects CachedView::members(const std::string& topic) {

@@ -1,6 +1,6 @@
 // The present state in the informers, for the diagnosis. Records what the diagnosis of each subject
-// reads, and reports the subjects that a change concerns. The work for a change of a Pod is
-// logarithmic in the number of Pods. Loop thread only.
+// reads, and reports the subjects that a change concerns. Neither a change nor a diagnosis reads
+// the other objects of a namespace, except to build an index once. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -12,11 +12,12 @@
 #include <vector>
 
 #include "services/controllers/controller.h"
-#include "services/history/diagnosis/view.h"
+#include "services/controllers/problems/by_pod_labels.h"
+#include "services/history/diagnosis/indexes.h"
 
 namespace kubus::controllers::problems {
 
-class CachedView : public diagnosis::View {
+class CachedView : public diagnosis::View, public diagnosis::Indexes {
  public:
   using OnDirty = std::function<void(const ObjectKey& subject, Revision revision)>;
   CachedView(Shared& shared, OnDirty on_dirty);
@@ -37,9 +38,11 @@ class CachedView : public diagnosis::View {
   const diagnosis::PodGroup* pods(const Object& workload, const Object& owner) override;
   std::optional<Objects> slices(const Object& service) override;
   Objects warnings(const Object& about) override;
+  std::optional<Objects> selected(const schema::KindInfo& kind, std::string_view ns,
+                                  const selectors::LabelSelector& selector) override;
+  int64_t last_deadline(std::string_view ns) override;
 
  private:
-  using Name = std::pair<std::string, std::string>;  // namespace and name
   struct PodEntry {
     diagnosis::PodState state;
     std::optional<int64_t> next;  // when its state may change by itself
@@ -48,10 +51,12 @@ class CachedView : public diagnosis::View {
   void follow(kit::Informer& informer, bool subjects);
   void follow_part(const schema::KindInfo& kind, std::string ns, std::string fields);
   void on_object(const kit::Informer::Change& change, bool subjects);
-  void on_pod(const Name& name, const Object& pod, Revision revision);
+  void on_pod_labels(const kit::Informer::Change& change);
+  void count_deadline(const Object& pod, int change, Revision revision);
+  void on_pod(const std::string& key, const Object& pod, Revision revision);
   void on_pod_timeout();
   void arm_pod_timer();
-  void count(const diagnosis::PodState& state, bool add);
+  void count(const std::string& owner, const diagnosis::PodState& state, bool add);
   Object lookup(const ObjectKey& key);
   Objects members(const std::string& topic);
   void subscribe(std::string topic);
@@ -65,14 +70,19 @@ class CachedView : public diagnosis::View {
   // Starts with its first use: most Events are of no interest, and there are many.
   std::unique_ptr<kit::Informer> warnings_;
 
-  // A topic names something that can be read: an object, a list, or a group.
+  // A topic names something that can be read: an object, the objects with a label, or a group.
   std::unordered_map<std::string, std::map<std::string, Object>> groups_;  // by topic and name
   std::unordered_map<std::string, std::set<ObjectKey>> readers_;           // by topic
   std::map<ObjectKey, std::vector<std::string>> topics_;                   // by reader
 
-  std::map<Name, PodEntry> pods_;
+  // By the kind's number and the namespace, from the first use until its last object has gone.
+  std::map<std::pair<uint16_t, std::string>, ByPodLabels> by_labels_;
+  // How many Pods of a namespace have that deletionTimestamp.
+  std::map<std::pair<std::string, int64_t>, int> deadlines_;
+
+  std::unordered_map<std::string, PodEntry> pods_;                   // by key_of()
   std::unordered_map<std::string, diagnosis::PodGroup> pod_groups_;  // by topic
-  std::set<std::pair<int64_t, Name>> due_;
+  std::set<std::pair<int64_t, std::string>> due_;
   std::optional<int64_t> armed_for_;
   std::unique_ptr<bus::Timer> pod_timer_;
 

@@ -3,6 +3,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/controllers/problems/cached_view.h"
 #include "services/controllers/testing/process.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/testing/states.h"
@@ -158,6 +159,48 @@ TEST_F(ProblemsTest, NoticesAPodThatAServiceSelects) {
   EXPECT_NE(after(5), "");
   put("pods", "p", R"("spec":{"containers":[{"name":"c"}]})", R"("labels":{"app":"web"},)");
   EXPECT_EQ(after(20), "");
+}
+
+TEST_F(ProblemsTest, AWorkloadWakesOnlyTheServicesThatMaySelectIt) {
+  auto deploy = [&](const std::string& app) {
+    put("deployments", app,
+        R"("spec":{"template":{"metadata":{"labels":{"all":"x","app":")" + app + "\"}}}}");
+  };
+  deploy("first");
+  for (int i = 0; i < 20; ++i)
+    put("services", fmt::format("s{}", i),
+        fmt::format(R"("spec":{{"selector":{{"all":"x","app":"a{}"}}}})", i));
+  bus::Ports ports = c.host("view").ports();
+  kit::Client client(ports, c.client_options("controllers"));
+  Informers informers(ports, client);
+  Shared shared{ports, client, informers};
+  std::set<std::string> woken;
+  problems::CachedView view(shared, [&](const ObjectKey& k, Revision) { woken.insert(k.name); });
+  informers.start();
+  pass(5);
+  auto has_finding = [&](int i) {
+    Object service = view.begin(key("services", fmt::format("s{}", i)));
+    return diagnosis::diagnose_for_list(view, service).has_value();
+  };
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(has_finding(i));
+  woken.clear();
+  deploy("a7");
+  pass(1);
+  EXPECT_EQ(woken, (std::set<std::string>{"a7", "s7"}));
+  EXPECT_FALSE(has_finding(7));
+  c.store.erase(key("deployments", "a7"));
+  pass(1);
+  EXPECT_TRUE(has_finding(7));
+}
+
+TEST_F(ProblemsTest, ANamespaceIsStuckOnlyAfterTheLastDeadlineOfItsPods) {
+  auto ending = [&](int64_t in) { return fmt::format(R"("deletionTimestamp":{},)", ago(-in)); };
+  pod("soon", ending(10), true, running());
+  pod("late", ending(1000), true, running());
+  put("namespaces", "d", "", ending(0));
+  EXPECT_EQ(after(200), "");
+  c.store.erase(key("pods", "late"));
+  EXPECT_EQ(after(1), "namespace.d DeletionStuck: Its deletion is stuck;");
 }
 
 TEST_F(ProblemsTest, RevertsWhatOthersWrite) {

@@ -12,6 +12,7 @@
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/indexes.h"
 
 namespace kubus::diagnosis {
 namespace {
@@ -60,6 +61,7 @@ std::pair<std::string, int64_t> certificate_in(const Object& holder) {
 
 // Returns when the last of a namespace's Pods has to end.
 int64_t last_deadline(View& view, const Object& ns) {
+  if (auto* indexes = dynamic_cast<Indexes*>(&view)) return indexes->last_deadline(ns.name());
   int64_t out = 0;
   auto pods = view.list(schema::builtin_kind("", "Pod"), ns.name());
   for (const Object& pod : pods.value_or(View::Objects()))

@@ -11,6 +11,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/indexes.h"
 
 namespace kubus::diagnosis {
 namespace {
@@ -31,39 +32,41 @@ const core::v1::PodTemplateSpec* template_of_cron_job(const Object& workload) {
   return job && job->spec() ? job->spec()->template_() : nullptr;
 }
 
+struct Templated {
+  const char *group, *kind;
+  const core::v1::PodTemplateSpec* (*pod_template)(const Object&);
+};
+constexpr Templated kTemplated[] = {
+    {"apps", "Deployment", template_of<apps::v1::Deployment>},
+    {"apps", "StatefulSet", template_of<apps::v1::StatefulSet>},
+    {"apps", "DaemonSet", template_of<apps::v1::DaemonSet>},
+    {"apps", "ReplicaSet", template_of<apps::v1::ReplicaSet>},
+    {"", "ReplicationController", template_of<core::v1::ReplicationController>},
+    {"batch", "CronJob", template_of_cron_job},
+    {"batch", "Job", template_of<batch::v1::Job>}};
+
+std::optional<View::Objects> selected_of(View& view, const schema::KindInfo& kind,
+                                         std::string_view ns,
+                                         const selectors::LabelSelector& selector) {
+  if (auto* indexes = dynamic_cast<Indexes*>(&view)) return indexes->selected(kind, ns, selector);
+  if (kind.builtin_name() == "Pod") return view.list(kind, ns, selector);
+  auto all = view.list(kind, ns);
+  if (all) std::erase_if(*all, [&](const Object& o) { return !selects_pods_of(selector, o); });
+  return all;
+}
+
 // Returns the workloads whose Pods the selector matches, even if they have none now. nullopt:
 // unknown.
 std::optional<View::Objects> selected_workloads(View& view, std::string_view ns,
                                                 const selectors::LabelSelector& selector) {
-  struct Templated {
-    const char *group, *kind;
-    const core::v1::PodTemplateSpec* (*pod_template)(const Object&);
-  };
-  static constexpr Templated kKinds[] = {
-      {"apps", "Deployment", template_of<apps::v1::Deployment>},
-      {"apps", "StatefulSet", template_of<apps::v1::StatefulSet>},
-      {"apps", "DaemonSet", template_of<apps::v1::DaemonSet>},
-      {"apps", "ReplicaSet", template_of<apps::v1::ReplicaSet>},
-      {"", "ReplicationController", template_of<core::v1::ReplicationController>},
-      {"batch", "CronJob", template_of_cron_job},
-      {"batch", "Job", template_of<batch::v1::Job>}};
-  View::Objects out;
-  for (const Templated& kind : kKinds) {
-    auto all = view.list(schema::builtin_kind(kind.group, kind.kind), ns);
-    for (const Object& workload : all.value_or(View::Objects())) {
-      const auto* meta = get(kind.pod_template(workload), &core::v1::PodTemplateSpec::metadata);
-      auto label = [&](std::string_view key) -> std::optional<std::string_view> {
-        for (const auto* entry : Elements(get(meta, &meta::v1::ObjectMeta::labels))) {
-          if (text_of(entry->key()) == key) return text_of(entry->value());
-        }
-        return std::nullopt;
-      };
-      // An old ReplicaSet may have labels that its Deployment has dropped.
-      if (selector.matches(label) && !owner_of(view, workload)) out.push_back(workload);
-    }
-    if (!out.empty()) return out;
+  for (const Templated& kind : kTemplated) {
+    auto out = selected_of(view, schema::builtin_kind(kind.group, kind.kind), ns, selector);
+    if (!out) continue;
+    // An old ReplicaSet may have labels that its Deployment has dropped.
+    std::erase_if(*out, [&](const Object& o) { return static_cast<bool>(owner_of(view, o)); });
+    if (!out->empty()) return out;
   }
-  auto pods = view.list(schema::builtin_kind("", "Pod"), ns, selector);
+  auto pods = selected_of(view, schema::builtin_kind("", "Pod"), ns, selector);
   if (pods) std::erase_if(*pods, [](const Object& pod) { return pod.terminating(); });
   return pods;
 }
@@ -138,6 +141,26 @@ Verdict check_tls(View& view, const Object& ingress, std::string name, bool cons
 }
 
 }  // namespace
+
+const meta::v1::ObjectMeta* pod_metadata_of(const Object& object) {
+  std::string_view name = object.kind().builtin_name();
+  if (name == "Pod") return &object.meta();
+  for (const Templated& kind : kTemplated) {
+    if (name == kind.kind && object.kind().group == kind.group)
+      return get(kind.pod_template(object), &core::v1::PodTemplateSpec::metadata);
+  }
+  return nullptr;
+}
+
+bool selects_pods_of(const selectors::LabelSelector& selector, const Object& object) {
+  const auto* labels = get(pod_metadata_of(object), &meta::v1::ObjectMeta::labels);
+  return selector.matches([&](std::string_view key) -> std::optional<std::string_view> {
+    for (const auto* entry : Elements(labels)) {
+      if (text_of(entry->key()) == key) return text_of(entry->value());
+    }
+    return std::nullopt;
+  });
+}
 
 Verdict check_service(View& view, const Object& service, bool consequences) {
   const auto* spec = service.as<core::v1::Service>()->spec();

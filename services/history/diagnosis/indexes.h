@@ -1,0 +1,24 @@
+// What a View may also offer, so that a diagnosis reads no list of a namespace.
+#pragma once
+
+#include "services/history/diagnosis/view.h"
+
+namespace kubus::diagnosis {
+
+class Indexes {
+ public:
+  virtual ~Indexes() = default;
+
+  // Returns the Pods or workloads of a kind for which selects_pods_of() is true; nullopt: unknown.
+  virtual std::optional<View::Objects> selected(const schema::KindInfo& kind, std::string_view ns,
+                                                const selectors::LabelSelector& selector) = 0;
+  // Returns the latest deletionTimestamp of the namespace's Pods; 0: none has one.
+  virtual int64_t last_deadline(std::string_view ns) = 0;
+};
+
+// Returns the metadata of a Pod, or of a workload's template for Pods; null if there is none.
+const meta::v1::ObjectMeta* pod_metadata_of(const Object& object);
+// Returns whether the selector matches the labels in that metadata.
+bool selects_pods_of(const selectors::LabelSelector& selector, const Object& object);
+
+}  // namespace kubus::diagnosis
