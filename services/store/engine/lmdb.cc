@@ -10,12 +10,14 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <numeric>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -474,34 +476,45 @@ int open_environment(const LmdbOptions& options, const std::string& path, unsign
   return open_tables(e, (flags & MDB_RDONLY) != 0);
 }
 
-// Reads all entries. Otherwise those of a damaged page would appear missing, or be returned
-// altered.
-Status check_all(const Environment& e) {
+Status check_space(const Environment& e, size_t space) {
   MDB_txn* txn = nullptr;
   if (int rc = mdb_txn_begin(e.env, nullptr, MDB_RDONLY, &txn); rc != 0)
     return failure("reading " + e.directory, rc);
   std::unique_ptr<MDB_txn, void (*)(MDB_txn*)> ends(txn, mdb_txn_abort);
-  for (size_t space = 0; space < kKeyspaces; ++space) {
-    MDB_stat stat;
-    MDB_cursor* cursor = nullptr;
-    if (int rc = mdb_stat(txn, e.dbi[space], &stat); rc != 0) return failure("reading", rc);
-    if (int rc = mdb_cursor_open(txn, e.dbi[space], &cursor); rc != 0)
-      return failure("reading", rc);
-    std::unique_ptr<MDB_cursor, void (*)(MDB_cursor*)> closes(cursor, mdb_cursor_close);
-    MDB_val k, v;
-    size_t count = 0;
-    std::string last;
-    for (; mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0; ++count) {
-      bool rises = count == 0 || as_text(view(k)) > last;
-      if (!rises || !verified(space, view(k), view(v)))
-        return Error(Code::kInvalid, damage(e.directory, space, view(k)));
-      last = as_text(view(k));
-    }
-    if (count != stat.ms_entries)
-      return Error(Code::kInvalid, e.directory + "/data.mdb is damaged: the table " +
-                                       kNames[space] + " has lost entries" + kRemedy);
+  MDB_stat stat;
+  MDB_cursor* cursor = nullptr;
+  if (int rc = mdb_stat(txn, e.dbi[space], &stat); rc != 0) return failure("reading", rc);
+  if (int rc = mdb_cursor_open(txn, e.dbi[space], &cursor); rc != 0) return failure("reading", rc);
+  std::unique_ptr<MDB_cursor, void (*)(MDB_cursor*)> closes(cursor, mdb_cursor_close);
+  MDB_val k, v;
+  size_t count = 0;
+  std::string_view last;
+  for (; mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0; ++count) {
+    bool rises = count == 0 || as_text(view(k)) > last;
+    if (!rises || !verified(space, view(k), view(v)))
+      return Error(Code::kInvalid, damage(e.directory, space, view(k)));
+    last = as_text(view(k));
   }
+  if (count != stat.ms_entries)
+    return Error(Code::kInvalid, e.directory + "/data.mdb is damaged: the table " + kNames[space] +
+                                     " has lost entries" + kRemedy);
   return {};
+}
+
+// Reads all entries. Otherwise those of a damaged page would appear missing, or be returned
+// altered. The journal is about half of the work, so a second thread takes the other tables.
+Status check_all(const Environment& e) {
+  std::array<Status, kKeyspaces> results;
+  std::atomic<size_t> next = 0;
+  auto check_rest = [&] {
+    for (size_t space = next++; space < kKeyspaces; space = next++)
+      results[space] = check_space(e, space);
+  };
+  std::thread other(check_rest);
+  check_rest();
+  other.join();
+  auto failed = std::ranges::find_if(results, [](const Status& s) { return !s.ok(); });
+  return failed == results.end() ? Status() : *failed;
 }
 
 // LMDB can't open an incomplete environment, so it is renamed when it is complete and durable.
