@@ -4,6 +4,7 @@
 
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
@@ -87,11 +88,21 @@ std::vector<ObjectKey> uses_of(const Object& workload) {
   return out;
 }
 
-// Keeps the step that applies at the horizon, and later ones.
-template <class Step>
-void drop_steps_before(uint64_t horizon, std::vector<Step>* steps) {
-  auto next = first_after(*steps, horizon);
-  if (next != steps->begin()) steps->erase(steps->begin(), next - 1);
+template <class Owner, class Step, class Successors>
+void append_step(Owner owner, Step step, Successors* successors) {
+  if (!owner->second.steps.empty()) successors->emplace_back(step.at.revision, owner);
+  owner->second.steps.push_back(std::move(step));
+}
+
+// Keeps the steps that apply at the horizon, and later ones. Erases owners that have ended there.
+template <class Owners, class Successors, class IsEnd>
+void drop_steps_before(uint64_t horizon, Owners* owners, Successors* successors, IsEnd is_end) {
+  for (; !successors->empty() && successors->front().first <= horizon; successors->pop_front()) {
+    auto [revision, owner] = successors->front();
+    auto& steps = owner->second.steps;
+    steps.erase(steps.begin(), first_after(steps, horizon) - 1);
+    if (steps.back().at.revision == revision && is_end(steps.back())) owners->erase(owner);
+  }
 }
 
 void drop_changes_to(uint64_t revision, std::vector<uint64_t>* changes) {
@@ -112,6 +123,18 @@ const std::vector<const schema::KindInfo*>& workload_kinds() {
   return kAll;
 }
 
+std::vector<const schema::KindInfo*> present_kinds() {
+  std::vector<const schema::KindInfo*> all = workload_kinds();
+  all.insert(all.end(),
+             {&builtin_kind("", "nodes"), &builtin_kind("", "namespaces"),
+              &builtin_kind("kubus.io", "problems"), &builtin_kind("kubus.io", "clusterproblems")});
+  return all;
+}
+
+bool Outline::is_problem(const schema::KindInfo& kind) {
+  return kind.group == "kubus.io" && kind.kind.ends_with("Problem");
+}
+
 bool Outline::needs(const schema::KindInfo& kind) {
   if (kind.builtin_name() == "Lease") return kind.group != "coordination.k8s.io";
   return kind.builtin_name() != "Event" || !kind.group.empty();
@@ -120,7 +143,7 @@ bool Outline::needs(const schema::KindInfo& kind) {
 void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
   const auto& event = *flatbuffers::GetRoot<wire::Event>(bytes.data());
   bool tracked = has_tracks(kind);
-  bool problem = kind.group == "kubus.io" && kind.kind.ends_with("Problem");
+  bool problem = is_problem(kind);
   inquiry::Author author = inquiry::author_of(text_of(event.actor()), text_of(event.user()));
   auto view =
       author != inquiry::Author::kSystem ? kit::EventView::from(bytes, kinds_) : std::nullopt;
@@ -132,7 +155,11 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
   if (const auto* body = event.object(); body != nullptr && body->size() > 0)
     object = Object::trusted(kind, bytes.part({body->data(), body->size()}));
   if (tracked || problem) note_pruning(key, at.revision, bus::is_pruned(event), gone);
-  if (tracked) add_step(key, at, object, gone);
+  auto* track = tracked ? add_step(key, at, object, gone) : nullptr;
+  // Reading references is slow, and there can be very many Pods.
+  if (track != nullptr && object && kind.namespaced && kind.builtin_name() != "Pod" &&
+      std::exchange(track->second.generation, object.generation()) != object.generation())
+    set_uses(track, uses_of(object));
   if (problem) add_trouble(key, at, object, gone);
   Authors by = author == inquiry::Author::kPerson ? kPeople : kPrograms;
   // An operator replaces its Pods and Jobs all the time, as the cluster's controllers do.
@@ -144,22 +171,30 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
   }
 }
 
+void Outline::add_present(const Object& object) {
+  Moment at{object.revision().value()};
+  if (is_problem(object.kind())) return add_trouble(object.key(), at, object, false);
+  if (diagnosis::controller_uid(object).empty()) add_step(object.key(), at, object, false);
+}
+
 void Outline::note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone) {
   bool follows_pruned = unknown_.erase(key) > 0;
   if (pruned || follows_pruned) pruned_[std::string(key.kind->resource)] = revision - 1;
   if (pruned && !gone) unknown_.insert(key);
 }
 
-void Outline::add_step(const ObjectKey& key, Moment at, const Object& object, bool gone) {
+Outline::Tracks::value_type* Outline::add_step(const ObjectKey& key, Moment at,
+                                               const Object& object, bool gone) {
   auto found = tracks_.find(key);
   bool exists = found != tracks_.end() && found->second.steps.back().condition;
   bool part =
       object ? !diagnosis::controller_uid(object).empty() : !exists && may_be_part(*key.kind);
   if (gone || part) {
-    if (!exists) return;
-    found->second.steps.push_back({at, 0, std::nullopt});
+    if (!exists) return nullptr;
+    append_step(found, Track::Step{at, 0, std::nullopt}, &track_steps_);
     found->second.generation = -1;
-    return set_uses(&*found, {});
+    set_uses(&*found, {});
+    return nullptr;
   }
   if (found == tracks_.end()) found = tracks_.emplace(key, Track()).first;
   Track& track = found->second;
@@ -169,11 +204,9 @@ void Outline::add_step(const ObjectKey& key, Moment at, const Object& object, bo
     step.created = object.meta().creation_timestamp().value_or(step.created);
     step.condition = condition_of(object);
   }
-  if (!exists || track.steps.back().condition != step.condition) track.steps.push_back(step);
-  // Reading references is slow, and there can be very many Pods.
-  if (!object || !key.kind->namespaced || key.kind->builtin_name() == "Pod") return;
-  if (std::exchange(track.generation, object.generation()) != object.generation())
-    set_uses(&*found, uses_of(object));
+  if (!exists || track.steps.back().condition != step.condition)
+    append_step(found, step, &track_steps_);
+  return &*found;
 }
 
 void Outline::set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses) {
@@ -190,11 +223,12 @@ void Outline::set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses) {
 void Outline::add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone) {
   if (gone) {
     if (auto found = troubles_.find(key); found != troubles_.end())
-      found->second.steps.push_back({at, {}, "", "", 0});
+      append_step(found, Trouble::Step{at, {}, "", "", 0}, &trouble_steps_);
   } else if (object) {
-    troubles_[key].steps.push_back(key.kind->namespaced
-                                       ? step_of<problems::v1::Problem>(object, at, kinds_)
-                                       : step_of<problems::v1::ClusterProblem>(object, at, kinds_));
+    Trouble::Step step = key.kind->namespaced
+                             ? step_of<problems::v1::Problem>(object, at, kinds_)
+                             : step_of<problems::v1::ClusterProblem>(object, at, kinds_);
+    append_step(troubles_.try_emplace(key).first, std::move(step), &trouble_steps_);
   }
 }
 
@@ -221,44 +255,37 @@ void Outline::add_change(Change change, const Object& object) {
   ChangeList& list = lists_[by];
   list.marks += change.marks;
   list.changes.push_back(std::move(change));
-  drop_excess_changes(by);
+  drop_changes(by, 0);
 }
 
-void Outline::drop_excess_changes(Authors by) {
+// Drops the changes up to the horizon, and those in excess.
+void Outline::drop_changes(Authors by, uint64_t horizon) {
   ChangeList& list = lists_[by];
-  while (list.changes.size() > max_changes_ || list.marks > 2 * max_changes_) {
-    list.dropped = list.changes.front().at.revision;
-    list.marks -= list.changes.front().marks;
-    list.stale_marks += list.changes.front().marks;
-    list.changes.pop_front();
+  for (; !list.changes.empty(); list.changes.pop_front()) {
+    const Change& first = list.changes.front();
+    if (first.at.revision > horizon) {
+      if (list.changes.size() <= max_changes_ && list.marks <= 2 * max_changes_) break;
+      list.dropped = first.at.revision;
+    }
+    list.marks -= first.marks;
+    list.stale_marks += first.marks;
   }
   if (list.stale_marks <= max_changes_) return;
   list.stale_marks = 0;
-  for (auto& [key, track] : tracks_) drop_changes_to(list.dropped, &track.changes[by]);
+  for (auto& [key, track] : tracks_) drop_changes_to(kept_after(by), &track.changes[by]);
 }
 
 void Outline::forget_before(uint64_t horizon) {
-  for (ChangeList& list : lists_) {
-    for (; !list.changes.empty() && list.changes.front().at.revision <= horizon;
-         list.changes.pop_front())
-      list.marks -= list.changes.front().marks;
-  }
-  for (auto& [key, track] : tracks_) {
-    drop_steps_before(horizon, &track.steps);
-    for (auto& changes : track.changes) drop_changes_to(horizon, &changes);
-  }
-  for (auto& [key, trouble] : troubles_) drop_steps_before(horizon, &trouble.steps);
-  std::erase_if(tracks_, [&](const auto& one) {
-    const Track::Step& last = one.second.steps.back();
-    return !last.condition && last.at.revision <= horizon;
-  });
-  std::erase_if(troubles_, [&](const auto& one) {
-    const Trouble::Step& last = one.second.steps.back();
-    return last.subject.kind == nullptr && last.at.revision <= horizon;
-  });
+  horizon_ = horizon;
+  for (Authors by : {kPeople, kPrograms}) drop_changes(by, horizon);
+  drop_steps_before(horizon, &tracks_, &track_steps_,
+                    [](const Track::Step& step) { return !step.condition; });
+  drop_steps_before(horizon, &troubles_, &trouble_steps_,
+                    [](const Trouble::Step& step) { return step.subject.kind == nullptr; });
 }
 
 void Outline::keep_only(const std::function<bool(const ObjectKey&)>& exists) {
+  KUBUS_CHECK(track_steps_.empty() && trouble_steps_.empty());
   for (auto track = tracks_.begin(); track != tracks_.end();) {
     bool stays = exists(track->first);
     if (!stays) set_uses(&*track, {});

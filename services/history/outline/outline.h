@@ -88,6 +88,8 @@ const Step* step_at(const std::vector<Step>& steps, uint64_t revision) {
 
 // The kinds of tracks, except Node and Namespace.
 const std::vector<const schema::KindInfo*>& workload_kinds();
+// The kinds of all tracks and troubles.
+std::vector<const schema::KindInfo*> present_kinds();
 
 class Outline {
  public:
@@ -105,9 +107,14 @@ class Outline {
 
   // Whether add() needs events of the kind. Leases and Event objects are left out.
   static bool needs(const schema::KindInfo& kind);
+  static bool is_problem(const schema::KindInfo& kind);
   // Takes a well-formed wire::Event, in order of revision.
   void add(const schema::KindInfo& kind, const Payload& event);
-  // Drops what only questions about revisions before `horizon` need.
+  // Takes an object of present_kinds() in place of its events, before any call of add(). That is
+  // enough for overviews from then on. Only for a Problem does it read the registry.
+  void add_present(const Object& object);
+  // Drops what only questions about revisions before `horizon` need. The work is proportional to
+  // it.
   void forget_before(uint64_t horizon);
   // Drops the objects whose deletion add() has missed. Call right after forget_before() with a
   // horizon that no added event is behind.
@@ -118,6 +125,8 @@ class Outline {
   const std::deque<Change>& changes(Authors by) const { return lists_[by].changes; }
   // The last change that was dropped because there were too many; 0: none.
   uint64_t dropped(Authors by) const { return lists_[by].dropped; }
+  // Tracks may still refer to changes up to here, which are gone.
+  uint64_t kept_after(Authors by) const { return std::max(horizon_, dropped(by)); }
   // For kinds of which add() got pruned versions: the last revision at which one of them applied.
   const std::map<std::string, uint64_t>& pruned() const { return pruned_; }  // by resource
 
@@ -129,10 +138,15 @@ class Outline {
     size_t stale_marks = 0;  // of dropped changes, still in tracks
   };
 
-  void add_step(const ObjectKey& key, Moment at, const Object& object, bool gone);
+  // For each step that has ended an earlier one: its revision and its owner, in order.
+  template <class Owners>
+  using Successors = std::deque<std::pair<uint64_t, typename Owners::iterator>>;
+
+  // Returns the track, unless the object is gone or a part.
+  Tracks::value_type* add_step(const ObjectKey& key, Moment at, const Object& object, bool gone);
   void add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone);
   void add_change(Change change, const Object& object);
-  void drop_excess_changes(Authors by);
+  void drop_changes(Authors by, uint64_t horizon);
   void note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone);
   void set_uses(Tracks::value_type* track, std::vector<ObjectKey> uses);
 
@@ -140,6 +154,9 @@ class Outline {
   size_t max_changes_;
   Tracks tracks_;
   Troubles troubles_;
+  Successors<Tracks> track_steps_;
+  Successors<Troubles> trouble_steps_;
+  uint64_t horizon_ = 0;
   std::array<ChangeList, 2> lists_;                                 // by Authors
   std::map<ObjectKey, std::set<ObjectKey, ByName>, ByName> users_;  // the reverse of Track::uses
   std::map<std::string, uint64_t> pruned_;

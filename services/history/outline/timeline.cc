@@ -163,7 +163,7 @@ class Timeline {
 
   void append_changes(const Era& era, const Track& track, size_t limit, Changes* out) {
     for (Authors by : r_.authors()) {
-      uint64_t after = std::max(r_.since.revision, era.outline->dropped(by));
+      uint64_t after = std::max(r_.since.revision, era.outline->kept_after(by));
       auto next = std::ranges::upper_bound(track.changes[by], era.until.revision);
       size_t known = out->size();
       while (next != track.changes[by].begin() && *--next > after && out->size() - known < limit) {

@@ -12,6 +12,7 @@
 #include "services/store/errors/errors.h"
 #include "services/store/operation/scope.h"
 #include "services/store/reads/old_outline.h"
+#include "services/store/reads/present_outline.h"
 
 namespace kubus::store {
 namespace {
@@ -22,7 +23,12 @@ constexpr size_t kRecordsAtFirst = 64, kRecordsContinued = 512, kRecordsAhead = 
 constexpr size_t kRecordPageBytes = 16 << 10;
 // A large object counts as several records.
 constexpr size_t kBytesOfRecord = 16 << 10;
+// So many records that aren't decoded count as one.
+constexpr size_t kSkippedOfRecord = 8;
+constexpr uint64_t kFarBehind = 16'384;  // revisions
 constexpr std::chrono::milliseconds kPauseWhenBehind{10}, kPauseWhenCurrent{500};
+// After a restart, the components' lists need the processors.
+constexpr std::chrono::milliseconds kPauseBeforeLongHistory{20'000};
 constexpr uint64_t kBusyWritesPerMs = 3;
 
 // The time is that of the last change at or before `at`.
@@ -69,11 +75,28 @@ outline::Right right_to(wire::Verb verb, const Scope& s) {
   });
 }
 
+bool is_far_behind(const View& view, Revision position) {
+  return view.changes_between(position, view.revision()) > kFarBehind;
+}
+
+std::string answer_text(outline::Reading& reading, bool partial) {
+  boost::json::object out = reading.question.timeline ? timeline_of(reading) : overview_of(reading);
+  if (partial) {
+    out["partial"] = true;
+    out["notes"].as_array().emplace_back(
+        "the store is still reading its history, so recent changes may be missing");
+  }
+  return boost::json::serialize(out);
+}
+
 }  // namespace
 
 OutlineKeeper::OutlineKeeper(bus::Ports ports, State& state, bool reads_ahead)
     : ports_(ports), state_(state), outline_(std::make_unique<outline::Outline>(ports.kinds)) {
-  if (reads_ahead) timer_ = ports_.clock.after(kPauseWhenCurrent, [this] { read_ahead(); });
+  if (!reads_ahead) return;
+  timer_ = ports_.clock.after(
+      is_far_behind(state.committed(), {}) ? kPauseBeforeLongHistory : kPauseWhenCurrent,
+      [this] { read_ahead(); });
 }
 
 OutlineKeeper::~OutlineKeeper() = default;
@@ -93,27 +116,29 @@ void OutlineKeeper::start_again_after_purge() {
   if (!purge.done || std::exchange(purge_, purge.id) == purge.id) return;
   outline_ = std::make_unique<outline::Outline>(ports_.kinds);
   old_.reset();
+  present_.reset();
   position_ = Revision();
 }
 
-size_t OutlineKeeper::read_page(const View& view, Revision to) {
-  ArchivePage page = view.archive(position_, to, false, kRecordPageBytes);
+size_t OutlineKeeper::read_page(const View& view, Revision to, outline::Outline* outline,
+                                Revision* position) {
+  ArchivePage page = view.archive(*position, to, false, kRecordPageBytes);
   archive::Entries entries(page.entries);
-  size_t count = 0;
+  size_t count = 0, records = 0;
   while (auto entry = entries.next()) {
-    ++count;
+    ++records;
     auto record = archive::decode_record(entry->record);
     const schema::KindInfo* kind = record ? ports_.kinds.by_number(record->header.kind) : nullptr;
     if (kind == nullptr || !outline::Outline::needs(*kind)) continue;
     Payload event = view.event(Revision(entry->revision));
-    count += event.size() / kBytesOfRecord;
+    count += 1 + event.size() / kBytesOfRecord;
     // Every member reads this record, also after a restart.
-    if (Status added = contain([&] { outline_->add(*kind, event); }); !added)
+    if (Status added = contain([&] { outline->add(*kind, event); }); !added)
       ports_.log.error("the outline lacks revision " + std::to_string(entry->revision) + ": " +
                        added.error().message);
   }
-  position_ = page.complete ? to : page.last;
-  return count;
+  *position = page.complete ? to : page.last;
+  return std::max(count, records / kSkippedOfRecord + 1);
 }
 
 bool OutlineKeeper::read_up_to(Revision to, size_t max_events) {
@@ -125,7 +150,7 @@ bool OutlineKeeper::read_up_to(Revision to, size_t max_events) {
   size_t count = 0;
   // Up to the horizon there are the last versions of the objects that existed there.
   while (position_ < horizon_ && count < max_events) {
-    count += read_page(view, horizon_);
+    count += read_page(view, horizon_, outline_.get(), &position_);
     if (position_ < horizon_) continue;
     outline_->forget_before(horizon_.value());
     if (!std::exchange(overtaken_, false)) break;
@@ -134,8 +159,27 @@ bool OutlineKeeper::read_up_to(Revision to, size_t max_events) {
       return !then || *then;
     });
   }
-  while (position_ < to && count < max_events) count += read_page(view, to);
+  while (position_ < to && count < max_events)
+    count += read_page(view, to, outline_.get(), &position_);
+  if (position_ >= to) present_.reset();
   return position_ >= to;
+}
+
+bool OutlineKeeper::read_present(const View& view, size_t max_events) {
+  present_->outline()->forget_before(view.compacted().value());
+  for (size_t count = 0; present_->position < view.revision() && count < max_events;)
+    count += read_page(view, view.revision(), present_->outline(), &present_->position);
+  return present_->position >= view.revision();
+}
+
+bool OutlineKeeper::needs_present(const View& view, const outline::Question& question) {
+  if (question.timeline || view.past() || !is_far_behind(view, position_)) return false;
+  // The changes during its build don't count: a new one would be as far behind.
+  if (present_ && present_->ended_at() &&
+      (present_->position < view.compacted() ||
+       is_far_behind(view, std::max(present_->position, present_->ended_at()))))
+    present_.reset();
+  return question.until == 0 || (present_ && Revision(question.until) >= present_->start());
 }
 
 Status OutlineKeeper::answer(Scope& s) {
@@ -156,7 +200,9 @@ Status OutlineKeeper::answer(Scope& s) {
     return st;
   s.out->revision = newest;
   start_again_after_purge();  // replaces the outline, so it comes before any reference to it
-  outline::Reading reading{*outline_,
+  bool present = needs_present(view, *q);
+  const outline::Outline* partial = present && present_ ? present_->outline() : nullptr;
+  outline::Reading reading{partial != nullptr ? *partial : *outline_,
                            *q,
                            old_moment_of(view, old, since),
                            old_moment_of(view, old, until),
@@ -176,11 +222,14 @@ Status OutlineKeeper::answer(Scope& s) {
     reading.old = &old_->outline();
     reading.start_of = [&](std::string_view ns) { return old_->start_of(view, ns); };
   }
-  if (!read_up_to(newest, records) || (reading.old != nullptr && !old_->read(old, records))) {
-    s.out->continue_token = std::to_string(position_.value());
+  if (present && !present_) present_ = std::make_unique<PresentOutline>(ports_, state_);
+  bool current = partial != nullptr ? read_present(view, records) : read_up_to(newest, records);
+  if (!current || (reading.old != nullptr && !old_->read(old, records))) {
+    s.out->continue_token =
+        std::to_string((partial != nullptr ? present_->position : position_).value());
     return {};
   }
-  s.out->text = boost::json::serialize(q->timeline ? timeline_of(reading) : overview_of(reading));
+  s.out->text = answer_text(reading, partial != nullptr);
   return {};
 }
 

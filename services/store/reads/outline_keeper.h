@@ -10,11 +10,13 @@
 
 namespace kubus::outline {
 class Outline;
-}
+struct Question;
+}  // namespace kubus::outline
 
 namespace kubus::store {
 
 class OldOutline;
+class PresentOutline;
 struct Scope;
 
 class OutlineKeeper {
@@ -31,16 +33,21 @@ class OutlineKeeper {
  private:
   // Reads about `max_events` records. Returns whether the outline has reached `to`.
   bool read_up_to(Revision to, size_t max_events);
-  size_t read_page(const View& view, Revision to);
+  bool read_present(const View& view, size_t max_events);
+  // Adds the records behind `*position`, and moves it. Returns how many they count as.
+  size_t read_page(const View& view, Revision to, outline::Outline* outline, Revision* position);
+  // Whether the question is one for `present_`. Drops that if it is outdated.
+  bool needs_present(const View& view, const outline::Question& question);
   void start_again_after_purge();
   void read_ahead();
 
   bus::Ports ports_;
   State& state_;
   std::unique_ptr<outline::Outline> outline_;
-  std::unique_ptr<OldOutline> old_;  // from the first question that needs it
-  Revision position_;                // the outline has everything up to here
-  Revision horizon_;                 // of the last look
+  std::unique_ptr<OldOutline> old_;          // from the first question that needs it
+  std::unique_ptr<PresentOutline> present_;  // while `outline_` is far behind
+  Revision position_;                        // the outline has everything up to here
+  Revision horizon_;                         // of the last look
   // Compaction has overtaken the position, and may have erased deletions.
   bool overtaken_ = false;
   uint64_t purge_ = 0;                  // the last one that has ended

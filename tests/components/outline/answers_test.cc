@@ -325,6 +325,44 @@ TEST_F(Summaries, ALongHistoryIsReadInSlices) {
   EXPECT_LE(timeline("buckets=10").at("markers").as_array().size(), 10);
 }
 
+TEST_F(Summaries, ThePresentOverviewDoesNotWaitForALongHistory) {
+  deploy("shop", "web");
+  deploy("bank", "vault");
+  deploy("shop", "gone");
+  remove("deployments", "shop", "gone");
+  report("shop", "web", 2);
+  open_problem("bank", "vault");
+  ok(w_.create_node("machine"));
+  ok(w_.create_pod("lone"));
+  uint64_t early = make("configmaps", "shop", "config");
+  for (int n = 0; n < 20'000;) {
+    wire::RequestT many;
+    for (int i = 0; i < 500; ++i) {
+      auto one = kit::merge_patch_request({&store::testing::kind("configmaps"), "shop", "config"},
+                                          fmt::format(R"({{"data":{{"n":"{}"}}}})", ++n), {});
+      many.operations.push_back(std::move(one.operations[0]));
+    }
+    ok(w_.call(std::move(many)));
+  }
+  w_.restart();
+  w_.world.run_for(std::chrono::seconds(1));
+  ASSERT_GT(w_.store().state().committed().revision().value(), early + 20'000 - 1);
+  json::object partial = overview().as_object();
+  EXPECT_LT(std::exchange(calls_, 0), 20) << "the history takes 39 requests";
+  EXPECT_EQ(partial["partial"], true);
+  EXPECT_THAT(each(partial["notes"], {""}), ElementsAre(HasSubstr("still reading")));
+  uint64_t before = partial["revision"].to_number<uint64_t>();
+  deploy("shop", "new");
+  EXPECT_THAT(workloads(), Contains("new Starting 0 2"));
+  EXPECT_THAT(each(overview().at("changes"), {"/object/name"}), ElementsAre("new"));
+  EXPECT_EQ(overview(fmt::format("at={}", before)).at("groups"), partial["groups"]);
+  EXPECT_THAT(workloads(fmt::format("at={}", start_ + 3)), Contains("gone Starting 0 2"));
+  json::object whole = overview(fmt::format("at={}", before)).as_object();
+  EXPECT_FALSE(whole.contains("partial"));
+  for (const char* member : {"namespaces", "problems", "counts", "groups", "nodes"})
+    EXPECT_EQ(partial[member], whole[member]) << member;
+}
+
 TEST_F(Summaries, CatchingUpWaitsForWritersAndStillEnds) {
   write_many(3000);
   deploy("shop", "web");

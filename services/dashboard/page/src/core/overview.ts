@@ -44,6 +44,8 @@ export interface Overview {
   counts: { problems: number; workloads: Counts; nodes: Counts; pods: { ready: number; desired: number } };
   /** The latest changes by people and programs, newest first. */
   changes: Marker[];
+  /** The store is still reading its history, so `changes` lacks the earlier ones. */
+  partial?: boolean;
   groups: Group[];
   nodes: { items: Member[]; folded: number };
   hidden: string[];

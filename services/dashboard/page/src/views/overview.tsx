@@ -266,7 +266,9 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
   );
 }
 
-function RecentChanges({ changes, namespace, blind }: { changes: Marker[]; namespace: string; blind: boolean }) {
+function RecentChanges({ overview, namespace }: { overview: Overview; namespace: string }) {
+  const { changes, partial } = overview;
+  const none = seesNoWorkloads(overview) ? 'No changes that you may see' : 'No changes by people or programs';
   const revisions = changes.map((change) => change.revision);
   useLayoutEffect(() => forgetEvents, []);
   useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
@@ -288,7 +290,7 @@ function RecentChanges({ changes, namespace, blind }: { changes: Marker[]; names
         </Link>
       </header>
       {changes.length === 0 && (
-        <Empty icon="person" title={blind ? 'No changes that you may see' : 'No changes by people or programs'}>
+        <Empty icon="person" title={partial ? 'The history is still being read' : none}>
           Each change that someone makes appears here, with a way to undo it.
         </Empty>
       )}
@@ -323,7 +325,7 @@ export function OverviewView() {
                   ))}
                 </div>
                 <div className="overview-column">
-                  <RecentChanges changes={data.changes} namespace={namespace} blind={seesNoWorkloads(data)} />
+                  <RecentChanges overview={data} namespace={namespace} />
                   <Nodes overview={data} />
                 </div>
               </div>
