@@ -63,7 +63,7 @@ const std::vector<ActorInfo>& actors() {
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}},
        .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
@@ -87,7 +87,8 @@ const std::vector<ActorInfo>& actors() {
        .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},
                  {.node = ActorInfo::kOwnNode}, {kKubus, "loadbalanceraddresses"}},
        .announces = true},
-      {.name = "network", .place = kNode, .role = Role::kReader, .lanes = {{"", "nodes"}}},
+      {.name = "network", .place = kNode, .role = Role::kReader,
+       .lanes = {{"", "nodes"}, {.node = kNetworkSelection}}},
       // Also serves Gateways.
       {.name = "ingress", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "ingresses"}, {kNetworking, "ingressclasses"},

@@ -8,6 +8,7 @@
 namespace kubus::bus {
 
 inline constexpr const char* kDnsSelection = "~dns";
+inline constexpr const char* kNetworkSelection = "~network";
 
 // `node`: as in LaneId.
 inline bool is_selection(std::string_view node) {

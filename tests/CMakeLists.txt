@@ -18,6 +18,7 @@ add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate -
 add_subdirectory(bench)
 add_subdirectory(components/controllers)
 add_subdirectory(components/dns)
+add_subdirectory(components/network)
 add_subdirectory(components/explanation)
 add_subdirectory(components/gateway)
 add_subdirectory(components/guards)

@@ -53,15 +53,19 @@ int main(int argc, char** argv) {
       .require();
   program.options.text("pod-cidr", "CIDR", "Address ranges of all Pods, IPV4 or IPV4,IPV6")
       .require();
+  program.options.text("added-pod-cidr", "LIST", "Further ranges of Pods, separated by commas", "");
   program.options.flag("vxlan-only",
                        "Use VXLAN on the same segment, too: for networks that drop packets with "
                        "addresses of Pods");
   program.options.flag("remove", "Remove the interface and the routes, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   const OptionValues& given = program.values();
-  auto pods = ip::parse_cluster_ranges(given.text("pod-cidr"));
+  auto pods = ip::parse_cluster_ranges(given.text("pod-cidr"), given.text("added-pod-cidr"));
   if (!pods)
-    return program.fail(Error(Code::kBadRequest, "--pod-cidr must be IPV4 or IPV4,IPV6"), 2);
+    return program.fail(
+        Error(Code::kBadRequest,
+              "--pod-cidr must be IPV4 or IPV4,IPV6, and --added-pod-cidr networks"),
+        2);
   network::Cluster cluster{"", given.text("interface"), *pods};
   if (given.flag("remove")) return remove(program, cluster);
   for (const char* name : {"credentials", "node", "state"}) {

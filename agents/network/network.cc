@@ -1,33 +1,32 @@
 #include "agents/network/network.h"
 
-#include "schemas/core/v1/node_generated.h"
-#include "schemas/lib/base/strings.h"
+#include <algorithm>
+#include <utility>
+
+#include "bus/selections.h"
+#include "services/common/host/node/node_route.h"
 #include "services/common/host/node/pod_range.h"
 
 namespace kubus::network {
 namespace {
 
-// Changes arrive in groups, and those that this agent makes are reported to it, too.
+// Changes arrive in groups.
 constexpr bus::Duration kCollect = std::chrono::milliseconds(100);
 constexpr bus::Duration kRetryAfter = std::chrono::seconds(10);
-
-std::optional<ip::Address> internal_address(const Object& node, ip::Family family) {
-  const auto* status = node.as<core::v1::Node>()->status();
-  if (!status || !status->addresses()) return std::nullopt;
-  for (const auto* a : *status->addresses()) {
-    auto address = ip::parse_address(text_of(a->address()));
-    if (text_of(a->type()) == "InternalIP" && address && address->family == family) return address;
-  }
-  return std::nullopt;
-}
+constexpr bus::Duration kKeepPause = std::chrono::milliseconds(1);  // for each machine
 
 // nullopt: the Node lacks an IPv4 address or Pod range.
 std::optional<Machine> machine_of(const Object& node) {
-  auto address = internal_address(node, ip::Family::kV4);
+  auto address = agents::internal_address_of(node, ip::Family::kV4);
   auto pods = agents::pod_range_of(node, ip::Family::kV4);
   if (!address || !pods) return std::nullopt;
   return Machine{*address, *pods, agents::pod_range_of(node, ip::Family::kV6),
-                 internal_address(node, ip::Family::kV6)};
+                 agents::internal_address_of(node, ip::Family::kV6)};
+}
+
+size_t nodes_in(const State& state) {
+  return static_cast<size_t>(std::ranges::count_if(
+      state.routes, [](const auto& route) { return route.first.family() == ip::Family::kV4; }));
 }
 
 }  // namespace
@@ -37,9 +36,11 @@ Network::Network(bus::Ports ports, Kernel& kernel, NetworkOptions options)
       kernel_(kernel),
       options_(std::move(options)),
       client_(ports, options_.client),
-      nodes_(ports, client_, {.kind = &schema::builtin_kind("", "nodes")}),
+      nodes_(ports, client_,
+             {.kind = &schema::builtin_kind("", "nodes"), .trim = agents::route_part_of},
+             bus::kNetworkSelection),
       machines_(std::move(options_.kept)) {
-  kernel_.on_change([this] { arm(); });
+  kernel_.on_change([this] { arm_all(); });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   nodes_.on_synced([this] { on_synced(); });
   nodes_.start();
@@ -50,44 +51,76 @@ Network::Network(bus::Ports ports, Kernel& kernel, NetworkOptions options)
 // it registers again; the network of its Pods doesn't depend on that.
 void Network::on_synced() {
   std::erase_if(machines_, [this](const auto& m) {
-    return m.first != options_.cluster.node && !nodes_.find("", m.first);
+    return m.first != options_.cluster.node && !nodes_.cache().find("", m.first);
   });
-  if (options_.keep) options_.keep(machines_);
-  arm();
+  keep();
+  arm_all();
 }
 
 void Network::on_node(const kit::Informer::Change& change) {
-  const Object& any = change.now ? change.now : change.before;
-  if (!any) return;
-  std::string name(any.name());
+  std::string name((change.now ? change.now : change.before).name());
   auto machine = change.now ? machine_of(change.now) : std::nullopt;
   auto known = machines_.find(name);
-  if (machine) {
-    if (known != machines_.end() && known->second == *machine) return;
-    machines_[name] = *machine;
-  } else {
-    if (known == machines_.end() || name == options_.cluster.node) return;
-    machines_.erase(known);
-  }
-  if (!nodes_.synced()) return;
-  if (options_.keep) options_.keep(machines_);
+  auto before = known == machines_.end() ? std::nullopt : std::optional(known->second);
+  if (machine == before || (!machine && name == options_.cluster.node)) return;
+  machine ? void(machines_[name] = *machine) : void(machines_.erase(known));
+  changed_.try_emplace(name, before);
+  keep();
   arm();
+}
+
+// The file has all machines, so the delay before writing it grows with their number.
+void Network::keep() {
+  if (keep_timer_ || !options_.keep) return;
+  keep_timer_ = ports_.clock.after(kKeepPause * static_cast<int64_t>(machines_.size()), [this] {
+    keep_timer_.reset();
+    options_.keep(machines_);
+  });
 }
 
 void Network::arm() {
   if (!timer_) timer_ = ports_.clock.after(kCollect, [this] { update(); });
 }
 
+void Network::arm_all() {
+  all_changed_ = true;
+  arm();
+}
+
+State Network::plan_for(const Machines& machines) {
+  return plan(options_.cluster, machines,
+              [this](const ip::Address& address) { return kernel_.path_to(address); });
+}
+
 void Network::update() {
   timer_.reset();
+  bool done = !std::exchange(all_changed_, false) && trouble_.empty() && update_changed();
+  changed_.clear();
+  if (done) return;
   retry_timer_.reset();
-  State wanted = plan(options_.cluster, machines_,
-                      [this](const ip::Address& address) { return kernel_.path_to(address); });
-  Status done = carry_out(wanted, kernel_);
-  size_t nodes = 0;
-  for (const auto& [range, route] : wanted.routes) nodes += range.family() == ip::Family::kV4;
-  report(done, nodes);
-  if (!done) retry_timer_ = ports_.clock.after(kRetryAfter, [this] { update(); });
+  State wanted = plan_for(machines_);
+  tunnel_ = wanted.tunnel;
+  Status status = carry_out(wanted, kernel_);
+  report(status, nodes_in(wanted));
+  if (!status) retry_timer_ = ports_.clock.after(kRetryAfter, [this] { update(); });
+}
+
+// Changes only what belongs to the changed machines. Returns false if that isn't enough.
+bool Network::update_changed() {
+  auto self = machines_.find(options_.cluster.node);
+  if (self == machines_.end() || changed_.contains(self->first)) return false;
+  Machines before{*self}, now{*self};
+  for (const auto& [name, was] : changed_) {
+    if (was) before[name] = *was;
+    if (auto is = machines_.find(name); is != machines_.end()) now.insert(*is);
+  }
+  State present = plan_for(before), wanted = plan_for(now);
+  size_t routes = routes_ + nodes_in(wanted) - nodes_in(present);
+  // The tunnel comes with the first other machine, and goes with the last.
+  if ((wanted.tunnel && wanted.tunnel != tunnel_) || (tunnel_ && routes == 0)) return false;
+  if (!change_routes(present, wanted, kernel_)) return false;
+  report({}, routes);
+  return true;
 }
 
 void Network::report(const Status& status, size_t routes) {

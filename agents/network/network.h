@@ -8,7 +8,7 @@
 
 #include "agents/network/routes/plan.h"
 #include "bus/kit/client.h"
-#include "bus/kit/informer.h"
+#include "bus/kit/selection.h"
 #include "bus/ports/ports.h"
 
 namespace kubus::network {
@@ -17,7 +17,7 @@ struct NetworkOptions {
   kit::ClientOptions client;
   Cluster cluster;
   Machines kept;  // of an earlier run
-  // Called after a change. May be empty.
+  // Called after changes; in a large cluster up to some seconds later. May be empty.
   std::function<void(const Machines&)> keep;
 };
 
@@ -29,19 +29,27 @@ class Network {
  private:
   void on_synced();
   void on_node(const kit::Informer::Change& change);
+  void keep();
   void arm();
+  void arm_all();
   void update();
+  bool update_changed();
+  State plan_for(const Machines& machines);
   void report(const Status& status, size_t routes);
 
   bus::Ports ports_;
   Kernel& kernel_;
   NetworkOptions options_;
   kit::Client client_;
-  kit::Informer nodes_;
+  kit::Selection nodes_;
   Machines machines_;
-  std::string trouble_;  // the last logged failure
+  // The machines that differ from what the kernel has, as they were; nullopt: it is new.
+  std::map<std::string, std::optional<Machine>> changed_;
+  bool all_changed_ = true;
+  std::optional<Tunnel> tunnel_;  // as last planned
+  std::string trouble_;           // the last logged failure
   size_t routes_ = 0;
-  std::unique_ptr<bus::Timer> timer_, retry_timer_;
+  std::unique_ptr<bus::Timer> timer_, retry_timer_, keep_timer_;
 };
 
 }  // namespace kubus::network

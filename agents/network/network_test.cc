@@ -74,6 +74,34 @@ TEST_F(NetworkTest, HeartbeatsOfNodesCostNothing) {
   EXPECT_EQ(kernel.changes, changes);
 }
 
+TEST_F(NetworkTest, TheWorkForOneNodeDoesntGrowWithTheCluster) {
+  for (int i = 10; i < 60; ++i)
+    node("n" + std::to_string(i), "10.9.0.3", "10.244." + std::to_string(i) + ".0/24");
+  start();
+  int reads = kernel.reads;
+  node("c", "10.9.0.3", "10.244.3.0/24");
+  node("c", "10.0.0.2", "10.244.3.0/24");
+  c.erase("nodes", "", "n10");
+  node("heir", "10.0.0.2", "10.244.10.0/24");
+  EXPECT_LE(kernel.reads - reads, 5);
+  State reached = kernel.state;
+  kernel.changed();
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(kernel.state, reached);
+  EXPECT_EQ(reached.routes.size(), 52u);
+  EXPECT_EQ(kept.size(), 53u);
+}
+
+TEST_F(NetworkTest, TheTunnelComesWithTheFirstMachineAndGoesWithTheLast) {
+  c.erase("nodes", "", "b");
+  start();
+  node("c", "10.9.0.3", "10.244.3.0/24");
+  EXPECT_TRUE(reaches("10.244.3.0/24"));
+  c.erase("nodes", "", "c");
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(kernel.state, State());
+}
+
 TEST_F(NetworkTest, WithoutABusTheLastKnownNodesCount) {
   start();
   kernel.state = {};  // the machine started again

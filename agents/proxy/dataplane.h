@@ -15,6 +15,13 @@ struct RuleOptions {
   std::string name = "kubus";          // of the nftables table; tells clusters on a machine apart
   std::string pod_cidr = "0.0.0.0/0";  // clients elsewhere are masqueraded
   std::string service_cidr;            // what no Service serves there is rejected; "" : nothing is
+  std::vector<std::string> added_pod_cidrs = {};  // of the same family
+
+  std::vector<std::string> pod_cidrs() const {
+    std::vector<std::string> out = added_pod_cidrs;
+    out.insert(out.begin(), pod_cidr);
+    return out;
+  }
 };
 
 // The rules of all Services. Rules built by changes equal those written whole.

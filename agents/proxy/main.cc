@@ -36,8 +36,14 @@ Status finish(proxy::Mode mode, const std::string& name) {
 }
 
 // Nodes without haproxy need the rules, too: for the packets of other nodes.
-proxy::IngressController ingress_controller(const ip::Range& pods) {
-  return {haproxy_user().id, pods};
+proxy::IngressController ingress_controller(const ip::ClusterRanges& pods) {
+  return {haproxy_user().id, pods.of(ip::Family::kV4)};
+}
+
+proxy::RuleOptions rule_options(const std::string& name, const ip::ClusterRanges& pods,
+                                const ip::Range& services) {
+  std::vector<std::string> all = proxy::cidr_list(pods.of(services.family()));
+  return {name, all.front(), ip::cidr_of(services), {all.begin() + 1, all.end()}};
 }
 
 proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
@@ -84,9 +90,9 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
   auto warn = [&](const Status& s) {
     if (!s) ports.log.warn(s.error().message);
   };
-  proxy::RuleOptions v4{name, ip::cidr_of(pods.v4), ip::cidr_of(services.v4)};
+  proxy::RuleOptions v4 = rule_options(name, pods, services.v4);
   std::optional<proxy::RuleOptions> v6;
-  if (pods.v6 && services.v6) v6 = {name, ip::cidr_of(*pods.v6), ip::cidr_of(*services.v6)};
+  if (services.v6) v6 = rule_options(name, pods, *services.v6);
   warn(proxy::prepare_host(v6.has_value()));
   auto restore = [&] {
     warn(proxy::restore(state, mode, name, proxy::table_name(credentials.cluster, "")));
@@ -122,10 +128,10 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
       {.node = given.text("node"),
        .services_table = name,
        .bridge = given.text("id"),  // the name of the bridge identifies the cluster
-       .ipv6_pods = v6 ? v6->pod_cidr : "",
+       .ipv6_pods = v6 ? proxy::nft_networks(v6->pod_cidrs()) : "",
        .services = v4.service_cidr,
-       .ingress = given.flag("foreign-network") ? std::nullopt
-                                                : std::optional(ingress_controller(pods.v4)),
+       .ingress =
+           given.flag("foreign-network") ? std::nullopt : std::optional(ingress_controller(pods)),
        .state = state});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(
@@ -179,6 +185,7 @@ int main(int argc, char** argv) {
   program.options.text("state", "DIR", "Directory for the rules, which are kept across restarts");
   program.options.text("pod-cidr", "CIDR", "Address ranges of Pods, IPV4 or IPV4,IPV6",
                        "10.244.0.0/16");
+  program.options.text("added-pod-cidr", "LIST", "Further ranges of Pods, separated by commas", "");
   program.options.text("service-cidr", "CIDR",
                        "The same for Services; connections there that no Service serves are "
                        "rejected",
@@ -207,12 +214,14 @@ int main(int argc, char** argv) {
   }
   auto mode = proxy::mode_named(program.values().text("mode"));
   if (!mode) return program.fail(mode.error(), 2);
-  auto pods = ip::parse_cluster_ranges(program.values().text("pod-cidr")),
+  auto pods = ip::parse_cluster_ranges(program.values().text("pod-cidr"),
+                                       program.values().text("added-pod-cidr")),
        services = ip::parse_cluster_ranges(program.values().text("service-cidr"));
   if (!pods || !services || pods->v6.has_value() != services->v6.has_value())
-    return program.fail(
-        Error(Code::kBadRequest, "--pod-cidr and --service-cidr must both be IPV4 or IPV4,IPV6"),
-        2);
+    return program.fail(Error(Code::kBadRequest,
+                              "--pod-cidr and --service-cidr must both be IPV4 or IPV4,IPV6, and "
+                              "--added-pod-cidr networks"),
+                        2);
   if (pods->v6 && *mode != proxy::Mode::kNftables)
     return program.fail(Error(Code::kBadRequest, "dual stack needs --mode nftables"), 2);
   return serve(program, *mode, *pods, *services);

@@ -14,6 +14,8 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_range.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli {
@@ -36,6 +38,11 @@ bool is_ready(const Object& node) {
 
 bool lacks_only_network_plugin(const Object& node) {
   return text_in(ready_condition_of(node), "message").starts_with(phrase::kNoNetworkPlugin);
+}
+
+bool waits_for_range(const Object& node) {
+  return text_in(ready_condition_of(node), "message") == agents::kNoPodRange &&
+         !agents::pod_range_of(node, ip::Family::kV4);
 }
 
 std::string last_line(const std::string& path) {
@@ -85,6 +92,9 @@ class Readiness {
     bool needs_plugin = false;
     Status s = wait_for({nodes, "", config_.node}, [&](const Object& node) {
       needs_plugin = config_.network == "none" && lacks_only_network_plugin(node);
+      if (waits_for_range(node))
+        failure_ = Error(Code::kUnavailable, std::string(agents::kNoPodRange) +
+                                                 ". This machine then becomes Ready by itself");
       // The Node may still be Ready from before a stop.
       bool has_runtime = !config_.runtime_endpoint.empty() ||
                          exists(agents::containerd_socket(session_.layout().containerd()));

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/doctor/paths.h"
 #include "schemas/lib/base/range_list.h"
@@ -80,7 +81,8 @@ Check check_pod_network(Session& session, const ClusterConfig& config) {
   view.namespaces = pod_namespaces(layout, config);
   view.hairpin = config.network != "none" && config.runtime_endpoint.empty();
   view.api_elsewhere = config.joined() || is_replicated(layout);
-  if (auto ranges = ip::parse_cluster_ranges(config.pod_cidr)) view.pod_range = ranges->v4;
+  if (auto ranges = ip::parse_cluster_ranges(config.pod_cidr, machine::read_added_ranges(layout)))
+    view.pod_ranges = *ranges;
   Check out{"network", {}, "not tried: no Pod with a network of its own runs on this machine"};
   if (view.namespaces.empty()) return out;
   if (read_lines("/proc/sys/net/ipv4/ip_forward") == std::vector<std::string>{"0"}) {

@@ -61,8 +61,9 @@ class PathPlanner {
           slice);
       if (is_isolated(slice.ns(), nullptr, &policy::Policy::ingress)) continue;
       for (const ReadyEndpoint& e : ready_endpoints(slice, "")) {
-        bool on_pod_network =
-            view.pod_range.contains(ip::parse_address(e.address).value_or(ip::Address()));
+        auto address = ip::parse_address(e.address);
+        bool on_pod_network = address && address->family == ip::Family::kV4 &&
+                              view.pod_ranges.contains({*address, *address});
         if (e.is_pod && on_pod_network && e.node != view.node) add_target(e.node, e.address);
       }
     }

@@ -7,7 +7,7 @@
 
 #include "cli/doctor/checks.h"
 #include "cli/doctor/probes.h"
-#include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace kubus::cli {
 
@@ -16,7 +16,7 @@ struct NetworkView {
   std::map<std::string, std::string> namespaces;  // of its Pods, by address
   bool hairpin = true;                            // whether a Pod reaches itself through a Service
   bool api_elsewhere = false;                     // whether other machines serve the API
-  ip::Range pod_range;
+  ip::ClusterRanges pod_ranges;
   // `pods` may lack those of other nodes: then the slices name some.
   std::vector<Object> pods, services, slices, policies;
 };

@@ -23,7 +23,7 @@ class Paths : public testing::Test {
  protected:
   Paths() {
     view.node = "a";
-    view.pod_range = *ip::parse_range("10.244.0.0/16");
+    view.pod_ranges = *ip::parse_cluster_ranges("10.9.0.0/16", "10.244.0.0/16");
     service("default", "kubernetes", "10.96.0.1");
     service("kube-system", "kube-dns", "10.96.0.10");
   }

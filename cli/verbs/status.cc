@@ -7,6 +7,7 @@
 #include "agents/machine/members/health.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/state/config.h"
+#include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/command/verb.h"
@@ -129,6 +130,8 @@ Status run(const Invocation& call) {
                  "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
   std::printf("cluster %s in %s, supervised by process %d\n", config->name.c_str(),
               layout.dir.c_str(), pid);
+  if (std::string added = machine::read_added_ranges(layout); !added.empty())
+    std::printf("  Pod ranges %s,%s\n", config->pod_cidr.c_str(), added.c_str());
   if (config->joined()) {
     std::printf("  API        https://%s\n", config->server.c_str());
     Status running = print_components(layout);

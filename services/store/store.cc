@@ -10,6 +10,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "services/store/custom/keeper.h"
+#include "services/store/maintenance/node_ranges.h"
 #include "services/store/maintenance/own_requests.h"
 #include "services/store/operation/audit.h"
 #include "services/store/state/old_changes.h"
@@ -101,6 +102,7 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
   heads_ = std::make_unique<Heads>(ports_, subjects_, *state_);
   maintenance_ = std::make_unique<Maintenance>(ports_, *state_, *intake_, options_.maintenance);
   definition_keeper_ = std::make_shared<DefinitionKeeper>(ports_, *state_, *intake_);
+  node_ranges_ = std::make_shared<NodeRanges>(ports_, *state_, *intake_, *allocator_);
   executor_->on_published([this](const Committed& c) { on_published(c); });
 }
 
@@ -108,6 +110,7 @@ void Store::on_published(const Committed& committed) {
   // Leaves time for `kubectl replace --force`, which creates the object itself.
   constexpr bus::Duration kRestoreDelay = std::chrono::seconds(1);
   definition_keeper_->on_published(committed);
+  node_ranges_->on_published(committed);
   if (serving_ && !restore_timer_ && std::ranges::any_of(committed.events, deletes_first_object))
     restore_first_objects(kRestoreDelay);
 }
@@ -180,6 +183,7 @@ void Store::silence() {
   connections_.reset();
   maintenance_->stop();
   definition_keeper_->stop();
+  node_ranges_->stop();
   intake_->silence();
 }
 
@@ -202,7 +206,7 @@ bool Store::create_first_objects(bool only_missing) {
 }
 
 void Store::serve() {
-  allocator_->rebuild(state_->latest());
+  node_ranges_->start();
   if (state_->must_jump()) {
     intake_->push_own(announce_restore(state_->latest().revision(), state_->stats().lost_journal,
                                        ports_.clock.wall_seconds(), ports_.random.uuid()));

@@ -19,6 +19,7 @@
 namespace kubus::store {
 
 class DefinitionKeeper;
+class NodeRanges;
 
 struct StoreOptions {
   ClusterName cluster;
@@ -99,6 +100,7 @@ class Store {
   std::unique_ptr<Heads> heads_;
   std::unique_ptr<Maintenance> maintenance_;
   std::shared_ptr<DefinitionKeeper> definition_keeper_;
+  std::shared_ptr<NodeRanges> node_ranges_;
   std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
   bool serving_ = false;
   std::unique_ptr<bus::Timer> restore_timer_;  // set while first objects may be missing

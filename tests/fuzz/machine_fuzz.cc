@@ -14,6 +14,7 @@
 #include "cli/objects/conditions.h"
 #include "cli/streams/forwarded_ports.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/common/net/remote/kubeconfig.h"
 #include "services/history/inquiry/points.h"
@@ -66,6 +67,8 @@ void check_kubeconfig(std::string_view text) {
 
 void check_word(const std::string& text) {
   if (auto order = machine::parse_upgrade_order(text)) KUBUS_CHECK(order->str() == text);
+  if (auto networks = ip::parse_networks(text))
+    KUBUS_CHECK(ip::parse_networks(ip::cidrs_of(*networks)) == networks);
   if (auto address = machine::parse_cluster_address(text)) {
     auto again = machine::parse_cluster_address(address->str());
     KUBUS_CHECK(again && again->str() == address->str());

@@ -7,6 +7,7 @@
 #include "bus/node_heartbeat.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/node/added_ranges.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -144,11 +145,12 @@ void NodeAgent::judge() {
   bool was = report_.ready;
   std::string why = report_.why_not;
   report_.ready = prepared_ && state_.runtime_ready && state_.network_ready;
-  report_.why_not = !prepared_ ? prepared_.error().message
-                    : waits_for_plugin()
-                        ? phrase::kNoNetworkPlugin + cni_conf_dir_ + " yet: " + state_.message
-                    : state_.message.empty() ? "the runtime isn't ready"
-                                             : "the runtime: " + state_.message;
+  report_.why_not =
+      !prepared_           ? prepared_.error().message
+      : waits_for_plugin() ? phrase::kNoNetworkPlugin + cni_conf_dir_ + " yet: " + state_.message
+      : state_.runtime_ready && node() && pod_cidr_of(node()).empty() ? agents::kNoPodRange
+      : state_.message.empty()                                        ? "the runtime isn't ready"
+                               : "the runtime: " + state_.message;
   if (report_.ready) report_.why_not.clear();
   if (was != report_.ready || why != report_.why_not) reconciler_.add(report_.name);
 }

@@ -3,6 +3,7 @@
 
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/join/keeper.h"
+#include "agents/machine/join/range_keeper.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
 #include "agents/machine/upgrade/programs.h"
@@ -38,7 +39,10 @@ Status keep_machine(const Layout& layout) {
     signal_supervisor(layout.lock(), SIGTERM);
     host.stop();
   };
-  NodeKeeper keeper(host.ports(), {real_disk(), [&] { return start_upgrade(layout); }, stop},
+  RangeKeeper ranges(host.ports(), client, *config, layout);
+  NodeKeeper keeper(host.ports(),
+                    {real_disk(), [&] { return start_upgrade(layout); }, stop,
+                     [&](const Object& node) { ranges.on_node(node); }},
                     {client, layout, config->node, config->joined(), *digest});
   host.run();
   return outcome;

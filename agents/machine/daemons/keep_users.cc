@@ -2,9 +2,11 @@
 
 #include "agents/machine/bus_users/keeper.h"
 #include "agents/machine/daemons/daemons.h"
+#include "agents/machine/join/range_keeper.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/host/host.h"
+#include "bus/kit/informer.h"
 
 namespace kubus::machine {
 namespace {
@@ -27,6 +29,16 @@ Status keep_users(const Layout& layout) {
         keeper.emplace(host.ports(), client, real_disk(), layout,
                        [&] { signal_supervisor(layout.lock(), SIGHUP); });
       });
+  // The process `machine` does this elsewhere. A control plane on one machine doesn't run it.
+  kit::Informer cluster(host.ports(), client,
+                        {.kind = &schema::builtin_kind("", "namespaces"),
+                         .field_selector = "metadata.name=kube-system"});
+  cluster.on_progress([&] {
+    Object now = cluster.find("", "kube-system");
+    if (Status s = now ? adopt_added_ranges(layout, now) : Status(); !s)
+      host.ports().log.warn("Pod ranges not updated: " + s.error().message);
+  });
+  if (!is_replicated(layout)) cluster.start();
   host.run();
   return {};
 }

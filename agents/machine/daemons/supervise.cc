@@ -11,15 +11,25 @@
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/claims.h"
+#include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "schemas/lib/base/range_list.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {
 
+// Keeps new clusters on this machine from choosing an added range. A claim fails if this process
+// has inherited it.
+void claim_added_ranges(const ClusterConfig& config, const Layout& layout, Claims* claims) {
+  auto ranges = ip::parse_networks(read_added_ranges(layout));
+  if (config.node.empty() || !ranges) return;
+  for (const ip::Range& range : *ranges) claims->take(range_claim(ip::cidr_of(range)));
+}
+
 // Writes the bus server's configuration and returns the components, both from the present files.
-std::vector<ChildSpec> reload(const Layout& layout) {
+std::vector<ChildSpec> reload(const Layout& layout, Claims* claims) {
   auto config = read_config(layout);
   Status written = config ? Status() : Status(config.error());
   if (config && !config->joined()) written = write_bus_config(*config, layout);
@@ -27,6 +37,7 @@ std::vector<ChildSpec> reload(const Layout& layout) {
     std::fprintf(stderr, "configuration not reloaded: %s\n", written.error().message.c_str());
     return {};
   }
+  claim_added_ranges(*config, layout, claims);
   return components_of(*config, layout);
 }
 
@@ -72,10 +83,12 @@ Status supervise(const Layout& layout, int report) {
     if (Status s = take_usual_paths(layout); !s)
       std::fprintf(stderr, "not for log collectors or plugins: %s\n", s.error().message.c_str());
   }
+  Claims claims;
+  claim_added_ranges(*config, layout, &claims);
   Supervisor supervisor({.log_directory = layout.logs(),
                          .own_log = report != 0 ? layout.logs() + "/supervisor.log" : "",
                          .status_file = layout.status(),
-                         .reload = [layout] { return reload(layout); },
+                         .reload = [&] { return reload(layout, &claims); },
                          .daily = [layout] { renew(layout); }});
   return supervisor.run(components_of(*config, layout));
 }

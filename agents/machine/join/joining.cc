@@ -11,6 +11,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
 
@@ -30,15 +31,18 @@ struct Access {
 
 json::object credential(const ClusterConfig& config, const std::string& hash,
                         const std::string& request) {
-  return {{"apiVersion", "kubus.io/v1"},
-          {"kind", "NodeCredential"},
-          {"metadata",
-           {{"name", config.node}, {"annotations", {{token::kReleaseAnnotation, version()}}}}},
-          {"spec",
-           {{"address", config.address},
-            {"passwordHash", hash},
-            {"request", request},
-            {"ingress", config.ingress}}}};
+  return {
+      {"apiVersion", "kubus.io/v1"},
+      {"kind", "NodeCredential"},
+      {"metadata",
+       {{"name", config.node},
+        {"annotations",
+         {{token::kReleaseAnnotation, version()}, {agents::kUsesAddedRangesAnnotation, "true"}}}}},
+      {"spec",
+       {{"address", config.address},
+        {"passwordHash", hash},
+        {"request", request},
+        {"ingress", config.ingress}}}};
 }
 
 Error explain(const Error& error, const ClusterConfig& config) {

@@ -19,6 +19,9 @@ NodeKeeper::NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOption
              {.kind = node_key(options_.node).kind,
               .field_selector = "metadata.name=" + options_.node,
               .node = options_.node}) {
+  nodes_.on_change([this](const kit::Informer::Change& change) {
+    if (edges_.on_node && (change.before || change.now)) edges_.on_node(change.now);
+  });
   nodes_.on_progress([this] {
     if (!upgrading_) check_order();
   });

@@ -14,6 +14,8 @@ struct NodeKeeperEdges {
   Disk& disk;
   std::function<Status()> start_upgrade;  // repeated each second until the order is removed
   std::function<void(Error)> on_refused;  // the control plane doesn't work with this release
+  // Gets each version of the Node; an empty one after its deletion. May be empty.
+  std::function<void(const Object&)> on_node = {};
 };
 
 struct NodeKeeperOptions {

@@ -174,6 +174,13 @@ void add_kubelet_args(const ClusterConfig& c, std::vector<std::string>* words) {
   }
 }
 
+// The arguments that name all Pod ranges.
+void add_pod_ranges(const ClusterConfig& c, const Layout& layout, ChildSpec* spec) {
+  spec->argv.insert(spec->argv.end(), {"--pod-cidr", c.pod_cidr});
+  if (std::string added = read_added_ranges(layout); !added.empty())
+    spec->argv.insert(spec->argv.end(), {"--added-pod-cidr", added});
+}
+
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   std::string endpoint = c.runtime_endpoint;
   if (endpoint.empty()) {
@@ -207,7 +214,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->push_back(own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet)));
   out->push_back(own("proxy", layout, "proxy:" + c.node,
                      {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",
-                      c.proxy_mode, "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr}));
+                      c.proxy_mode, "--service-cidr", c.service_cidr}));
+  add_pod_ranges(c, layout, &out->back());
   if (c.network == "none" || !c.runtime_endpoint.empty())
     out->back().argv.emplace_back("--foreign-network");
   if (c.firewalld_policies) out->back().argv.emplace_back("--firewalld-policies");
@@ -218,9 +226,10 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
   if (connects_machines(c)) {
-    out->push_back(own("network", layout, "network:" + c.node,
-                       {"--node", c.node, "--state", layout.network(), "--interface",
-                        layout.vxlan_interface(), "--pod-cidr", c.pod_cidr}));
+    out->push_back(own(
+        "network", layout, "network:" + c.node,
+        {"--node", c.node, "--state", layout.network(), "--interface", layout.vxlan_interface()}));
+    add_pod_ranges(c, layout, &out->back());
     if (c.network == "vxlan") out->back().argv.emplace_back("--vxlan-only");
   }
   if (!c.ingress) return;

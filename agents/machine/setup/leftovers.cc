@@ -6,6 +6,7 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/setup/usual_paths.h"
+#include "agents/machine/state/ranges.h"
 #include "services/common/host/node/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
@@ -28,10 +29,10 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
                              "remove the nftables rules of Services");
   Status address = run_remover("kubus-dns", {"--remove", "--interface", layout.dns_interface()},
                                "remove the address of the cluster's DNS");
-  Status routes = run_remover(
-      "kubus-network",
-      {"--remove", "--interface", layout.vxlan_interface(), "--pod-cidr", config.pod_cidr},
-      "remove the routes to other machines' Pods");
+  Status routes = run_remover("kubus-network",
+                              {"--remove", "--interface", layout.vxlan_interface(), "--pod-cidr",
+                               config.pod_cidr, "--added-pod-cidr", read_added_ranges(layout)},
+                              "remove the routes to other machines' Pods");
   if (!rules) return rules;
   return address ? routes : address;
 }

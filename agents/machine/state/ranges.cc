@@ -8,6 +8,8 @@
 namespace kubus::machine {
 namespace {
 
+constexpr const char* kAddedRangesFile = "/added-pod-ranges";
+
 bool overlaps(const std::string& list, const ip::Range& range) {
   auto ranges = ip::parse_range_list(list);
   return ranges &&
@@ -29,6 +31,15 @@ bool overlap(const std::string& a, const std::string& b) {
 bool is_local_network(const std::string& cidr) {
   return std::ranges::any_of(agents::interface_addresses(),
                              [&](const auto& own) { return overlaps(cidr, own.network); });
+}
+
+std::string read_added_ranges(const Layout& layout) {
+  std::string text = read_or_empty(layout.dir + kAddedRangesFile);
+  return ip::parse_networks(text) ? text : "";
+}
+
+Status write_added_ranges(const Layout& layout, const std::string& ranges, Disk& disk) {
+  return disk.write(layout.dir + kAddedRangesFile, ranges, kSecretMode);
 }
 
 }  // namespace kubus::machine

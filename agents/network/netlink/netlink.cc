@@ -57,6 +57,19 @@ NeighbourPointer forwarding_entry(int interface, const ip::Address& gateway,
   return out;
 }
 
+// Returns an event's attribute as an address of that family; null if it is absent.
+AddressPointer address_in(nlmsghdr* event, int header_size, int type, int family) {
+  nlattr* found = nlmsg_find_attr(event, header_size, type);
+  return AddressPointer(found ? nl_addr_alloc_attr(found, family) : nullptr);
+}
+
+// Each interface gets link-local and multicast routes, also that of a Pod.
+bool is_link_route(nlmsghdr* event) {
+  constexpr ip::Number kLinkLocal = ip::Number{0xfe80} << 112;
+  if (static_cast<const rtmsg*>(nlmsg_data(event))->rtm_family != AF_INET6) return false;
+  return address_of(address_in(event, sizeof(rtmsg), RTA_DST, AF_INET6).get()).number >= kLinkLocal;
+}
+
 int ignore_absent(int error) {
   return error == -NLE_OBJ_NOTFOUND || error == -NLE_NODEV ? 0 : error;
 }
@@ -100,7 +113,8 @@ std::optional<Tunnel> Netlink::read_tunnel() {
     if (rtnl_addr_get_ifindex(a) != tunnel_) return;
     ip::Address address = address_of(rtnl_addr_get_local(a));
     if (address == expected) out.address = address;
-    if (cluster_.pods.v6 && cluster_.pods.v6->contains(address)) out.ipv6_address = address;
+    if (address.family == ip::Family::kV6 && cluster_.pods.contains({address, address}))
+      out.ipv6_address = address;
   });
   return out;
 }
@@ -189,6 +203,7 @@ Path Netlink::path_to(const ip::Address& address) {
   rtnl_nexthop* hop = rtnl_route_nexthop_n(route.get(), 0);
   rtnl_link* found = nullptr;
   int interface = rtnl_route_nh_get_ifindex(hop);
+  used_.insert(interface);
   if (rtnl_link_get_kernel(socket_.get(), interface, nullptr, &found) < 0) return {};
   LinkPointer link(found);
   Path out{Path::Kind::kRouted, rtnl_link_get_name(found), rtnl_link_get_mtu(found)};
@@ -257,6 +272,7 @@ Status Netlink::set_machine(const ip::Address& gateway, const ip::Address& machi
     if (Status s = status_of(error, "add " + ip::text_of(machine) + " to " + cluster_.device); !s)
       return s;
   }
+  skip_own_events(gateway);
   return {};
 }
 
@@ -267,6 +283,7 @@ Status Netlink::remove_machine(const ip::Address& gateway) {
         !s)
       return s;
   }
+  skip_own_events(gateway);
   return {};
 }
 
@@ -342,14 +359,50 @@ void Netlink::wait() {
                         });
 }
 
-// Neighbours on other interfaces come and go all the time.
+// The interfaces of Pods, and neighbours on other interfaces, come and go all the time.
+bool Netlink::matters(nlmsghdr* event) const {
+  const void* body = nlmsg_data(event);
+  switch (event->nlmsg_type) {
+    case RTM_NEWLINK:
+    case RTM_DELLINK: {
+      int interface = static_cast<const ifinfomsg*>(body)->ifi_index;
+      return interface == tunnel_ || used_.contains(interface);
+    }
+    case RTM_NEWADDR:
+    case RTM_DELADDR: {
+      const auto* address = static_cast<const ifaddrmsg*>(body);
+      return address->ifa_family != AF_INET6 || address->ifa_scope != RT_SCOPE_LINK;
+    }
+    case RTM_NEWNEIGH:
+    case RTM_DELNEIGH: {
+      const auto* entry = static_cast<const ndmsg*>(body);
+      if (entry->ndm_ifindex != tunnel_) return false;
+      ip::Address about =
+          entry->ndm_family == AF_BRIDGE
+              ? gateway_of(address_in(event, sizeof(ndmsg), NDA_LLADDR, AF_LLC).get())
+              : address_of(address_in(event, sizeof(ndmsg), NDA_DST, entry->ndm_family).get());
+      return own_gateway_.number == 0 ||
+             (about != own_gateway_ && about != ipv6_gateway(own_gateway_));
+    }
+    default:
+      return event->nlmsg_pid != nl_socket_get_local_port(socket_.get()) && !is_link_route(event);
+  }
+}
+
 int Netlink::on_event(nl_msg* message, void* self) {
   auto* me = static_cast<Netlink*>(self);
-  nlmsghdr* header = nlmsg_hdr(message);
-  bool neighbour = header->nlmsg_type == RTM_NEWNEIGH || header->nlmsg_type == RTM_DELNEIGH;
-  me->news_ |=
-      !neighbour || static_cast<const ndmsg*>(nlmsg_data(header))->ndm_ifindex == me->tunnel_;
+  me->news_ |= me->matters(nlmsg_hdr(message));
   return NL_OK;
+}
+
+// Unlike those of routes, events of neighbours don't name who caused them. The kernel has queued
+// them when it answers a request.
+void Netlink::skip_own_events(const ip::Address& gateway) {
+  if (!events_) return;
+  own_gateway_ = gateway;
+  bool others = take_events();
+  own_gateway_ = {};
+  if (others && changed_) changed_();
 }
 
 // Returns whether anything matters. If the kernel dropped events, something does.

@@ -3,6 +3,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
+#include <set>
 
 #include "agents/network/netlink/objects.h"
 #include "agents/network/routes/plan.h"
@@ -10,7 +11,7 @@
 namespace kubus::network {
 
 // The routes that belong to Kubus have this protocol; `ip route show proto 107` lists them. Those
-// of one cluster lead to its Pod range.
+// of one cluster lead to its Pod ranges.
 constexpr uint8_t kProtocol = 107;
 // A route of the administrator to the same range is preferred, unless it has a metric as well.
 constexpr uint32_t kMetric = 107;
@@ -46,6 +47,8 @@ class Netlink : public Kernel {
   RoutePointer route_to(const ip::Range& range) const;
   void wait();
   bool take_events();
+  void skip_own_events(const ip::Address& gateway);
+  bool matters(nlmsghdr* event) const;
   static int on_event(nl_msg* message, void* self);
 
   Cluster cluster_;
@@ -53,6 +56,8 @@ class Netlink : public Kernel {
   int tunnel_ = 0;                         // its interface's index; 0: there is none
   bool news_ = false;                      // an event matters
   std::map<ip::Range, Route> own_routes_;  // as last read
+  std::set<int> used_;                     // the interfaces of paths
+  ip::Address own_gateway_;                // whose entries this object has just changed
   std::function<void()> changed_;
   std::unique_ptr<boost::asio::posix::stream_descriptor> readable_;
 };

@@ -128,6 +128,23 @@ TEST_F(NetlinkTest, ReportsChanges) {
   }
 }
 
+TEST_F(NetlinkTest, OwnChangesAndTheInterfacesOfPodsAreNotReported) {
+  cluster.pods.v6 = range("fd44::/56");
+  kernel = *Netlink::open(cluster);
+  apply();
+  int seen = 0;
+  kernel->on_change([&] { ++seen; });
+  ASSERT_TRUE(kernel->watch(loop));
+  machines["d"] = {ip("10.9.0.4"), range("10.244.4.0/24"), range("fd44:0:0:4::/64")};
+  machines.erase("c");
+  apply();
+  ASSERT_TRUE(
+      shell("ip link add pod type veth peer name inside && ip link set pod up &&"
+            " ip link set inside up && ip link delete pod"));
+  loop.poll();
+  EXPECT_EQ(seen, 0);
+}
+
 TEST_F(NetlinkTest, RoutesIpv6DirectlyOrThroughTheTunnel) {
   ASSERT_TRUE(shell("ip address add fd00::1/64 dev eth0 nodad"));
   cluster.pods.v6 = range("fd44::/56");

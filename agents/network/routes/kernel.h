@@ -77,7 +77,8 @@ class Kernel {
   // route there.
   virtual Status set_route(const ip::Range& range, const Route& route) = 0;
   virtual Status remove_route(const ip::Range& range) = 0;
-  // Calls the handler after anything may have changed that read() or path_to() return.
+  // Calls the handler after anything may have changed that read() or path_to() have returned,
+  // except by the calls above for machines and routes.
   virtual void on_change(std::function<void()> handler) = 0;
 };
 

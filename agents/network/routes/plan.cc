@@ -101,23 +101,29 @@ Status carry_out(const State& wanted, Kernel& kernel) {
     outcome.add(kernel.create(*wanted.tunnel));
     if (present = kernel.read(); !present) return present.error();
   }
+  outcome.add(change_routes(*present, wanted, kernel));
+  if (!wanted.tunnel && present->tunnel) outcome.add(kernel.remove_tunnel());
+  return outcome.take();
+}
+
+Status change_routes(const State& present, const State& wanted, Kernel& kernel) {
+  Outcome outcome;
   for (const auto& [gateway, machine] : wanted.machines) {
-    auto had = present->machines.find(gateway);
-    if (had == present->machines.end() || had->second != machine)
+    auto had = present.machines.find(gateway);
+    if (had == present.machines.end() || had->second != machine)
       outcome.add(kernel.set_machine(gateway, machine));
   }
   for (const auto& [range, route] : wanted.routes) {
-    auto had = present->routes.find(range);
-    if (had == present->routes.end() || had->second != route)
+    auto had = present.routes.find(range);
+    if (had == present.routes.end() || had->second != route)
       outcome.add(kernel.set_route(range, route));
   }
-  for (const auto& [range, route] : present->routes) {
+  for (const auto& [range, route] : present.routes) {
     if (!wanted.routes.count(range)) outcome.add(kernel.remove_route(range));
   }
-  for (const auto& [gateway, machine] : present->machines) {
+  for (const auto& [gateway, machine] : present.machines) {
     if (!wanted.machines.count(gateway)) outcome.add(kernel.remove_machine(gateway));
   }
-  if (!wanted.tunnel && present->tunnel) outcome.add(kernel.remove_tunnel());
   return outcome.take();
 }
 

@@ -29,11 +29,11 @@ struct Cluster {
   bool vxlan_only = false;
 };
 
-// The virtual network's number: the first 24 bits of the Pod range, which tells apart clusters that
-// share a machine.
+// The virtual network's number: the first 24 bits of the first Pod range, which tells apart
+// clusters that share a machine.
 uint32_t tunnel_id(const Cluster& cluster);
 
-// Returns what the kernel must have. Machines with Pods outside of the cluster's range are left
+// Returns what the kernel must have. Machines with Pods outside of the cluster's ranges are left
 // out.
 State plan(const Cluster& cluster, const Machines& machines,
            const std::function<Path(const ip::Address&)>& path_to);
@@ -41,6 +41,8 @@ State plan(const Cluster& cluster, const Machines& machines,
 // Brings the kernel to that state: packets always have a route while one is replaced. Continues
 // after a failure, and returns the first.
 Status carry_out(const State& wanted, Kernel& kernel);
+// The same for the machines and routes of a part of the state, without reading the kernel.
+Status change_routes(const State& present, const State& wanted, Kernel& kernel);
 
 // The machines as text for a file, for a start without a bus. Malformed lines are skipped.
 std::string to_text(const Machines& machines);

@@ -35,10 +35,14 @@ inline std::string text_of(const State& state) {
 class FakeKernel : public Kernel {
  public:
   Result<State> read() override {
+    ++reads;
     if (!broken.empty()) return Error(Code::kUnavailable, broken);
     return state;
   }
-  Path path_to(const ip::Address& address) override { return paths[address]; }
+  Path path_to(const ip::Address& address) override {
+    ++reads;
+    return paths[address];
+  }
   Status create(const Tunnel& tunnel) override {
     ++changes;
     if (!tunnels_work) return Error(Code::kUnavailable, "no VXLAN");
@@ -89,7 +93,7 @@ class FakeKernel : public Kernel {
   std::set<ip::Range> foreign;
   std::string broken;
   bool tunnels_work = true;
-  int changes = 0;
+  int changes = 0, reads = 0;
   std::function<void()> changed;
 };
 

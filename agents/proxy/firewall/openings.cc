@@ -45,9 +45,12 @@ Condition to_port(const char* protocol, int port) {
           {.protocol = protocol, .ports = std::to_string(port)}};
 }
 
+// Those of a family's first Pod range include the conditions that name no Pod range.
 std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::Range& pod_range,
                                   const ip::Range& service_range) {
   const std::string pods = ip::cidr_of(pod_range);
+  const std::vector<ip::Range> all = t.pods.of(pod_range.family());
+  const bool is_first = pod_range == all.front();
   const Condition known{"-m conntrack --ctstate RELATED,ESTABLISHED ",
                         "ct state established,related "};
   const Condition translated{"-m conntrack --ctstate DNAT ", "ct status dnat "};
@@ -58,12 +61,15 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
   if (!t.bridge.empty())
     bridge = {fmt::format("-i {} ", t.bridge), fmt::format("iifname \"{}\" ", t.bridge), {}};
   const Condition own_pods = bridge + from(pods);
-  std::vector<Condition> out{from(pods) + known, translated + marked};
+  std::vector<Condition> out{from(pods) + known};
+  if (is_first) out.push_back(translated + marked);
   if (hook == Hook::kForward) {
-    out.insert(out.end(), {own_pods, to(pods) + known, from(pods) + to(pods), to(pods) + translated,
-                           translated + known});
+    out.insert(out.end(), {own_pods, to(pods) + known});
+    for (const ip::Range& other : all) out.push_back(from(ip::cidr_of(other)) + to(pods));
+    out.push_back(to(pods) + translated);
+    if (is_first) out.push_back(translated + known);
     // Neighbour discovery between Pods uses link-local and multicast addresses.
-    if (pod_range.family() == ip::Family::kV6 && !t.bridge.empty()) {
+    if (is_first && pod_range.family() == ip::Family::kV6 && !t.bridge.empty()) {
       out.push_back(bridge + Condition{fmt::format("-o {} ", t.bridge),
                                        fmt::format("oifname \"{}\" ", t.bridge)});
     }
@@ -79,7 +85,7 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
              {to_service + to_port("udp", kDnsPort),
               t.ipvs ? to_service : to_service + to_port("tcp", kDnsPort), own_pods + translated});
   for (uint16_t port : t.ports) out.push_back(own_pods + to_port("tcp", port));
-  if (pod_range.family() == ip::Family::kV6) return out;
+  if (!is_first || pod_range.family() == ip::Family::kV6) return out;
   if (t.ipvs) {
     for (const char* protocol : {"tcp", "udp"}) out.push_back(to_ports(protocol, 30000, 32767));
   }
@@ -94,12 +100,14 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
 
 std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook) {
   std::vector<Opening> out;
-  auto add = [&](const ip::Range& pods, const ip::Range& services) {
-    for (const Condition& c : conditions(traffic, hook, pods, services))
-      out.push_back({pods.family(), c.iptables, c.nftables, c.plain});
+  auto add = [&](const ip::Range& services) {
+    for (const ip::Range& pods : traffic.pods.of(services.family())) {
+      for (const Condition& c : conditions(traffic, hook, pods, services))
+        out.push_back({pods.family(), c.iptables, c.nftables, c.plain});
+    }
   };
-  add(traffic.pods.v4, traffic.services.v4);
-  if (traffic.pods.v6 && traffic.services.v6) add(*traffic.pods.v6, *traffic.services.v6);
+  add(traffic.services.v4);
+  if (traffic.services.v6) add(*traffic.services.v6);
   return out;
 }
 

@@ -29,11 +29,12 @@ std::string host_port_rules(const HostPort& p) {
 }
 
 std::string pod_nat_table(const std::string& table, const std::string& bridge,
-                          const ip::Range& pods, const std::vector<HostPort>& ports) {
-  bool v6 = pods.family() == ip::Family::kV6;
+                          const ip::ClusterRanges& pods, ip::Family family,
+                          const std::vector<HostPort>& ports) {
+  bool v6 = family == ip::Family::kV6;
   std::string rules;
   for (const HostPort& p : ports) {
-    if (pods.contains(p.pod)) rules += host_port_rules(p);
+    if (p.pod.family == family && pods.contains({p.pod, p.pod})) rules += host_port_rules(p);
   }
   return fmt::format(R"(table {ip} {table} {{
  chain host_ports {{
@@ -52,9 +53,10 @@ std::string pod_nat_table(const std::string& table, const std::string& bridge,
  }}
 }}
 )",
-                     fmt::arg("ip", nft_family(pods.family())), fmt::arg("table", table),
+                     fmt::arg("ip", nft_family(family)), fmt::arg("table", table),
                      fmt::arg("rules", rules), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
-                     fmt::arg("pods", ip::cidr_of(pods)), fmt::arg("bridge", bridge),
+                     fmt::arg("pods", nft_networks(cidr_list(pods.of(family)))),
+                     fmt::arg("bridge", bridge),
                      fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
 }
 
@@ -87,8 +89,10 @@ std::vector<HostPort> parse_host_ports(const std::string& cached) {
 
 std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
                              const std::vector<HostPort>& ports) {
-  std::string out = removal(table) + pod_nat_table(table, traffic.bridge, traffic.pods.v4, ports);
-  if (traffic.pods.v6) out += pod_nat_table(table, traffic.bridge, *traffic.pods.v6, ports);
+  std::string out =
+      removal(table) + pod_nat_table(table, traffic.bridge, traffic.pods, ip::Family::kV4, ports);
+  if (traffic.pods.v6)
+    out += pod_nat_table(table, traffic.bridge, traffic.pods, ip::Family::kV6, ports);
   return out;
 }
 

@@ -19,8 +19,8 @@ constexpr char kGuard = 'a', kFrontend = 'b', kInside = 'c', kEndpoint = 'd';
 // Writes the rules of one Service.
 class ChainWriter {
  public:
-  ChainWriter(const std::string& prefix, const std::string& service, const std::string& pod_cidr)
-      : prefix_(prefix), service_(service), pod_cidr_(pod_cidr) {}
+  ChainWriter(const std::string& prefix, const std::string& service, std::vector<std::string> pods)
+      : prefix_(prefix), service_(service), pods_(std::move(pods)) {}
 
   void write(const Frontend& f) {
     bool node = f.address.empty();
@@ -34,14 +34,17 @@ class ChainWriter {
     std::string chain = name_of(level::kFrontend, match), inside = chain;
     if (f.outside) {
       inside = name_of(level::kInside, match);
-      rules.nat.chains[chain] = {"-s " + pod_cidr_ + " -j " + inside,
-                                 "-m addrtype --src-type LOCAL -j " + inside};
+      std::vector<std::string> insiders;
+      insiders.reserve(pods_.size() + 1);
+      for (const std::string& range : pods_)
+        insiders.push_back(fmt::format("-s {} -j {}", range, inside));
+      insiders.push_back("-m addrtype --src-type LOCAL -j " + inside);
+      rules.nat.chains[chain] = std::move(insiders);
       balance(f, *f.outside, &rules.nat.chains[chain]);
       // Others were rewritten to an endpoint.
       if (f.outside->empty() && f.sources.empty()) check("DROP");
     }
-    std::string clients = f.hides_pods ? "" : "! -s " + pod_cidr_ + " ";
-    rules.nat.chains[inside] = {clients + kMark};
+    rules.nat.chains[inside] = {f.hides_pods ? kMark : mark_outsiders()};
     balance(f, f.endpoints, &rules.nat.chains[inside]);
     rules.nat.entries.emplace(entry, match + "-j " + guarded(f, match, chain));
     if (!f.sources.empty()) check("DROP");
@@ -50,6 +53,11 @@ class ChainWriter {
   Chains::Rules rules;
 
  private:
+  // A rule can exclude only one range.
+  std::string mark_outsiders() const {
+    return pods_.size() > 1 ? "-j " + prefix_ + kOutside : "! -s " + pods_.front() + " " + kMark;
+  }
+
   std::string name_of(char level, const std::string& what) const {
     return prefix_ + short_hash(service_, 5) + level + short_hash(service_ + " " + what, 8);
   }
@@ -90,7 +98,8 @@ class ChainWriter {
     return chain;
   }
 
-  const std::string &prefix_, &service_, &pod_cidr_;
+  const std::string &prefix_, &service_;
+  std::vector<std::string> pods_;
 };
 
 // The commands for one table, in the order that references between chains need.
@@ -142,7 +151,7 @@ Chains::Chains(RuleOptions options)
     : options_(std::move(options)), prefix_(chain_prefix(options_.name)) {}
 
 void Chains::set(const std::string& service, const std::vector<Frontend>& frontends) {
-  ChainWriter writer(prefix_, service, options_.pod_cidr);
+  ChainWriter writer(prefix_, service, options_.pod_cidrs());
   for (const Frontend& f : frontends) writer.write(f);
   Rules& now = by_service_[service];
   before_.try_emplace(service, std::move(now));

@@ -147,10 +147,19 @@ std::string shared_chains(const std::string& table, const RuleOptions& options) 
     chain(kServices, {addresses, node_ports});
     // Pods see each other's addresses: later rules are the network plugin's, which masquerade what
     // leaves the node.
-    chain(kMasquerade,
-          {fmt::format("-s {0} -d {0} -m mark ! --mark 0x4000/0x4000 -j ACCEPT", options.pod_cidr),
-           "-m mark ! --mark 0x4000/0x4000 -j RETURN", "-j MARK --xor-mark 0x4000",
-           "-j MASQUERADE --random-fully"});
+    std::vector<std::string> masquerade, outside;
+    for (const std::string& from : options.pod_cidrs()) {
+      outside.push_back("-s " + from + " -j RETURN");
+      for (const std::string& to : options.pod_cidrs())
+        masquerade.push_back(
+            fmt::format("-s {} -d {} -m mark ! --mark 0x4000/0x4000 -j ACCEPT", from, to));
+    }
+    masquerade.insert(masquerade.end(),
+                      {"-m mark ! --mark 0x4000/0x4000 -j RETURN", "-j MARK --xor-mark 0x4000",
+                       "-j MASQUERADE --random-fully"});
+    chain(kMasquerade, masquerade);
+    outside.emplace_back("-j MARK --or-mark 0x4000");
+    if (!options.added_pod_cidrs.empty()) chain(kOutside, outside);
     return chains + rules;
   }
   std::vector<std::string> checks{addresses, node_ports};

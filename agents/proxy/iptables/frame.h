@@ -12,10 +12,11 @@ namespace kubus::proxy {
 // The shared chains, without the prefix. Names of chains have up to 28 characters.
 inline constexpr const char* kServices = "SERVICES";      // nat: before routing
 inline constexpr const char* kMasquerade = "MASQUERADE";  // nat: after routing
-inline constexpr const char* kChecks = "CHECKS";          // filter: new connections
-inline constexpr const char* kRefuse = "REFUSE";          // filter
-inline constexpr const char* kAddresses = "ADDRESSES";    // nat and filter: entries of Services
-inline constexpr const char* kNodePorts = "NODEPORTS";    // nat and filter: entries of NodePorts
+inline constexpr const char* kOutside = "OUTSIDE";  // nat: marks clients in none of the Pod ranges
+inline constexpr const char* kChecks = "CHECKS";    // filter: new connections
+inline constexpr const char* kRefuse = "REFUSE";    // filter
+inline constexpr const char* kAddresses = "ADDRESSES";  // nat and filter: entries of Services
+inline constexpr const char* kNodePorts = "NODEPORTS";  // nat and filter: entries of NodePorts
 
 // A name for a chain: letters and digits that depend on the text alone.
 std::string short_hash(const std::string& text, size_t length);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "agents/proxy/nft/family.h"
+
 namespace kubus::proxy {
 namespace {
 
@@ -33,7 +35,7 @@ std::string created(const std::string& key, const std::string& options,
 // Routes, and the nftables rules for what IPVS doesn't do.
 std::string frame(const RuleOptions& options) {
   std::string t = ipvs_table(options.name), out;
-  const std::string &pods = options.pod_cidr, &services = options.service_cidr;
+  const std::string pods = nft_networks(options.pod_cidrs()), &services = options.service_cidr;
   if (!services.empty()) {
     out += fmt::format("ip route replace local {} dev lo table local proto {}\n", services,
                        kRouteProtocol);

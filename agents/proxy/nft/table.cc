@@ -116,7 +116,8 @@ std::string Table::expand(std::string_view pattern) const {
       fmt::runtime(pattern), fmt::arg("ip", nft_family(family_)),
       fmt::arg("address", nft_address_type(family_)),
       fmt::arg("protocol", family_ == ip::Family::kV6 ? "ip6 nexthdr" : "ip protocol"),
-      fmt::arg("pods", options_.pod_cidr), fmt::arg("services", options_.service_cidr));
+      fmt::arg("pods", nft_networks(options_.pod_cidrs())),
+      fmt::arg("services", options_.service_cidr));
 }
 
 void Table::set(const std::string& service, const std::vector<Frontend>& frontends) {

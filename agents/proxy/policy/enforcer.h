@@ -20,7 +20,7 @@ struct EnforcerOptions {
   std::string node;
   std::string table;           // name of the nftables table
   std::string bridge;          // of this node's Pods; "" : none
-  std::string ipv6_pods = {};  // the cluster's IPv6 range of Pods; "" : it has none
+  std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
   // Called with the whole table some seconds after it changed, to keep it for a start without a

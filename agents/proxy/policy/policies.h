@@ -14,7 +14,7 @@ struct PoliciesOptions {
   std::string node;
   std::string services_table;  // name of the table for Services: that for policies adds "-policy"
   std::string bridge;          // of this node's Pods; "" : none
-  std::string ipv6_pods = {};  // the cluster's IPv6 range of Pods; "" : it has none
+  std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
   std::string state;  // directory for a copy of the rules

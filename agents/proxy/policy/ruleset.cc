@@ -44,12 +44,12 @@ std::string block_match(const std::string& field, const std::vector<ip::Range>& 
 }
 
 // Matches the address on the bridge of any node: the second one of the node's range.
-std::string from_ingress_controller(const IngressController& ingress) {
+std::string from_ingress_controller(const ip::Range& pods) {
   constexpr ip::Number kAll = UINT32_MAX;
-  ip::Number nodes = (ingress.pods.last.number - ingress.pods.first.number) &
-                     ~(kAll >> ip::node_bits(ip::Family::kV4));
+  ip::Number nodes =
+      (pods.last.number - pods.first.number) & ~(kAll >> ip::node_bits(ip::Family::kV4));
   return fmt::format("ip saddr & {} == {} ", ip::text_of({.number = kAll & ~nodes}),
-                     ip::text_of(ingress.pods.first + 1));
+                     ip::text_of(pods.first + 1));
 }
 
 class Builder {
@@ -57,8 +57,10 @@ class Builder {
   Builder(ip::Family family, const AddressLookup& addresses,
           const std::optional<IngressController>& ingress)
       : addresses_(addresses), type_(nft_address_type(family)) {
-    if (ingress && family == ip::Family::kV4) from_ingress_ = from_ingress_controller(*ingress);
     out_.family = family;
+    if (!ingress || family != ip::Family::kV4) return;
+    for (const ip::Range& pods : ingress->pods)
+      from_ingress_.push_back(from_ingress_controller(pods));
   }
 
   PolicyRules build(const std::vector<LocalPod>& pods, const std::string& node_range) {
@@ -98,7 +100,8 @@ class Builder {
       std::vector<std::string> matches;
       if (peers.anyone) matches.emplace_back();
       if (!peers.sets.empty()) matches.push_back(field + " @" + set_for(peers.sets, type_) + " ");
-      if (peers.ingress_controller && !from_ingress_.empty()) matches.push_back(from_ingress_);
+      if (peers.ingress_controller)
+        matches.insert(matches.end(), from_ingress_.begin(), from_ingress_.end());
       std::vector<ip::Range> blocks = peers.blocks;
       std::erase_if(blocks, [&](const ip::Range& r) { return r.family() != out_.family; });
       if (!blocks.empty()) matches.push_back(block_match(field, blocks));
@@ -125,8 +128,8 @@ class Builder {
   }
 
   const AddressLookup& addresses_;
-  std::string type_;          // of addresses
-  std::string from_ingress_;  // the condition; "": there is none in this family
+  std::string type_;                       // of addresses
+  std::vector<std::string> from_ingress_;  // a condition for each Pod range
   PolicyRules out_;
 };
 
@@ -221,7 +224,8 @@ std::vector<std::string> input_rules(ip::Family family, const Surroundings& arou
 std::string ingress_source_rule(const IngressController& ingress, const ip::Range& node_pods) {
   return fmt::format(
       "meta skuid {} ip daddr {} ip daddr != {} meta mark and 0x4000 == 0 snat to {}", ingress.user,
-      ip::cidr_of(ingress.pods), ip::cidr_of(node_pods), ip::text_of(node_pods.first + 1));
+      nft_networks(cidr_list(ingress.pods)), ip::cidr_of(node_pods),
+      ip::text_of(node_pods.first + 1));
 }
 
 // Filters come after NAT, so that traffic through a Service is judged by the Pod's address.

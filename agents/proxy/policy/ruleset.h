@@ -52,14 +52,14 @@ using AddressLookup =
 // and sends them from its address on the Pods' bridge, by which all nodes recognize them.
 struct IngressController {
   uint32_t user = 0;
-  ip::Range pods;  // of the cluster, IPv4
+  std::vector<ip::Range> pods;  // of the cluster, IPv4
 };
 
 // What the tables depend on besides policies and Pods.
 struct Surroundings {
   std::string bridge;  // the interface behind which the Pods are; may be ""
-  // Pods pass the bridge only with their IPv6 addresses in this range, to which policies apply;
-  // "" : with none.
+  // Pods pass the bridge only with their IPv6 addresses in these nft_networks(), to which policies
+  // apply; "" : with none.
   std::string ipv6_pods;
   std::string services;  // the IPv4 range of Services, in which the node answers DNS; may be ""
   std::optional<IngressController> ingress;  // absent: its packets count as the node's

@@ -11,6 +11,8 @@ struct PrefixLengths {
   bool allow(const Range& range) const { return min <= bits_of(range) && bits_of(range) <= max; }
 };
 
+constexpr PrefixLengths kPodsV4{8, node_bits(Family::kV4)}, kPodsV6{32, node_bits(Family::kV6)};
+
 bool starts_with_first(std::string_view text, const Range& range) {
   return parse_address(text.substr(0, text.find('/'))) == range.first;
 }
@@ -49,19 +51,59 @@ std::optional<std::vector<Range>> parse_range_list(std::string_view text) {
   return merged(std::move(out));
 }
 
-std::optional<ClusterRanges> parse_cluster_ranges(std::string_view text) {
+std::optional<std::vector<Range>> parse_networks(std::string_view text) {
+  std::vector<Range> out;
+  for (size_t at = 0; !text.empty() && at <= text.size();) {
+    size_t end = std::min(text.find(',', at), text.size());
+    std::string_view part = text.substr(at, end - at);
+    auto network = parse_range(part);
+    if (!network || !starts_with_first(part, *network)) return std::nullopt;
+    out.push_back(*network);
+    at = end + 1;
+  }
+  return out;
+}
+
+std::string cidrs_of(const std::vector<Range>& networks, std::string_view separator) {
+  std::string out;
+  for (const Range& network : networks)
+    out.append(out.empty() ? "" : separator) += cidr_of(network);
+  return out;
+}
+
+bool ClusterRanges::contains(const Range& part) const {
+  return v4.contains(part) || (v6 && v6->contains(part)) ||
+         std::ranges::any_of(added, [&](const Range& r) { return r.contains(part); });
+}
+
+std::vector<Range> ClusterRanges::of(Family family) const {
+  if (family == Family::kV6 && !v6) return {};
+  std::vector<Range> out{family == Family::kV6 ? *v6 : v4};
+  for (const Range& range : added) {
+    if (range.family() == family) out.push_back(range);
+  }
+  return out;
+}
+
+std::optional<ClusterRanges> parse_cluster_ranges(std::string_view text, std::string_view added) {
+  auto more = parse_networks(added);
+  if (!more) return std::nullopt;
   size_t comma = text.find(',');
   auto v4 = parse_range(text.substr(0, comma));
   if (!v4 || v4->family() != Family::kV4) return std::nullopt;
-  if (comma == std::string_view::npos) return ClusterRanges{*v4};
+  if (comma == std::string_view::npos) return ClusterRanges{*v4, {}, *more};
   auto v6 = parse_range(text.substr(comma + 1));
   if (!v6 || v6->family() != Family::kV6) return std::nullopt;
-  return ClusterRanges{*v4, v6};
+  return ClusterRanges{*v4, v6, *more};
+}
+
+uint64_t nodes_in(const Range& pods) {
+  if (!(pods.family() == Family::kV6 ? kPodsV6 : kPodsV4).allow(pods)) return 0;
+  return uint64_t{1} << (node_bits(pods.family()) - bits_of(pods));
 }
 
 std::string check_pod_ranges(std::string_view text) {
-  return check_ranges(text, {8, node_bits(Family::kV4)}, {32, node_bits(Family::kV6)},
-                      "10.244.0.0/16,fd00:10:244::/56");
+  return check_ranges(text, kPodsV4, kPodsV6, "10.244.0.0/16,fd00:10:244::/56");
 }
 
 std::string check_service_ranges(std::string_view text) {

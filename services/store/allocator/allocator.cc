@@ -1,5 +1,6 @@
 #include "services/store/allocator/allocator.h"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <optional>
@@ -7,7 +8,10 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/store/allocator/each_object.h"
 
 namespace kubus::store {
 
@@ -31,6 +35,14 @@ std::optional<ip::Range> parse_single(std::string_view text) {
 
 }  // namespace
 
+std::string added_pod_ranges(const View& view) {
+  static const schema::KindInfo& kNamespaces = schema::builtin_kind("", "namespaces");
+  Stored stored = view.find(kNamespaces, "", "kube-system");
+  if (!stored) return "";
+  return std::string(
+      stored.object(kNamespaces).annotation(agents::kAddedRangesAnnotation).value_or(""));
+}
+
 Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& ranges,
                                                                  bus::Random& random) {
   if (std::string wrong = ip::check_service_ranges(ranges.service_cidr); !wrong.empty())
@@ -49,15 +61,16 @@ Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& r
   if (low == 0 || low > high)
     return Error(Code::kBadRequest, "the range of node ports must be FIRST-LAST");
   std::unique_ptr<ClusterAllocator> out(new ClusterAllocator(ranges));
-  out->add_family(services->v4, pods->v4, random);
-  if (services->v6 && pods->v6) out->add_family(*services->v6, *pods->v6, random);
+  out->add_services(services->v4, random);
+  if (services->v6) out->add_services(*services->v6, random);
+  out->pod_ranges_ = *pods;
+  out->set_pod_ranges({});
   out->ports_ = {low, uint64_t{high} - low + 1, 0, {}, 0};
   out->ports_.next = random.below(out->ports_.count);
   return out;
 }
 
-void ClusterAllocator::add_family(const ip::Range& services, const ip::Range& pods,
-                                  bus::Random& random) {
+void ClusterAllocator::add_services(const ip::Range& services, bus::Random& random) {
   ip::Family family = services.family();
   // Excludes the network address, and the broadcast address of IPv4. The low addresses are reserved
   // for clients that request a specific one.
@@ -66,8 +79,31 @@ void ClusterAllocator::add_family(const ip::Range& services, const ip::Range& po
   uint64_t reserved = std::min(std::max(kReservedAddresses, count / 16), kMaxReserved);
   reserved = std::min(reserved, count / 2);
   addresses_[family] = {{1, count, reserved, {}, random.below(count - reserved)}, services, 0};
-  uint64_t nodes = uint64_t{1} << (ip::node_bits(family) - ip::bits_of(pods));
-  cidrs_[family] = {{0, nodes, 0, {}, 0}, pods, ip::bits_of(family) - ip::node_bits(family)};
+}
+
+// Leaves all pools empty. The search in each goes on where it was: a released range is reused late.
+void ClusterAllocator::set_pod_ranges(std::vector<ip::Range> added) {
+  pod_ranges_.added = std::move(added);
+  auto before = std::exchange(cidrs_, {});
+  for (ip::Family family : ip::kFamilies) {
+    for (const ip::Range& range : pod_ranges_.of(family)) {
+      auto was = std::ranges::find(before[family], range, &AddressPool::range);
+      uint64_t next = was == before[family].end() ? 0 : was->next;
+      cidrs_[family].push_back({{0, ip::nodes_in(range), 0, {}, next},
+                                range,
+                                ip::bits_of(family) - ip::node_bits(family)});
+    }
+  }
+}
+
+uint64_t ClusterAllocator::room_for_nodes() const {
+  uint64_t out = UINT64_MAX;
+  for (const auto& [family, pools] : cidrs_) {
+    uint64_t free = 0;
+    for (const AddressPool& pool : pools) free += pool.count - pool.taken.size();
+    out = std::min(out, free);
+  }
+  return out;
 }
 
 ip::Range ClusterAllocator::AddressPool::at(uint64_t index) const {
@@ -166,16 +202,21 @@ void ClusterAllocator::release_node_port(int32_t port) {
 
 ClusterAllocator::Outcome ClusterAllocator::claim_pod_cidr(ip::Family family, std::string* cidr) {
   if (!cidrs_.contains(family)) return Outcome::kOutOfRange;
-  AddressPool& pool = cidrs_.at(family);
-  if (!cidr->empty()) return claim(&pool, pool.index_of(parse_range(*cidr)));
-  uint64_t index = 0;
-  Outcome got = claim_any(&pool, &index);
-  if (got == Outcome::kOk) *cidr = ip::cidr_of(pool.at(index));
-  return got;
+  bool any = cidr->empty();
+  for (AddressPool& pool : cidrs_.at(family)) {
+    uint64_t index = any ? 0 : pool.index_of(parse_range(*cidr));
+    if (!any && index < pool.count) return claim(&pool, index);
+    if (!any || claim_any(&pool, &index) != Outcome::kOk) continue;
+    *cidr = ip::cidr_of(pool.at(index));
+    return Outcome::kOk;
+  }
+  return any ? Outcome::kExhausted : Outcome::kOutOfRange;
 }
 
 void ClusterAllocator::release_pod_cidr(std::string_view cidr) {
-  for (auto& [family, pool] : cidrs_) release(&pool, pool.index_of(parse_range(cidr)));
+  for (auto& [family, pools] : cidrs_) {
+    for (AddressPool& pool : pools) release(&pool, pool.index_of(parse_range(cidr)));
+  }
 }
 
 void ClusterAllocator::take_service(const Object& service) {
@@ -195,35 +236,21 @@ void ClusterAllocator::take_service(const Object& service) {
 }
 
 void ClusterAllocator::take_node(const Object& node) {
-  json::value v = codec::to_value(node.kind(), node.bytes());
-  const json::object& spec = kinds::object_in(v.get_object(), "spec");
-  for (const json::value& held : kinds::array_in(spec, "podCIDRs")) {
-    std::string cidr(kinds::text_of(held));
-    if (!cidr.empty()) (void)claim_pod_cidr(ip::family_of(cidr), &cidr);
+  for (ip::Family family : ip::kFamilies) {
+    auto held = agents::pod_range_of(node, family);
+    std::string cidr = held ? ip::cidr_of(*held) : "";
+    if (held) (void)claim_pod_cidr(family, &cidr);
   }
 }
 
 void ClusterAllocator::rebuild(const View& view) {
+  undo_.clear();
   ports_.taken.clear();
-  for (auto* pools : {&addresses_, &cidrs_}) {
-    for (auto& [family, pool] : *pools) pool.taken.clear();
-  }
-  for (const char* resource : {"services", "nodes"}) {
-    const schema::KindInfo& kind = schema::builtin_kind("", resource);
-    ListQuery query{.kind = &kind};
-    ListPage page;
-    do {
-      query.token = page.token;
-      if (!view.list(query, &page)) return;
-      for (const Stored& s : page.items) {
-        if (resource[0] == 's') {
-          take_service(s.object(kind));
-        } else {
-          take_node(s.object(kind));
-        }
-      }
-    } while (!page.token.empty());
-  }
+  for (auto& [family, pool] : addresses_) pool.taken.clear();
+  set_pod_ranges(ip::parse_networks(added_pod_ranges(view)).value_or(std::vector<ip::Range>()));
+  each_object(view, schema::builtin_kind("", "services"),
+              [&](const Object& o) { take_service(o); });
+  each_object(view, schema::builtin_kind("", "nodes"), [&](const Object& o) { take_node(o); });
   undo_.clear();
 }
 

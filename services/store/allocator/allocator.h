@@ -9,6 +9,7 @@
 
 #include <map>
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/range_list.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/state/view.h"
 
@@ -20,6 +21,9 @@ struct Ranges {
   std::string pod_cidr = "10.244.0.0/16";
   std::string node_ports = "30000-32767";
 };
+
+// Returns the cluster's list of added Pod ranges; "" if it has none.
+std::string added_pod_ranges(const View& view);
 
 class ClusterAllocator final : public kinds::Allocator {
  public:
@@ -34,6 +38,10 @@ class ClusterAllocator final : public kinds::Allocator {
   void release_pod_cidr(std::string_view cidr) override;
   std::string cluster_ip_range(ip::Family family) const override;
   std::string node_port_range() const override { return ranges_.node_ports; }
+  // With the ranges that had been added at the last rebuild().
+  const ip::ClusterRanges& pod_ranges() const { return pod_ranges_; }
+  // Returns how many more Nodes can get a range of each family.
+  uint64_t room_for_nodes() const;
   // The address of Service default/kubernetes: the first of the range.
   std::string first_cluster_ip() const;
   // Kubernetes' usual address of Service kube-system/kube-dns, the tenth; "" if it is taken.
@@ -43,7 +51,7 @@ class ClusterAllocator final : public kinds::Allocator {
   size_t savepoint() const { return undo_.size(); }
   void rollback(size_t to);
   void keep() { undo_.clear(); }
-  // Starts over with what the objects of `view` hold.
+  // Starts over with the added Pod ranges of `view`, and what its objects hold.
   void rebuild(const View& view);
 
  private:
@@ -66,7 +74,8 @@ class ClusterAllocator final : public kinds::Allocator {
     bool claimed;
   };
   ClusterAllocator(const Ranges& ranges) : ranges_(ranges) {}
-  void add_family(const ip::Range& services, const ip::Range& pods, bus::Random& random);
+  void add_services(const ip::Range& services, bus::Random& random);
+  void set_pod_ranges(std::vector<ip::Range> added);
   Outcome claim(Pool* pool, uint64_t index);
   Outcome claim_any(Pool* pool, uint64_t* index);
   void release(Pool* pool, uint64_t index);
@@ -75,7 +84,9 @@ class ClusterAllocator final : public kinds::Allocator {
 
   Ranges ranges_;
   Pool ports_;
-  std::map<ip::Family, AddressPool> addresses_, cidrs_;
+  std::map<ip::Family, AddressPool> addresses_;
+  ip::ClusterRanges pod_ranges_;
+  std::map<ip::Family, std::vector<AddressPool>> cidrs_;  // in the order in which they are used
   std::vector<Undo> undo_;
 };
 

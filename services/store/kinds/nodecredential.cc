@@ -11,6 +11,7 @@
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/bcrypt.h"
@@ -91,6 +92,18 @@ Status check_machine_release(const json::object& credential) {
                why + "; install " + version() + " on node " + std::string(name_of(credential)));
 }
 
+Status check_uses_added_ranges(const Context& ctx, const json::object& credential) {
+  auto cluster = ctx.lookup.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
+  if (!cluster || cluster->annotation(agents::kAddedRangesAnnotation).value_or("").empty() ||
+      has(object_in(object_in(credential, "metadata"), "annotations"),
+          agents::kUsesAddedRangesAnnotation))
+    return {};
+  return Error(Code::kInvalid,
+               "the cluster has added Pod ranges, which these programs can't use; install the "
+               "control plane's Kubus on node " +
+                   std::string(name_of(credential)));
+}
+
 // Returns the parts of a NodeCredential that its machine can't change.
 json::object fixed_for_machine(const json::object& credential) {
   json::object out = object_in(credential, "spec");
@@ -140,6 +153,7 @@ class NodeCredential final : public KindBehaviour {
     if (!token || token->expired(ctx.now_unix_seconds))
       return forbidden(ctx.kind, name, "the token has expired or was deleted");
     if (Status s = check_machine_release(object); !s) return s;
+    if (Status s = check_uses_added_ranges(ctx, object); !s) return s;
     return use(ctx, *token, object);
   }
 

@@ -217,6 +217,12 @@ void ensure_extension_authentication(const View& view, const FirstObjects& optio
     add_merge_patch(core("configmaps"), "kube-system", kName, wanted, request);
 }
 
+json::object annotation_patch(const char* key, std::string_view value) {
+  json::object annotations;
+  annotations[key] = value.empty() ? json::value() : json::value(value);
+  return {{"metadata", {{"annotations", annotations}}}};
+}
+
 bool reachable(const std::string& address) {
   return !address.empty() && !address.starts_with("127.");
 }
@@ -380,11 +386,16 @@ std::optional<Payload> remove_finalizer(const Object& object, std::string_view f
 }
 
 Payload annotate_cluster(const char* key, std::string_view value, const std::string& id) {
-  json::object annotations;
-  annotations[key] = value.empty() ? json::value() : json::value(value);
   wire::RequestT request;
-  add_merge_patch(core("namespaces"), "", "kube-system",
-                  {{"metadata", {{"annotations", annotations}}}}, &request);
+  add_merge_patch(core("namespaces"), "", "kube-system", annotation_patch(key, value), &request);
+  return packed(request, id);
+}
+
+Payload annotate_nodes(std::span<const std::string> names, const char* key, std::string_view value,
+                       const std::string& id) {
+  wire::RequestT request;
+  for (const std::string& name : names)
+    add_merge_patch(core("nodes"), "", name, annotation_patch(key, value), &request);
   return packed(request, id);
 }
 

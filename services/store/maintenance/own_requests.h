@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,9 @@ std::vector<Payload> republish_authority(const View& view, const std::string& ca
                                          const std::string& id);
 // Returns a request that sets an annotation of the namespace kube-system; "" removes it.
 Payload annotate_cluster(const char* key, std::string_view value, const std::string& id);
+// The same for these Nodes, each on its own.
+Payload annotate_nodes(std::span<const std::string> names, const char* key, std::string_view value,
+                       const std::string& id);
 // Returns a request for each CustomKind in which an earlier release has stored the address of a
 // conversion webhook. The requests' ids begin with `id`.
 std::vector<Payload> hide_conversion_webhooks(const View& view, const std::string& id);

@@ -7,6 +7,7 @@
 #include "services/store/operation/selection.h"
 #include "services/store/reads/page_text.h"
 #include "services/store/reads/reads.h"
+#include "services/store/state/selections.h"
 
 namespace kubus::store {
 namespace {
@@ -140,6 +141,7 @@ Status run_list(Scope& s) {
   if (listed && conceals) listed = conceal_page(*s.kind, &page);
   if (listed) {
     fill_outcome(std::move(page), text->get(), s.out);
+    slim_items(s.caller.actor, *s.kind, &s.out->items);
   } else {
     s.out->continue_token = std::move(page.token);
   }

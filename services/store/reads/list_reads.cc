@@ -16,6 +16,7 @@
 #include "services/store/state/continue_token.h"
 #include "services/store/state/kind_snapshot.h"
 #include "services/store/state/labels/label_index.h"
+#include "services/store/state/selections.h"
 
 namespace kubus::store {
 namespace {
@@ -68,6 +69,7 @@ struct ListReads::Job {
       status = source->snapshot->list(query, &page);
     }
     if (status) fill_outcome(std::move(page), text.get(), &out);
+    slim_items(incoming.actor, *query.kind, &out.items);
     size_t max_plain = incoming.request->operations()->Get(0)->max_bytes();
     if (max_plain != 0 && incoming.actor == "gateway") writer::pack_text(max_plain, &out.text);
   }

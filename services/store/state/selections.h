@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <vector>
 
 #include "schemas/lib/object.h"
 
@@ -13,9 +14,13 @@ struct SelectionRule {
   bool (*contains)(const Object& before, const Object& now);
   // Returns what followers get of an object, with its metadata's name and revision. Null: all.
   Object (*slim)(const Object& object) = nullptr;
+  // The actor that needs no more than that, and gets slim objects in its lists, too. May be empty.
+  std::string_view reader = {};
 };
 
 // Returns null if the kind has no selection.
 const SelectionRule* selection_of(std::string_view group, std::string_view resource);
+// Makes the items of a list slim if the actor is the reader of the kind's selection.
+void slim_items(std::string_view actor, const schema::KindInfo& kind, std::vector<Payload>* items);
 
 }  // namespace kubus::store

@@ -2,9 +2,11 @@
 #include <algorithm>
 
 #include "schemas/lib/patch/rollback.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/store/admission/without_phase.h"
+#include "services/store/allocator/added_ranges.h"
 #include "services/store/errors/errors.h"
 #include "services/store/guards/rights.h"
 #include "services/store/kinds/indexed.h"
@@ -157,6 +159,21 @@ Step record_owners(Scope& s, Draft* draft) {
   own_fields(s, draft);
   give_back(std::move(rest), &draft->now);
   return {};
+}
+
+Step check_pod_ranges(Scope& s, Draft* draft) {
+  if (draft->name != "kube-system" || draft->kind->builtin_resource() != "namespaces") return {};
+  auto list_in = [](const json::value& ns) {
+    return text_in(object_in(object_in(ns, "metadata"), "annotations"),
+                   agents::kAddedRangesAnnotation);
+  };
+  std::string_view before = list_in(draft->old), now = list_in(draft->now);
+  if (before == now) return {};
+  std::string wrong = check_added_ranges(before, now, s.env.allocator, s.view());
+  if (wrong.empty()) return {};
+  std::string field = std::string("metadata.annotations[") + agents::kAddedRangesAnnotation + "]";
+  return Error(Code::kInvalid, "Namespace \"kube-system\" is invalid: " + field + ": " + wrong,
+               {{"FieldValueInvalid", wrong, field}});
 }
 
 Step check_subscription(Scope& s, Draft* draft) {

@@ -18,6 +18,8 @@ Step take_subscribers_patches(Scope& s, Draft* draft);
 Step claim_name(Scope& s, Draft* draft);
 // Makes the writer the owner of what it changed. Afterwards `now` is whole.
 Step record_owners(Scope& s, Draft* draft);
+// kInvalid: the list of added Pod ranges can't change in this way.
+Step check_pod_ranges(Scope& s, Draft* draft);
 Step check_subscription(Scope& s, Draft* draft);
 Step check_guard(Scope& s, Draft* draft);
 Step add_warnings(Scope& s, Draft* draft);

@@ -90,6 +90,7 @@ Step write_object(Scope& s, Draft* draft) {
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
       {record_owners, kIfProposed},
+      {check_pod_ranges, kIfUpdated},
       {check_subscription, kIfProposed},
       {check_guard, kAlways},
       {add_warnings, kIfUpdated},  // also for one that is refused below

@@ -152,7 +152,9 @@ class PolicyPackets : public testing::Test {
             .table = kTable,
             .bridge = "",
             .services = "10.96.0.0/16",
-            .ingress = proxy::IngressController{kIngressUser, *ip::parse_range("10.0.0.0/15")},
+            .ingress = proxy::IngressController{kIngressUser,
+                                                {*ip::parse_range("10.9.0.0/16"),
+                                                 *ip::parse_range("10.0.0.0/15")}},
             .keep = [this](std::string whole) { kept = std::move(whole); }});
     settle();
   }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A dual-stack cluster of three machines: a and b share a segment with IPv6; c is behind a router, with IPv4 only and a smaller MTU.
-# Pods, Services, names, policies and a load balancer over IPv6. Needs root.
+# Pods, Services, names, policies and a load balancer over IPv6. The Pods of c are in added ranges. Needs root.
 [[ $EUID == 0 && -e /proc/net/if_inet6 ]] || exit 77
 source "$(dirname "$0")/../lib.sh"
 source "$(dirname "$0")/lab.sh"
@@ -21,12 +21,13 @@ on router sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'
 for host in a b; do on "$host" ip route add default via 10.77.0.254; done
 on c ip route add default via 10.78.0.254
 
-up=(on a kubus up --address 10.77.0.1 --pod-cidr "10.244.0.0/16,fd44::/56" --service-cidr "10.96.0.0/16,fd96::/112")
+up=(on a kubus up --address 10.77.0.1 --pod-cidr "10.244.0.0/23,fd44::/63" --service-cidr "10.96.0.0/16,fd96::/112")
 refuse "doesn't support dual stack" "${up[@]}" --proxy-mode iptables
 "${up[@]}" --load-balancer-range 10.77.0.200-10.77.0.202,fd77::200-fd77::202 >/dev/null
 refuse "doesn't support dual stack" on a kubus up --restart --proxy-mode iptables
 read -ra join < <(on a kubus token create)
 on b "${join[@]}" >/dev/null
+on a kubus range add 10.250.0.0/16 fd44:0:1::/56 >/dev/null
 refuse "doesn't support dual stack" on c "${join[@]}" --proxy-mode iptables
 on c kubus up --proxy-mode nftables >/dev/null
 export KUBUS_STATE=$work/a

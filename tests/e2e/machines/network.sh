@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Pods on three machines, one of them behind a router: addresses, large transfers, Services, names, policies, a cut cable, a killed agent, a
-# removed Node. Needs root.
+# removed Node. The Pods of the third machine are in an added range. Needs root.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/../lib.sh"
 source "$(dirname "$0")/lab.sh"
@@ -18,11 +18,22 @@ on router sh -c 'echo 1 > /proc/sys/net/ipv4/ip_forward'
 for host in a b; do on "$host" ip route add default via 10.77.0.254; done
 on c ip route add default via 10.78.0.254
 
-on a kubus up --address 10.77.0.1 >/dev/null
+on a kubus up --address 10.77.0.1 --pod-cidr 10.244.0.0/23 >/dev/null
 join=$(on a kubus token create)
-for host in b c; do on "$host" $join >/dev/null; done
+on b $join >/dev/null
 export KUBUS_STATE=$work/a
 kubus() { on a "$bin/kubus" "$@"; }
+
+say "a node waits for a range"
+refuse "kubus range add" on c $join
+expect "nodes without a range: 1" kubus range list
+eventually 20 10.78.0.0/24 kubus get node c -o json
+refuse "overlaps 10.77.0.0/24, a network of this machine" kubus range add 10.77.0.0/16
+refuse "overlaps 10.78.0.0/24, a network of the node c" kubus range add 10.78.0.0/16
+expect 10.250.0.0/16 kubus range add 10.250.0.0/16
+expect 10.250.0.0/24 kubus get node c -o json
+for host in a b c; do eventually 20 "10.244.0.0/23,10.250.0.0/16" on "$host" kubus status; done
+kubus wait node/c --for condition=Ready >/dev/null
 
 # A Pod on each machine, which answers with its name and the client's address.
 for host in a b c; do
@@ -148,7 +159,10 @@ for host in a b; do eventually 20 "" no_route "$host"; done
 expect "b sees ${ip[a]}" ask a "${ip[b]}"
 
 say "down removes routes and interfaces"
+kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Node, metadata: {name: d}, status: {addresses: [{type: InternalIP, address: 10.77.0.4}]}}'
+eventually 20 "10.250.1.0/24 via 10.77.0.4" on b ip route
 on b kubus down --force >/dev/null
 lacks "proto 107" on b ip route
 lacks " vx-" on b ip link
+kubus delete node d >/dev/null
 say "ok"

@@ -1,0 +1,73 @@
+#include "services/common/host/node/node_route.h"
+
+#include <algorithm>
+
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/host/node/pod_range.h"
+
+namespace kubus::agents {
+namespace {
+
+using NodeBuilder = flatbuffers::FlatBufferBuilder;
+using NodePart = flatbuffers::Offset<void>;
+
+// The schemas of the API have no generated builders.
+NodePart table_of(NodeBuilder& b,
+                  std::initializer_list<std::pair<flatbuffers::voffset_t, NodePart>> fields) {
+  auto start = b.StartTable();
+  for (const auto& [field, value] : fields) b.AddOffset(field, value);
+  return b.EndTable(start);
+}
+
+NodePart metadata_of(NodeBuilder& b, const Object& node) {
+  auto name = b.CreateString(node.name().data(), node.name().size());
+  auto start = b.StartTable();
+  b.AddElement<uint64_t>(meta::v1::ObjectMeta::VT_RESOURCE_VERSION, node.revision().value());
+  b.AddOffset(meta::v1::ObjectMeta::VT_NAME, name);
+  return b.EndTable(start);
+}
+
+}  // namespace
+
+std::optional<ip::Address> internal_address_of(const Object& node, ip::Family family) {
+  const auto* status = node.as<core::v1::Node>()->status();
+  if (!status || !status->addresses()) return std::nullopt;
+  for (const auto* a : *status->addresses()) {
+    if (text_of(a->type()) != "InternalIP") continue;
+    auto address = ip::parse_address(text_of(a->address()));
+    if (address && address->family == family) return address;
+  }
+  return std::nullopt;
+}
+
+bool same_route(const Object& a, const Object& b) {
+  return std::ranges::all_of(ip::kFamilies, [&](ip::Family family) {
+    return internal_address_of(a, family) == internal_address_of(b, family) &&
+           pod_range_of(a, family) == pod_range_of(b, family);
+  });
+}
+
+Object route_part_of(const Object& node) {
+  using core::v1::Node, core::v1::NodeAddress;
+  NodeBuilder b(512);
+  std::vector<NodePart> ranges, addresses;
+  for (ip::Family family : ip::kFamilies) {
+    if (auto range = pod_range_of(node, family))
+      ranges.push_back(b.CreateString(ip::cidr_of(*range)).Union());
+    auto address = internal_address_of(node, family);
+    if (!address) continue;
+    addresses.push_back(
+        table_of(b, {{NodeAddress::VT_TYPE, b.CreateString("InternalIP").Union()},
+                     {NodeAddress::VT_ADDRESS, b.CreateString(ip::text_of(*address)).Union()}}));
+  }
+  NodePart spec = table_of(b, {{core::v1::NodeSpec::VT_POD_CIDRS, b.CreateVector(ranges).Union()}});
+  NodePart status =
+      table_of(b, {{core::v1::NodeStatus::VT_ADDRESSES, b.CreateVector(addresses).Union()}});
+  b.Finish(table_of(b, {{Node::VT_METADATA, metadata_of(b, node)},
+                        {Node::VT_SPEC, spec},
+                        {Node::VT_STATUS, status}}));
+  return Object::trusted(node.kind(), Payload::copy_of({b.GetBufferPointer(), b.GetSize()}));
+}
+
+}  // namespace kubus::agents
