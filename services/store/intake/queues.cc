@@ -41,7 +41,8 @@ std::string_view role_of(const Incoming& incoming) {
   const wire::Operation& first = *operations->Get(0);
   std::string_view resource = text_of(first.resource());
   if (resource == "leases" && text_of(first.namespace_()) == "kube-system") return kElections;
-  return resource == kEvents ? kEvents : name;
+  // The store deletes Events at its own pace, and must keep up with all their writers.
+  return resource == kEvents && name != "store" ? kEvents : name;
 }
 
 int64_t weight_of(std::string_view role) {

@@ -6,8 +6,10 @@
 namespace kubus::store {
 namespace {
 
-constexpr bus::Duration kMaintenanceInterval = std::chrono::seconds(5),
-                        kWhenBehind = std::chrono::milliseconds(20);
+constexpr bus::Duration kMaintenanceInterval = std::chrono::seconds(5);
+// In a busy store Events keep coming, and would otherwise be deleted in bursts.
+constexpr bus::Duration kWhenBehind = std::chrono::milliseconds(10),
+                        kWhenBusy = std::chrono::milliseconds(100);
 constexpr bus::Duration kRequestAgain = std::chrono::minutes(1);
 constexpr size_t kAtOnce = 64;
 constexpr uint64_t kMuch = 1000;  // writes in an interval
@@ -51,8 +53,8 @@ void Maintenance::tick() {
   int64_t now = ports_.clock.wall_ns(), before = now - options_.event_ttl.count();
   std::vector<View::Name> names =
       state_.oldest(kEvents, before, options_.max_events, kAtOnce, &from_);
-  if (!names.empty() && is_busy(state_, now))
-    names = state_.oldest(kEvents, before, 2 * options_.max_events, kAtOnce, &from_);
+  bool busy = !names.empty() && is_busy(state_, now);
+  if (busy) names = state_.oldest(kEvents, before, 2 * options_.max_events, kAtOnce, &from_);
   // Those that are still there wait to be removed: everything else comes first. But the request may
   // also have been refused, for example on a full disk.
   if (ports_.clock.now() - requested_ > kRequestAgain) removing_ = {};
@@ -62,7 +64,10 @@ void Maintenance::tick() {
     removing_ = names.front();
     requested_ = ports_.clock.now();
   }
-  bus::Duration next = names.size() == kAtOnce ? kWhenBehind : kMaintenanceInterval;
+  bool more_soon = busy && !names.empty();
+  bus::Duration next = names.size() == kAtOnce ? kWhenBehind
+                       : more_soon             ? kWhenBusy
+                                               : kMaintenanceInterval;
   timer_ = ports_.clock.after(next, [this] { tick(); });
 }
 

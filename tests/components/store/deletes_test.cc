@@ -373,6 +373,21 @@ TEST(KubernetesEvents, ARefusedExpiryIsRepeated) {
   EXPECT_EQ(w.get("events", "default", "old").code(), Code::kNotFound);
 }
 
+TEST(KubernetesEvents, StayNearTheirLimitWhileTheyKeepComing) {
+  StoreOptions options;
+  options.maintenance.max_events = 100;
+  StoreWorld w(1, options);
+  uint64_t most = 0;
+  for (int i = 0; i < 4500; ++i) {
+    ASSERT_TRUE(w.create("events", "default",
+                         R"({"metadata":{"name":"e)" + std::to_string(i) +
+                             R"("},"involvedObject":{"namespace":"default"}})"));
+    w.world.run_for(std::chrono::milliseconds(1));
+    if (i >= 3000) most = std::max(most, w.store().state().committed().count(kind("events"), {}));
+  }
+  EXPECT_LE(most, 300U);
+}
+
 TEST(KubernetesEvents, AreDeletedLaterWhileMuchIsWritten) {
   StoreOptions options;
   options.maintenance.max_events = 1000;

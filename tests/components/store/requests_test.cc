@@ -670,6 +670,15 @@ TEST(Queues, BoundTheEventsOfComponentsTogether) {
   EXPECT_TRUE(queues.push(on("pods", "kubelet:n1")));
 }
 
+TEST(Queues, TheExpiryOfEventsDoesNotWaitBehindTheirWriters) {
+  FairQueues queues(QueueLimits{.events = 10});
+  for (int i = 0; i < 10; ++i) queues.push(on("events", "kubelet:n" + std::to_string(i)));
+  ASSERT_TRUE(queues.push(on("events", "store")));
+  auto next = queues.take(Which::kWithoutEvents);
+  ASSERT_TRUE(next);
+  EXPECT_EQ(next->actor, "store");
+}
+
 TEST(EventShare, IsATwentiethWhileOthersWrite) {
   using std::chrono::milliseconds;
   EventShare share;
