@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <unordered_map>
+#include <unordered_set>
 
 #include <map>
 #include "bus/kit/requests.h"
@@ -15,6 +16,7 @@ namespace kubus::kit {
 namespace {
 
 constexpr size_t kRevisionsKept = 4, kMinKeysSwept = 16;
+constexpr int kPassesPerTurn = 128;  // then messages and other reconcilers have their turn
 constexpr bus::Duration kRetryAfterTimeout = std::chrono::seconds(1);
 constexpr bus::Duration kClockCheck = std::chrono::seconds(30),
                         kClockJump = std::chrono::seconds(30);
@@ -91,6 +93,30 @@ struct OwnWrite {
   Revision revision;
 };
 
+// Counts the keys that have written in this second and in the one before.
+class Writers {
+ public:
+  void add(const std::string& key, bus::Instant now) {
+    if (now - began_ >= kWindow) {
+      before_ = now - began_ < 2 * kWindow ? keys_.size() : 0;
+      keys_.clear();
+      began_ = now;
+    }
+    keys_.insert(std::hash<std::string>()(key));
+  }
+  size_t count(bus::Instant now) const {
+    if (now - began_ >= 2 * kWindow) return 0;
+    return now - began_ >= kWindow ? keys_.size() : std::max(before_, keys_.size());
+  }
+
+ private:
+  static constexpr bus::Duration kWindow = std::chrono::seconds(1);
+
+  bus::Instant began_;
+  std::unordered_set<size_t> keys_;
+  size_t before_ = 0;
+};
+
 }  // namespace
 
 struct Reconciler::Impl {
@@ -99,7 +125,7 @@ struct Reconciler::Impl {
     std::vector<Revision> revisions;
     bool by_event = false, by_start = false;
     int failures = 0;
-    std::vector<OwnWrite> own_writes;
+    std::vector<OwnWrite> own_writes;      // by revision
     std::optional<bus::Instant> deferred;  // since when a status change is deferred
   };
 
@@ -123,14 +149,14 @@ struct Reconciler::Impl {
 
   void add(const std::string& key, Revision revision, bus::Duration delay) {
     KeyState& state = keys[key];
+    bool listed = !revision && !synced();
     if (revision) {
       state.by_event = true;
       state.revisions.push_back(revision);
       keep_newest(&state.revisions);
-    } else if (!synced()) {
-      state.by_start = true;
     }
-    queue.add_after(key, delay);
+    state.by_start |= listed;
+    listed ? queue.add_behind(key) : queue.add_after(key, delay);
     measured.set_depth(queue.ready());
   }
 
@@ -195,8 +221,15 @@ struct Reconciler::Impl {
   }
 
   bool must_wait(KeyState& state) {
-    std::erase_if(state.own_writes, [&](const OwnWrite& w) { return seen(w); });
-    return !state.own_writes.empty();
+    std::vector<OwnWrite>& writes = state.own_writes;
+    while (!writes.empty() && seen(writes.back())) writes.pop_back();
+    return !writes.empty();
+  }
+
+  void note_write(const std::string& key, OwnWrite write) {
+    std::vector<OwnWrite>& writes = keys[key].own_writes;
+    auto at = std::ranges::upper_bound(writes, write.revision, {}, &OwnWrite::revision);
+    writes.insert(at, std::move(write));
   }
 
   static bool is_idle(const KeyState& s) {
@@ -222,6 +255,7 @@ struct Reconciler::Impl {
   WorkQueue queue;
   std::unordered_map<std::string, KeyState> keys;
   size_t sweep_at = kMinKeysSwept;
+  Writers writers;
   std::vector<std::string> parked;  // keys that wait until the informers show their own writes
   std::unordered_map<std::string, std::shared_ptr<Run>> running;
   std::map<std::string, bus::Duration> wall_leads;  // of the keys in note_long_delay()
@@ -297,6 +331,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
     bool deletes = request.operations.front()->verb == wire::Verb::Delete;
     bool of_status = request.operations.front()->subresource == "status";
     set_cause(&request);
+    shell_.writers.add(key_, shell_.ports.clock.now());
     ++outstanding_;
     std::weak_ptr<bool> weak = shell_.alive;
     shell_.client.call(std::move(request), [weak, self = shared_from_this(), deletes, of_status,
@@ -321,7 +356,6 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   }
 
   const std::optional<Error>& error() const { return error_; }
-  const std::vector<OwnWrite>& writes() const { return writes_; }
   const schema::KindInfo* refused_status() const { return refused_status_; }
   bus::Instant began() const { return began_; }
   std::optional<bus::Duration> again() const { return again_; }
@@ -352,7 +386,8 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
         // Also after a conflict: until the informer shows the newer version, a retry would fail
         // again.
         bool known = ok || (ok.error().code == Code::kConflict && outcome.revision() != 0);
-        if (known && touched[i].kind) writes_.push_back({touched[i], Revision(outcome.revision())});
+        if (known && touched[i].kind)
+          shell_.note_write(key_, {touched[i], Revision(outcome.revision())});
       }
     }
     if (--outstanding_ == 0 && decided_) shell_.on_finished(*this);
@@ -366,7 +401,6 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   bool decided_ = false;
   std::optional<Error> error_;
   const schema::KindInfo* refused_status_ = nullptr;
-  std::vector<OwnWrite> writes_;
   std::optional<bus::Duration> again_;
   std::optional<bus::Instant> deferred_;
 };
@@ -392,7 +426,8 @@ bool Reconciler::Impl::has_room() {
 
 void Reconciler::Impl::on_ready() {
   std::weak_ptr<bool> weak = alive;
-  while (runs() && has_room()) {
+  for (int passes = 0; runs() && has_room(); ++passes) {
+    if (passes == kPassesPerTurn) return queue.wake();
     auto key = queue.take();
     measured.set_depth(queue.ready());
     if (!key) return;
@@ -432,7 +467,6 @@ void Reconciler::Impl::on_finished(Run& run) {
   running.erase(key);
   measured.count_pass(ports.clock.now() - run.began(), run.error().has_value());
   KeyState& state = keys[key];
-  for (const OwnWrite& w : run.writes()) state.own_writes.push_back(w);
   state.deferred = run.deferred();
   if (run.refused_status()) {
     refused.try_emplace(key, *run.refused_status());
@@ -489,6 +523,19 @@ void Reconciler::forget(const Informer& informer) {
 
 void Reconciler::add(const std::string& key, Revision revision, bus::Duration delay) {
   impl_->add(key, revision, delay);
+}
+
+bus::Duration Reconciler::gather_time() const {
+  constexpr int64_t kFewWriters = 8;
+  constexpr bus::Duration kForEach = std::chrono::milliseconds(25), kMost = std::chrono::seconds(1);
+  auto writers = static_cast<int64_t>(impl_->writers.count(impl_->ports.clock.now()));
+  return std::clamp(kForEach * (writers - kFewWriters), bus::Duration(0), kMost);
+}
+
+bool Reconciler::wrote(const std::string& key, Revision revision) const {
+  auto at = impl_->keys.find(key);
+  return revision && at != impl_->keys.end() &&
+         std::ranges::binary_search(at->second.own_writes, revision, {}, &OwnWrite::revision);
 }
 
 void Reconciler::set_fence(std::optional<Fence> fence) {

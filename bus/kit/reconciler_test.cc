@@ -115,6 +115,33 @@ TEST_F(ReconcilerTest, StartAndTimerAreCausesToo) {
                                   value(wire::Trigger::Timer)}));
 }
 
+TEST_F(ReconcilerTest, NewWorkDoesNotWaitForTheFirstList) {
+  for (int i = 0; i < 1000; ++i) pod("p" + std::to_string(i), "1");
+  std::unique_ptr<bus::Timer> timer;
+  on_pass = [&](Pass&) {
+    if (!timer) timer = ports.clock.after({}, [this] { reconciler->add("new", Revision(1)); });
+  };
+  start();
+  c.world.run_for(seconds(5));
+  EXPECT_EQ(passes.size(), 1001u);
+  EXPECT_LT(std::ranges::find(passes, "new") - passes.begin(), 200);
+}
+
+TEST_F(ReconcilerTest, GathersOnlyWhileManyKeysWrite) {
+  start();
+  c.world.settle();
+  for (int i = 0; i < 100; ++i) {
+    pod("a", std::to_string(i));
+    c.world.run_for(milliseconds(10));
+  }
+  EXPECT_EQ(reconciler->gather_time(), bus::Duration(0));
+  for (int i = 0; i < 100; ++i) pod("p" + std::to_string(i), "1");
+  c.world.run_for(milliseconds(500));
+  EXPECT_EQ(reconciler->gather_time(), seconds(1));
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(reconciler->gather_time(), bus::Duration(0));
+}
+
 // Copies a Pod's label "n" to its phase.
 struct StatusTest : ReconcilerTest {
   StatusTest() {

@@ -20,7 +20,14 @@ void WorkQueue::add(const std::string& key) {
     return;
   }
   if (!is_ready_.insert(key).second) return;
+  if (!is_behind_.empty()) is_behind_.erase(key);
   ready_.push_back(key);
+  wake();
+}
+
+void WorkQueue::add_behind(const std::string& key) {
+  if (working_.count(key) || is_ready_.count(key)) return add(key);
+  if (is_behind_.insert(key).second) behind_.push_back(key);
   wake();
 }
 
@@ -39,10 +46,24 @@ void WorkQueue::add_after(const std::string& key, bus::Duration delay) {
 }
 
 std::optional<std::string> WorkQueue::take() {
-  if (ready_.empty()) return std::nullopt;
+  constexpr uint64_t kTurns = 8;
+  if (is_behind_.empty() && !behind_.empty()) {
+    behind_ = {};
+    is_behind_ = decltype(is_behind_)();  // frees its buckets
+  }
+  if (ready() == 0) return std::nullopt;
+  if (!is_behind_.empty() && (ready_.empty() || ++taken_ % kTurns == 0)) return take_behind();
   std::string key = std::move(ready_.front());
   ready_.pop_front();
   is_ready_.erase(key);
+  working_.insert(key);
+  return key;
+}
+
+std::string WorkQueue::take_behind() {
+  while (is_behind_.erase(behind_.front()) == 0) behind_.pop_front();
+  std::string key = std::move(behind_.front());
+  behind_.pop_front();
   working_.insert(key);
   return key;
 }
@@ -59,7 +80,7 @@ void WorkQueue::failed(const std::string& key, bus::Duration delay) {
 }
 
 void WorkQueue::wake() {
-  if (ready_.empty() || wake_timer_) return;
+  if (ready() == 0 || wake_timer_) return;
   wake_timer_ = clock_.after(bus::Duration(0), [this] {
     wake_timer_.reset();
     on_ready_();

@@ -24,6 +24,8 @@ class WorkQueue {
 
   // Ready now; once, however often it is added. A key under work becomes ready when it is done.
   void add(const std::string& key);
+  // Ready now, but behind the keys of add(), which leave it one turn in eight.
+  void add_behind(const std::string& key);
   // Ready after `delay`, unless it is earlier: the earliest counts.
   void add_after(const std::string& key, bus::Duration delay);
   // The first ready key, now under work until done(); nullopt: there is none.
@@ -32,7 +34,7 @@ class WorkQueue {
   // done(), and ready again after `delay`, even if it was added meanwhile: failing keys are slow.
   void failed(const std::string& key, bus::Duration delay);
 
-  size_t ready() const { return ready_.size(); }
+  size_t ready() const { return ready_.size() + is_behind_.size(); }
   size_t later() const { return later_.size(); }
   // Calls on_ready again soon, if something is ready.
   void wake();
@@ -40,11 +42,14 @@ class WorkQueue {
  private:
   void on_delay_timeout();
   void arm();
+  std::string take_behind();
 
   bus::Clock& clock_;
   std::function<void()> on_ready_;
   std::deque<std::string> ready_;
-  std::unordered_set<std::string> is_ready_, working_, again_;
+  std::deque<std::string> behind_;  // also has keys that add() has moved to `ready_`
+  std::unordered_set<std::string> is_ready_, is_behind_, working_, again_;
+  uint64_t taken_ = 0;
   std::map<std::string, bus::Instant> later_;
   std::set<std::pair<bus::Instant, std::string>> by_time_;
   bus::Instant armed_;

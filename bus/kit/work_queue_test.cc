@@ -31,6 +31,15 @@ TEST_F(WorkQueueTest, EachKeyOnceInOrder) {
   EXPECT_FALSE(queue.take());
 }
 
+TEST_F(WorkQueueTest, KeysBehindComeOnceAndAreNotStarved) {
+  for (const char* key : {"a", "b", "c", "a"}) queue.add_behind(key);
+  queue.add("b");
+  for (int i = 0; i < 9; ++i) queue.add(std::to_string(i));
+  std::string order;
+  while (auto key = queue.take()) order += *key;
+  EXPECT_EQ(order, "b012345a678c");
+}
+
 TEST_F(WorkQueueTest, ARunningKeyIsNotTakenAgainUntilDone) {
   queue.add("a");
   drain();
