@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "bus/kit/requests.h"
+#include "bus/kit/work_queue.h"
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
@@ -22,13 +23,16 @@ namespace json = boost::json;
 constexpr size_t kMaxOccurrences = 4096;
 constexpr size_t kMaxBatch = 64;            // Events per request
 constexpr size_t kMaxWaitingEvents = 1024;  // while the store is busy, more are dropped
-// How long the first Event of a request waits for others; and longer, until this time after the
-// previous request, unless enough for a full one are waiting.
+// A full request leaves after the first time. Others wait for RecorderOptions::gather, and until
+// the second time after the previous request.
 constexpr bus::Duration kGather = std::chrono::milliseconds(100);
 constexpr bus::Duration kInterval = std::chrono::seconds(1);
+constexpr bus::Duration kMaxBusyPause = std::chrono::seconds(32);
 constexpr bus::Duration kSameFor = std::chrono::minutes(10);
 constexpr bus::Duration kSweepEvery = std::chrono::minutes(1);
 constexpr size_t kMessageBytes = 1024;
+constexpr int kCombineFrom = 10;
+constexpr std::string_view kCombined = "(combined from similar events): ";
 constexpr int64_t kNanoseconds = 1'000'000'000;
 
 std::string time_text(int64_t wall_ns) {
@@ -50,6 +54,7 @@ struct Recorder::Impl {
     bool waiting = false;  // for the next request
     bool busy = false;     // in the request under way
     Cause cause;
+    std::string message = {};  // the latest of a combined Event
   };
   struct Report {
     Type type;
@@ -60,6 +65,7 @@ struct Recorder::Impl {
   struct Bucket {
     double tokens = 0;
     bus::Instant at;
+    std::map<std::string, int, std::less<>> messages = {};  // by reason, if they are combined
   };
   struct Sent {
     std::string key, name;  // of the occurrence and its Event
@@ -78,7 +84,9 @@ struct Recorder::Impl {
     if (now - swept_at >= kSweepEvery || buckets.size() > kMaxOccurrences) drop_expired(now);
     Bucket& bucket =
         buckets.try_emplace(uid, Bucket{static_cast<double>(options.burst), now}).first->second;
-    bucket = {tokens_of(bucket, now), now};
+    if (now - bucket.at >= kSameFor) bucket.messages.clear();
+    bucket.tokens = tokens_of(bucket, now);
+    bucket.at = now;
     bool ok = bucket.tokens >= 1;
     if (ok) bucket.tokens -= 1;
     return ok;
@@ -106,10 +114,20 @@ struct Recorder::Impl {
       return;
     }
     std::string text = repaired_utf8(utf8_prefix(message, kMessageBytes));
-    std::string key =
-        fmt::format("{}\n{}\n{}\n{}\n{}", uid, static_cast<int>(type), reason, field_path, text);
+    auto key_with = [&](std::string_view part) {
+      return fmt::format("{}\n{}\n{}\n{}\n{}", uid, static_cast<int>(type), reason, field_path,
+                         part);
+    };
+    std::string key = key_with(text);
+    bool combined = options.combine && type == Type::kNormal && !by_key.contains(key) &&
+                    ++buckets[uid].messages[std::string(reason)] >= kCombineFrom;
+    if (combined) {
+      key = key_with(kCombined);
+      text.insert(0, kCombined);
+    }
     auto known = by_key.find(key);
     if (known != by_key.end() && ports.clock.now() - known->second->last < kSameFor) {
+      if (combined) replace_message(*known->second, {type, about, reason, text, field_path});
       return again(known->second, cause);
     }
     if (known != by_key.end()) drop(known->second);
@@ -175,6 +193,11 @@ struct Recorder::Impl {
     if (occurrences.size() > kMaxOccurrences) drop(std::prev(occurrences.end()));
   }
 
+  void replace_message(Occurrence& o, const Report& report) const {
+    o.message = report.message;
+    if (!o.body.empty()) o.body = event_of(o.event, report);
+  }
+
   void again(Place at, const Cause& cause) {
     occurrences.splice(occurrences.begin(), occurrences, at);
     at->last = ports.clock.now();
@@ -192,11 +215,11 @@ struct Recorder::Impl {
 
   bus::Duration pause() const {
     if (waiting.size() >= kMaxBatch) return kGather;
-    return std::max(kGather, next_at - ports.clock.now());
+    return std::max(options.gather, next_at - ports.clock.now());
   }
 
   void send_in(bus::Duration delay) {
-    timer = ports.clock.after(delay, [this] { send(); });
+    timer = ports.clock.after(std::max(delay, busy_until - ports.clock.now()), [this] { send(); });
   }
 
   // Sends what waits in one request. While that is under way, more gathers.
@@ -235,6 +258,7 @@ struct Recorder::Impl {
     } else {
       ++stats.counted;
       json::object news{{"count", o.count}, {"lastTimestamp", time_text(o.last_wall)}};
+      if (!o.message.empty()) news["message"] = o.message;
       request = merge_patch_request(o.event, json::serialize(news), {});
     }
     request.operations.front()->return_object = false;
@@ -254,11 +278,14 @@ struct Recorder::Impl {
       }
     }
     timer.reset();
-    if (waiting.empty()) return;
-    bus::Duration delay = pause();
-    if (!answer && answer.error().retry_after_seconds)
-      delay = std::chrono::seconds(*answer.error().retry_after_seconds);
-    send_in(delay);
+    // Each node has a Recorder. Thousands must not repeat their requests every second.
+    refusals = busy ? refusals + 1 : 0;
+    if (busy) {
+      bus::Duration least = std::chrono::seconds(answer.error().retry_after_seconds.value_or(0));
+      busy_until = ports.clock.now() +
+                   std::max(least, backoff(ports.random, kInterval, kMaxBusyPause, refusals));
+    }
+    if (!waiting.empty()) send_in(pause());
   }
 
   void try_again(const Sent& sent) {
@@ -297,7 +324,8 @@ struct Recorder::Impl {
   std::deque<std::string> waiting;                     // keys of occurrences, for the next request
   bool sending = false;                                // a request is under way
   bus::Instant next_at;                                // when the next request may leave
-  bus::Instant swept_at;
+  int refusals = 0;                                    // by a busy store, in a row
+  bus::Instant busy_until, swept_at;
   std::unique_ptr<bus::Timer> timer;
   Stats stats;
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);

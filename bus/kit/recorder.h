@@ -21,6 +21,11 @@ struct RecorderOptions {
   // Of one object: this many at once, then one each interval.
   int burst = 25;
   bus::Duration interval = std::chrono::minutes(5);
+  // How long the first Event of a request waits for others.
+  bus::Duration gather = std::chrono::milliseconds(100);
+  // From the tenth message on, normal Events with the same object and reason become one, which has
+  // the latest message.
+  bool combine = false;
 };
 
 class Recorder {

@@ -124,6 +124,32 @@ TEST_F(RecorderTest, LimitsTheEventsOfEachObject) {
   EXPECT_EQ(events("d").size(), 4u);
 }
 
+TEST_F(RecorderTest, CombinesSimilarEvents) {
+  Recorder set(ports, client, {.component = "x", .combine = true});
+  for (int i = 1; i <= 20; ++i) {
+    set.normal(pod, "Created", "m" + std::to_string(i));
+    if (i == 15) finish();
+  }
+  finish();
+  auto all = events("d");
+  ASSERT_EQ(all.size(), 10u);
+  EXPECT_EQ(all[8]["message"], "m9");
+  EXPECT_EQ(all[9]["message"], "(combined from similar events): m20");
+  EXPECT_EQ(all[9]["count"], 11);
+}
+
+TEST_F(RecorderTest, BacksOffWhileTheStoreIsBusy) {
+  c.store.refuse(true, Code::kTooManyRequests);
+  for (int i = 0; i < 3; ++i) {
+    recorder.normal(pod, "Reason", "m" + std::to_string(i));
+    c.world.run_for(std::chrono::seconds(20));
+  }
+  EXPECT_LE(c.store.requests(), 8u);
+  c.store.refuse(false);
+  c.world.run_for(std::chrono::seconds(45));
+  EXPECT_EQ(events("d").size(), 3u);
+}
+
 TEST_F(RecorderTest, CreatesADeletedEventAgain) {
   recorder.normal(pod, "Pulled", "here");
   finish();

@@ -184,7 +184,7 @@ wire::ReplyT FakeStore::execute(const std::string& actor, const wire::RequestT& 
 }
 
 Status FakeStore::check(const wire::RequestT& request) const {
-  if (refuse_) return Error(Code::kUnavailable, "the store is starting");
+  if (refuse_) return Error(*refuse_, "the store is starting");
   if (request.deadline_ms && request.deadline_ms < ports_.clock.wall_ns() / kNsPerMs) {
     return Error(Code::kTimeout, "the request came after its deadline");
   }

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -40,8 +41,10 @@ class FakeStore {
   size_t requests() const { return requests_; }  // received, of all kinds
 
   // ---- faults ----
-  void away(bool on) { away_ = on; }      // receives nothing, tells no heads
-  void refuse(bool on) { refuse_ = on; }  // answers kUnavailable
+  void away(bool on) { away_ = on; }  // receives nothing, tells no heads
+  void refuse(bool on, Code code = Code::kUnavailable) {
+    refuse_ = on ? std::optional(code) : std::nullopt;
+  }
   void answer_after(bus::Duration delay) { delay_ = delay; }
   void lose_answers(size_t count) {
     lose_answers_ = count;
@@ -97,7 +100,8 @@ class FakeStore {
   std::deque<Answered> answers_;
   std::map<std::string, std::vector<Object>> listings_;  // by token: what is left of a list
   std::map<std::string, Revision> listed_at_;
-  bool away_ = false, refuse_ = false;
+  bool away_ = false;
+  std::optional<Code> refuse_;
   std::vector<Published>* held_ = nullptr;  // while an atomic request runs: what it will tell
   bus::Duration delay_{};
   size_t lose_answers_ = 0, lose_events_ = 0, page_size_ = 500;
