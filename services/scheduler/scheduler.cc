@@ -4,6 +4,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/metrics/metrics.h"
+#include "services/scheduler/bound_pod.h"
 #include "services/scheduler/ignored_fields.h"
 
 namespace kubus::scheduler {
@@ -52,7 +53,7 @@ void measure_queue(const Queue::Sizes& sizes) {
 Scheduler::Scheduler(bus::Ports ports, SchedulerOptions options, Profile profile)
     : ports_(ports),
       client_(ports, options.client),
-      pods_(ports, client_, {.kind = &schema::builtin_kind("", "pods")}),
+      pods_(ports, client_, {.kind = &schema::builtin_kind("", "pods"), .trim = pod_trimmer()}),
       nodes_(ports, client_, {.kind = &schema::builtin_kind("", "nodes")}),
       namespaces_(ports, client_, {.kind = &schema::builtin_kind("", "namespaces")}),
       recorder_(ports, client_, {.component = "default-scheduler"}),
