@@ -20,12 +20,11 @@ void Heartbeats::put(std::string_view node, std::string zone, bool reports_ready
 }
 
 void Heartbeats::erase(std::string_view node) {
-  auto at = nodes_.find(node);
-  if (at != nodes_.end()) nodes_.erase(at);
+  nodes_.erase(std::string(node));
 }
 
 void Heartbeats::heard(std::string_view node, bus::Instant now) {
-  auto at = nodes_.find(node);
+  auto at = nodes_.find(std::string(node));
   if (at != nodes_.end()) at->second.heard = now;
 }
 
@@ -34,7 +33,7 @@ bus::Instant Heartbeats::last_heard(const Node& node) const {
 }
 
 Presence Heartbeats::presence(std::string_view name, bus::Instant now) const {
-  auto at = nodes_.find(name);
+  auto at = nodes_.find(std::string(name));
   if (at == nodes_.end() || !since_) return Presence::kUnknown;
   const Node& node = at->second;
   if (now - last_heard(node) >= grace_) return Presence::kSilent;
@@ -42,7 +41,7 @@ Presence Heartbeats::presence(std::string_view name, bus::Instant now) const {
 }
 
 bus::Duration Heartbeats::until_silent(std::string_view name, bus::Instant now) const {
-  auto at = nodes_.find(name);
+  auto at = nodes_.find(std::string(name));
   if (at == nodes_.end() || !since_) return grace_;
   return std::max(bus::Duration(0), grace_ - (now - last_heard(at->second)));
 }
@@ -76,7 +75,7 @@ EvictionRate Heartbeats::eviction_rate(std::string_view name, bus::Instant now) 
 
 const std::string& Heartbeats::zone(std::string_view node) const {
   static const std::string kNone;
-  auto at = nodes_.find(node);
+  auto at = nodes_.find(std::string(node));
   return at == nodes_.end() ? kNone : at->second.zone;
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "bus/ports/clock.h"
 
@@ -60,7 +61,7 @@ class Heartbeats {
 
   bus::Duration grace_;
   std::optional<bus::Instant> since_, zones_updated_;
-  std::map<std::string, Node, std::less<>> nodes_;
+  std::unordered_map<std::string, Node> nodes_;
   std::map<std::string, Zone, std::less<>> zones_;  // as of zones_updated_
 };
 

@@ -1,6 +1,8 @@
 #include "services/controllers/nodelifecycle/reachability.h"
 
 #include <algorithm>
+#include <span>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -23,7 +25,9 @@ constexpr Millis kOpenFor{500};
 constexpr Millis kTestInterval{2000}, kTestSpacing{50};
 // After a fault of the bus or the network, machines don't return at the same moment.
 constexpr Millis kHoldFor{5000};
-constexpr size_t kMaxRounds = 64;  // each has up to seven sockets
+// A round has up to seven sockets. That of a dead machine takes all its ticks, so machines that may
+// have just died get more rounds: as many as may fail together.
+constexpr size_t kMaxRounds = 64, kMaxSuspectRounds = 512;
 constexpr size_t kOneFailureIn = 5;
 
 }  // namespace
@@ -45,7 +49,7 @@ Reachability::Reachability(bus::Ports ports, Prober& prober, OnVerdict on_verdic
 
 void Reachability::set_listening(bool listening) {
   timer_.reset();
-  for (auto& [name, machine] : machines_) {
+  for (Machine& machine : machines_) {
     machine.round.reset();
     machine.verdict = Reach::kUndecided;
   }
@@ -54,8 +58,8 @@ void Reachability::set_listening(bool listening) {
 }
 
 void Reachability::put(std::string_view node, Facts facts) {
-  auto [at, fresh] = machines_.try_emplace(std::string(node));
-  Machine& machine = at->second;
+  auto [at, fresh] = numbers_.try_emplace(std::string(node), machines_.size());
+  Machine& machine = fresh ? machines_.emplace_back() : machines_[at->second];
   if (fresh) {
     machine.name = node;
     machine.heard = machine.reached = ports_.clock.now();
@@ -69,13 +73,19 @@ void Reachability::put(std::string_view node, Facts facts) {
 }
 
 void Reachability::erase(std::string_view node) {
-  machines_.erase(std::string(node));
+  auto entry = numbers_.extract(std::string(node));
+  if (entry.empty()) return;
+  if (entry.mapped() + 1 < machines_.size()) {
+    numbers_[machines_.back().name] = entry.mapped();
+    machines_[entry.mapped()] = std::move(machines_.back());
+  }
+  machines_.pop_back();
 }
 
 void Reachability::heard(std::string_view node, bus::NodeHeartbeat heartbeat) {
-  auto at = machines_.find(node);
-  if (at == machines_.end()) return;
-  Machine& machine = at->second;
+  auto at = numbers_.find(std::string(node));
+  if (at == numbers_.end()) return;
+  Machine& machine = machines_[at->second];
   machine.heard = machine.reached = ports_.clock.now();
   machine.has_kubelet = true;
   machine.fast = heartbeat != bus::NodeHeartbeat::kOfOlderRelease;
@@ -88,8 +98,8 @@ void Reachability::heard(std::string_view node, bus::NodeHeartbeat heartbeat) {
 }
 
 Reach Reachability::verdict(std::string_view node) const {
-  auto at = machines_.find(node);
-  return at == machines_.end() ? Reach::kUndecided : at->second.verdict;
+  auto at = numbers_.find(std::string(node));
+  return at == numbers_.end() ? Reach::kUndecided : machines_[at->second].verdict;
 }
 
 void Reachability::decide(Machine& machine, Reach verdict) {
@@ -100,12 +110,12 @@ void Reachability::decide(Machine& machine, Reach verdict) {
 
 void Reachability::on_tick_timeout() {
   bus::Instant now = ports_.clock.now();
-  for (auto& [name, machine] : machines_) {
+  for (Machine& machine : machines_) {
     if (machine.round) collect(machine, now);
   }
   Census census = take_census(now);
   if (census.missed > census.limit()) hold(now);
-  for (auto& [name, machine] : machines_) {
+  for (Machine& machine : machines_) {
     if (machine.round) advance(machine, census, now);
   }
   timer_ = ports_.clock.after(start_rounds(census, now), [this] { on_tick_timeout(); });
@@ -143,7 +153,7 @@ void Reachability::on_answer(Machine& machine, ProbeResult result, bus::Instant 
 
 Reachability::Census Reachability::take_census(bus::Instant now) const {
   Census census;
-  for (const auto& [name, machine] : machines_) {
+  for (const Machine& machine : machines_) {
     if (machine.facts.given_up || !(machine.fast || machine.answers || machine.out())) continue;
     ++census.all;
     if (machine.out()) {
@@ -201,7 +211,7 @@ bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now)
   std::vector<Machine*> due;
   size_t running = 0;
   bus::Duration wait = kOverdue;
-  for (auto& [name, machine] : machines_) {
+  for (Machine& machine : machines_) {
     if (machine.round) {
       ++running;
     } else if (auto next = next_probe(machine, census); next && *next <= now) {
@@ -210,14 +220,23 @@ bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now)
       wait = std::min(wait, *next - now);
     }
   }
-  auto rank = [now](const Machine* m) { return std::pair(!m->silent(now), m->probed); };
-  std::stable_sort(due.begin(), due.end(), [&](auto* a, auto* b) { return rank(a) < rank(b); });
-  due.resize(std::min(due.size(), kMaxRounds - running));
-  for (Machine* machine : due) {
+  auto suspect = [now](const Machine* m) { return m->silent(now) && !m->out(); };
+  // Among silent machines, those whose heartbeat is only late come last.
+  auto rank = [&](const Machine* m) {
+    bool silent = m->silent(now);
+    auto news = silent ? std::max(m->probed, std::optional(m->heard)) : m->probed;
+    return std::tuple(!suspect(m), !silent, news, m);
+  };
+  auto last = due.begin() + static_cast<ptrdiff_t>(std::min(due.size(), kMaxRounds));
+  std::ranges::partial_sort(due, last, {}, rank);
+  size_t for_suspects = std::clamp(census.limit(), kMaxRounds, kMaxSuspectRounds);
+  for (Machine* machine : std::span(due.begin(), last)) {
+    if (running >= (suspect(machine) ? for_suspects : kMaxRounds)) break;
     machine->round = Round{prober_.open(machine->facts.target), machine->silent(now)};
     machine->round->probe->send();
+    ++running;
   }
-  return running + due.size() > 0 ? kProbeTick : std::max<bus::Duration>(wait, kProbeTick);
+  return running > 0 ? kProbeTick : std::max<bus::Duration>(wait, kProbeTick);
 }
 
 }  // namespace kubus::controllers::nodelifecycle

@@ -3,11 +3,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <vector>
 
 #include "bus/node_heartbeat.h"
 #include "bus/ports/ports.h"
@@ -88,8 +89,9 @@ class Reachability {
   bus::Ports ports_;
   Prober& prober_;
   OnVerdict on_verdict_;
-  std::map<std::string, Machine, std::less<>> machines_;
-  bus::Instant held_until_;  // no machine is found unreachable before
+  std::vector<Machine> machines_;                    // each tick reads all of them
+  std::unordered_map<std::string, size_t> numbers_;  // by name: the index in `machines_`
+  bus::Instant held_until_;                          // no machine is found unreachable before
   std::unique_ptr<bus::Timer> timer_;
 };
 

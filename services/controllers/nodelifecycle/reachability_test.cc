@@ -214,7 +214,41 @@ TEST_F(ReachabilityTest, ThousandsOfMachinesNeedFewProbes) {
   cut(1000, 1000);
   run(8s);
   EXPECT_EQ(found.size(), 40U);
+  EXPECT_LE(most_open, 400U) << "a fifth of the machines";
+}
+
+TEST_F(ReachabilityTest, FindsADeadZoneAtOnceAndThenNeedsFewProbes) {
+  start(5000);
+  cut(1000, 500);
+  run(3500ms);
+  EXPECT_EQ(found.size(), 500U);
+  run(2s);
+  most_open = 0;
+  run(5s);
   EXPECT_LE(most_open, 64U);
+}
+
+TEST_F(ReachabilityTest, LateHeartbeatsOfAllNeitherKillNodesNorHideADeadZone) {
+  start(5000);
+  cut(1000, 500);
+  for (auto pause : {1500ms, 500ms, 1500ms, 500ms, 1500ms}) {
+    for (size_t i = 0; i < machines.size(); ++i) {
+      if (machines[i].heartbeat) monitor.heard(std::to_string(i), kRunning);
+    }
+    world.run_for(pause);
+  }
+  ASSERT_EQ(found.size(), 500U);
+  EXPECT_EQ(*found.begin(), "1000");
+  EXPECT_EQ(*found.rbegin(), "1499");
+}
+
+TEST_F(ReachabilityTest, KeepsOtherMachinesWhenOneIsErased) {
+  start(6);
+  monitor.erase("1");
+  cut(5);
+  run(2600ms);
+  EXPECT_EQ(found, Names{"5"});
+  EXPECT_EQ(monitor.verdict("1"), Reach::kUndecided);
 }
 
 }  // namespace
