@@ -2,15 +2,34 @@
 
 #include <flatbuffers/flatbuffers.h>
 
+#include <array>
+
 #include "bus/kit/kind_follower.h"
+#include "bus/kit/projection.h"
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers {
+namespace {
+
+Object whole_copy(const Object& object) {
+  return Object::trusted(object.kind(), Payload::copy_of(object.bytes()));
+}
+
+// Of other kinds, the diagnosis reads the time of the last write in managedFields.
+std::function<Object(const Object&)> copier_of(const schema::KindInfo& kind) {
+  constexpr std::array<std::string_view, 4> kNumerous = {"pods", "replicasets", "nodes",
+                                                         "endpoints"};
+  if (!is_among(kNumerous, kind.builtin_resource())) return whole_copy;
+  return kit::Projection::without(kind, {"metadata.managedFields"});
+}
+
+}  // namespace
 
 Informers::Informers(bus::Ports ports, kit::Client& client) : ports_(ports), client_(client) {}
 Informers::~Informers() = default;
@@ -18,9 +37,8 @@ Informers::~Informers() = default;
 Informers::Entry& Informers::entry_of(const schema::KindInfo& kind) {
   Entry& entry = all_[kind.qualified_resource()];
   if (entry.informer) return entry;
-  auto trim = [&entry](const Object& object) {
-    return entry.whole ? Object::trusted(object.kind(), Payload::copy_of(object.bytes()))
-                       : of_metadata(object);
+  auto trim = [&entry, copy = copier_of(kind)](const Object& object) {
+    return entry.whole ? copy(object) : of_metadata(object);
   };
   entry.informer = std::make_unique<kit::Informer>(
       ports_, client_, kit::InformerOptions{.kind = &kind, .trim = trim});
@@ -81,9 +99,7 @@ void Informers::on_kind(uint16_t number) {
   }
   if (!served) return;
   auto trim = [](const Object& object) {
-    return diagnosis::may_have_finding(object)
-               ? Object::trusted(object.kind(), Payload::copy_of(object.bytes()))
-               : of_metadata(object);
+    return diagnosis::may_have_finding(object) ? whole_copy(object) : of_metadata(object);
   };
   auto& informer = custom_[number] = std::make_unique<kit::Informer>(
       ports_, client_, kit::InformerOptions{.kind = &kind, .trim = trim});
@@ -94,9 +110,9 @@ void Informers::on_kind(uint16_t number) {
   informer->start();
 }
 
-OwnerIndex& Informers::by_owner(std::string_view group, std::string_view resource) {
+ObjectIndex& Informers::index(std::string_view group, std::string_view resource) {
   const schema::KindInfo& kind = schema::builtin_kind(group, resource);
-  return by_owner_.try_emplace(kind.qualified_resource(), of(group, resource)).first->second;
+  return indexes_.try_emplace(kind.qualified_resource(), of(group, resource)).first->second;
 }
 
 Object of_metadata(const Object& object) {
@@ -144,7 +160,10 @@ Object of_metadata(const Object& object) {
 }
 
 std::string key_of(const Object& object) {
-  return std::string(object.ns()) + "/" + std::string(object.name());
+  std::string_view ns = object.ns(), name = object.name();
+  std::string out;
+  out.reserve(ns.size() + 1 + name.size());
+  return std::move(out.append(ns).append("/").append(name));
 }
 
 Object find(const kit::Informer& informer, std::string_view key) {

@@ -15,6 +15,7 @@
 #include "bus/kit/informer.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "services/controllers/index.h"
 #include "services/controllers/owners.h"
 
 namespace kubus::kit {
@@ -36,10 +37,11 @@ class Informers {
   ~Informers();
   Informers(const Informers&) = delete;
 
-  // Whole objects. Created at the first call. The kind must be a stored one of the registry.
+  // Whole objects, but Pods, ReplicaSets, Nodes and Endpoints without their managedFields. Created
+  // at the first call. The kind must be a stored one of the registry.
   kit::Informer& of(std::string_view group, std::string_view resource);
-  // The objects of such a cache by their owners.
-  OwnerIndex& by_owner(std::string_view group, std::string_view resource);
+  // The objects of such a cache by their owners; Pods also by node and label.
+  ObjectIndex& index(std::string_view group, std::string_view resource);
   // Of every built-in stored kind except Events, which neither own nor are owned. Kinds without a
   // call of of() keep metadata only, see of_metadata().
   std::vector<kit::Informer*> all_kinds();
@@ -70,7 +72,7 @@ class Informers {
   bus::Ports ports_;
   kit::Client& client_;
   std::map<std::string, Entry> all_;
-  std::map<std::string, OwnerIndex> by_owner_;
+  std::map<std::string, ObjectIndex> indexes_;
   std::unique_ptr<kit::KindFollower> kinds_;
   std::map<uint16_t, std::unique_ptr<kit::Informer>> custom_;
   std::vector<Follower> followers_;

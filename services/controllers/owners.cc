@@ -64,6 +64,10 @@ bool same_lifecycle(const Object& before, const Object& now) {
          strings_of(a.finalizers()) == strings_of(b.finalizers());
 }
 
+bool same_spec(const Object& before, const Object& now) {
+  return before && now && before.generation() == now.generation() && same_lifecycle(before, now);
+}
+
 json::object controller_ref(const Object& owner) {
   return {{"apiVersion", owner.kind().api_version()},
           {"kind", owner.kind().kind},
@@ -114,48 +118,6 @@ void send_claims(kit::Pass& pass, const Object& owner, const Claims& claims) {
     pass.merge_patch(o.key(), release_patch(o, {std::string(owner.uid())}), "", o.uid(),
                      o.revision());
   }
-}
-
-OwnerIndex::OwnerIndex(kit::Informer& informer) : informer_(informer) {
-  informer.on_change([this](const kit::Informer::Change& c) {
-    if (c.before && c.now && controller_of(c.before).uid == controller_of(c.now).uid) return;
-    if (c.before) put(c.before, false);
-    if (c.now) put(c.now, true);
-  });
-}
-
-void OwnerIndex::put(const Object& object, bool there) {
-  OwnerRef owner = controller_of(object);
-  auto& map = owner ? owned_ : orphans_;
-  std::string key(owner ? owner.uid : object.ns());
-  Keys& keys = map[key];
-  std::pair<std::string, std::string> name(object.ns(), object.name());
-  there ? void(keys.insert(std::move(name))) : void(keys.erase(name));
-  if (keys.empty()) map.erase(key);
-}
-
-std::vector<Object> OwnerIndex::objects(const Keys* keys) const {
-  std::vector<Object> out;
-  if (!keys) return out;
-  for (const auto& [ns, name] : *keys) {
-    if (Object found = informer_.find(ns, name)) out.push_back(std::move(found));
-  }
-  return out;
-}
-
-std::vector<Object> OwnerIndex::owned_by(std::string_view uid) const {
-  auto at = owned_.find(uid);
-  return objects(at == owned_.end() ? nullptr : &at->second);
-}
-
-size_t OwnerIndex::count_of(std::string_view uid) const {
-  auto at = owned_.find(uid);
-  return at == owned_.end() ? 0 : at->second.size();
-}
-
-std::vector<Object> OwnerIndex::orphans(std::string_view ns) const {
-  auto at = orphans_.find(ns);
-  return objects(at == orphans_.end() ? nullptr : &at->second);
 }
 
 }  // namespace kubus::controllers

@@ -1,11 +1,9 @@
-// Controller references: the one owner that manages an object, an index by it, and how a controller
-// adopts and releases objects by its selector.
+// Controller references: the one owner that manages an object, and how a controller adopts and
+// releases objects by its selector.
 #pragma once
 
 #include <boost/json/object.hpp>
 #include <functional>
-#include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +25,8 @@ OwnerRef controller_of(const Object& object);
 std::string controller_key(const Object& object, const schema::KindInfo& kind);
 // Whether two versions are of one object, and agree in its controller, finalizers and deletion.
 bool same_lifecycle(const Object& before, const Object& now);
+// The same, and in their generation. False if one is empty.
+bool same_spec(const Object& before, const Object& now);
 // The reference that a new dependent needs.
 boost::json::object controller_ref(const Object& owner);
 
@@ -50,25 +50,5 @@ Claims claim(const Object& owner, const selectors::LabelSelector& selector,
              const std::function<bool(const Object&)>& adoptable);
 // Sends the patches for what is adopted and released.
 void send_claims(kit::Pass& pass, const Object& owner, const Claims& claims);
-
-// The objects of one kind by the uid of their controller, and those without one by namespace.
-// Construct it before the handlers that use it.
-class OwnerIndex {
- public:
-  explicit OwnerIndex(kit::Informer& informer);
-  OwnerIndex(const OwnerIndex&) = delete;
-
-  std::vector<Object> owned_by(std::string_view uid) const;
-  std::vector<Object> orphans(std::string_view ns) const;
-  size_t count_of(std::string_view uid) const;
-
- private:
-  using Keys = std::set<std::pair<std::string, std::string>>;
-  void put(const Object& object, bool there);
-  std::vector<Object> objects(const Keys* keys) const;
-
-  kit::Informer& informer_;
-  std::map<std::string, Keys, std::less<>> owned_, orphans_;
-};
 
 }  // namespace kubus::controllers

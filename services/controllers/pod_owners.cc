@@ -36,7 +36,7 @@ Result<selectors::LabelSelector> selector_in(const schema::KindInfo& kind,
 PodOwners::PodOwners(Shared& shared, kit::Informer& owners, Wake wake)
     : ports_(shared.ports),
       owners_(owners),
-      index_(shared.informers.by_owner("", "pods")),
+      index_(shared.informers.index("", "pods")),
       wake_(std::move(wake)) {
   owners.on_change([this](const kit::Informer::Change& c) { on_owner(c); });
   shared.informers.of("", "pods").on_change([this](const kit::Informer::Change& c) { on_pod(c); });
@@ -45,63 +45,59 @@ PodOwners::PodOwners(Shared& shared, kit::Informer& owners, Wake wake)
 // ---- events ----
 
 void PodOwners::on_owner(const kit::Informer::Change& change) {
-  if (change.now) return wake_(key_of(change.now), revision_of(change), {});
-  if (change.before) selectors_.erase(key_of(change.before));
+  if (change.now) {
+    return wake_(key_of(change.now), {.revision = revision_of(change),
+                                      .routine = same_spec(change.before, change.now)});
+  }
+  if (!change.before) return;
+  selectors_.erase(key_of(change.before));
+  versions_.erase(key_of(change.before));
 }
 
 void PodOwners::on_pod(const kit::Informer::Change& change) {
   Revision revision = revision_of(change);
   if (change.before && change.now && is_same_member(change.before, change.now)) {
+    if (ready_since(change.before) == ready_since(change.now)) return;
     // A pass reads all Pods of the owner, so a large one waits for news of several.
     size_t pods = index_.count_of(controller_of(change.now).uid);
     bus::Duration delay =
         std::min<bus::Duration>(kMaxReadinessDelay, std::chrono::milliseconds(pods));
-    if (ready_since(change.before) != ready_since(change.now))
-      wake_owner(change.now, revision, delay);
-    return;
+    return wake_owner(change.now, {revision, delay, true});
   }
-  if (change.before) wake_owner(change.before, revision);
+  bool replaced = change.before && change.now && change.before.uid() != change.now.uid();
+  News news{.revision = revision,
+            .routine = change.before && change.before.terminating() && !replaced};
+  if (change.before) wake_owner(change.before, news);
   if (!change.now) return;
-  wake_owner(change.now, revision);
-  if (!controller_of(change.now) && !change.now.terminating()) wake_matching(change.now, revision);
+  wake_owner(change.now, news);
+  if (controller_of(change.now) || change.now.terminating()) return;
+  // An owner without a known selector still has its first pass to come.
+  for (const std::string& key : selectors_.matching(change.now.ns(), change.now)) wake_(key, news);
 }
 
-void PodOwners::wake_owner(const Object& pod, Revision revision, bus::Duration delay) {
+void PodOwners::wake_owner(const Object& pod, const News& news) {
   std::string key = controller_key(pod, *owners_.options().kind);
-  if (!key.empty()) wake_(key, revision, delay);
-}
-
-void PodOwners::wake_matching(const Object& pod, Revision revision) {
-  auto lookup = [&](std::string_view key) { return pod.label(key); };
-  const auto& all = owners_.all();
-  for (auto at = all.lower_bound({std::string(pod.ns()), ""}); at != all.end(); ++at) {
-    if (at->first.first != pod.ns()) break;
-    auto known = selectors_.find(key_of(at->second));
-    // An owner without a known selector still has its first pass to come.
-    if (known != selectors_.end() && known->second.selector.matches(lookup)) {
-      wake_(known->first, revision, {});
-    }
-  }
+  if (!key.empty()) wake_(key, news);
 }
 
 // ---- claims ----
 
 const selectors::LabelSelector* PodOwners::selector_of(const Object& owner,
                                                        const json::object& value) {
-  auto [at, fresh] = selectors_.try_emplace(key_of(owner));
-  Selector& known = at->second;
-  if (!fresh && known.uid == owner.uid() && known.generation == owner.generation()) {
-    return &known.selector;
-  }
+  std::string key = key_of(owner);
+  Version version(owner.uid(), owner.generation());
+  if (auto known = versions_.find(key); known != versions_.end() && known->second == version)
+    return selectors_.find(key);
   auto selector = selector_in(owner.kind(), object_in(value, "spec"));
   if (!selector || selector->everything()) {
-    ports_.log.error(owner.kind().singular + " " + key_of(owner) +
-                     ": spec.selector is invalid or empty");
-    selectors_.erase(at);
+    ports_.log.error(owner.kind().singular + " " + key + ": spec.selector is invalid or empty");
+    selectors_.erase(key);
+    versions_.erase(key);
     return nullptr;
   }
-  known = {std::string(owner.uid()), owner.generation(), *std::move(selector)};
-  return &known.selector;
+  versions_[key] = std::move(version);
+  selectors_.put(key, owner.ns(), *std::move(selector));
+  return selectors_.find(key);
 }
 
 std::optional<std::vector<Object>> PodOwners::claim(
@@ -110,7 +106,7 @@ std::optional<std::vector<Object>> PodOwners::claim(
   const auto* selector = selector_of(owner, value);
   if (!selector) return std::nullopt;
   Claims claims = controllers::claim(owner, *selector, index_.owned_by(owner.uid()),
-                                     index_.orphans(owner.ns()), adoptable);
+                                     index_.orphans(owner.ns(), *selector), adoptable);
   send_claims(pass, owner, claims);
   return std::move(claims.owned);
 }

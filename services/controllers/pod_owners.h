@@ -18,7 +18,13 @@ namespace kubus::controllers {
 
 class PodOwners {
  public:
-  using Wake = std::function<void(const std::string& key, Revision revision, bus::Duration delay)>;
+  struct News {
+    Revision revision;
+    bus::Duration delay = {};  // for which a large owner should wait for more
+    // Nothing has changed but a status, a Pod's readiness, or a Pod that was terminating already.
+    bool routine = false;
+  };
+  using Wake = std::function<void(const std::string& key, const News& news)>;
 
   // `wake` is called with the key of each owner that a change of it or of a Pod concerns.
   PodOwners(Shared& shared, kit::Informer& owners, Wake wake);
@@ -34,22 +40,18 @@ class PodOwners {
                                               const boost::json::object& value);
 
  private:
-  struct Selector {
-    std::string uid;
-    int64_t generation = 0;
-    selectors::LabelSelector selector;
-  };
+  using Version = std::pair<std::string, int64_t>;  // uid and generation
 
   void on_owner(const kit::Informer::Change& change);
   void on_pod(const kit::Informer::Change& change);
-  void wake_owner(const Object& pod, Revision revision, bus::Duration delay = {});
-  void wake_matching(const Object& pod, Revision revision);
+  void wake_owner(const Object& pod, const News& news);
 
   bus::Ports ports_;
   kit::Informer& owners_;
-  OwnerIndex& index_;
+  ObjectIndex& index_;
   Wake wake_;
-  std::map<std::string, Selector, std::less<>> selectors_;  // by key
+  SelectorIndex selectors_;
+  std::map<std::string, Version, std::less<>> versions_;  // of the owners in `selectors_`
 };
 
 }  // namespace kubus::controllers

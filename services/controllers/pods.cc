@@ -30,6 +30,11 @@ const core::v1::PodCondition* readiness(const Object& pod) {
 
 }  // namespace
 
+std::string_view node_of(const Object& pod) {
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  return spec && spec->node_name() ? spec->node_name()->string_view() : std::string_view();
+}
+
 bool active(const Object& pod) {
   return !pod.terminating() && !pods::is_finished(pod);
 }

@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "schemas/lib/object.h"
 
 namespace kubus::controllers {
 
+// The name of the Pod's node; "" : none.
+std::string_view node_of(const Object& pod);
 // Neither finished nor terminating.
 bool active(const Object& pod);
 bool ready(const Object& pod);

@@ -6,7 +6,6 @@
 #include <tuple>
 
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/pods.h"
 
 namespace kubus::controllers {

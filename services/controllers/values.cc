@@ -1,11 +1,17 @@
 #include "services/controllers/values.h"
 
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::controllers {
 
 namespace json = boost::json;
+
+json::object part_of(const Object& object, std::string_view field) {
+  json::value part = codec::part_to_value(object.kind(), object.bytes(), field);
+  return part.is_object() ? std::move(part.get_object()) : json::object();
+}
 
 std::optional<int64_t> int_in(const json::object& o, std::string_view key) {
   const json::value* v = o.if_contains(key);

@@ -11,9 +11,12 @@
 #include <vector>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/object.h"
 
 namespace kubus::controllers {
 
+// Decodes one table of an object, such as "spec"; empty if the object has none.
+boost::json::object part_of(const Object& object, std::string_view field);
 // nullopt: the field is absent or no whole number.
 std::optional<int64_t> int_in(const boost::json::object& o, std::string_view key);
 // A number, or a percentage of `total`, rounded up if `up`. `otherwise`: the text if it's absent.

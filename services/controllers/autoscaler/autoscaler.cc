@@ -14,6 +14,7 @@
 #include "schemas/lib/selectors/selectors.h"
 #include "services/controllers/autoscaler/plan.h"
 #include "services/controllers/controller.h"
+#include "services/controllers/pods.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::autoscaler {
@@ -77,7 +78,6 @@ class Autoscalers : public Controller {
   void read_adapters(const std::string& key, Result<Scale> scale);
   bool is_aggregated(const std::string& api_service) const;
   void reconcile(kit::Pass& pass);
-  void for_pods_in(std::string_view ns, const std::function<void(const Object&)>& f) const;
   std::vector<Object> selected(std::string_view ns, const Result<Scale>& scale) const;
   void write(kit::Pass& pass, const Object& autoscaler, const Scale& scale, const Plan& plan);
 
@@ -85,6 +85,7 @@ class Autoscalers : public Controller {
   kit::Client& client_;
   kit::Informer& autoscalers_;
   kit::Informer& pods_;
+  ObjectIndex& pod_index_;
   kit::Informer& api_services_;
   usage::UsageReader usage_;
   AdapterReader adapters_;
@@ -101,6 +102,7 @@ Autoscalers::Autoscalers(Shared& shared)
       client_(shared.client),
       autoscalers_(shared.informers.of("autoscaling", "horizontalpodautoscalers")),
       pods_(shared.informers.of("", "pods")),
+      pod_index_(shared.informers.index("", "pods")),
       api_services_(shared.informers.of("apiregistration.k8s.io", "apiservices")),
       usage_(shared.ports, shared.client),
       adapters_(shared.ports, shared.client),
@@ -137,9 +139,9 @@ void Autoscalers::measure() {
   for (const auto& [name, autoscaler] : autoscalers_.all()) {
     if (autoscaler.ns() == ns) continue;
     ns = autoscaler.ns();
-    for_pods_in(ns, [&](const Object& pod) {
-      if (auto node = pod.field("spec.nodeName")) nodes.insert(*std::move(node));
-    });
+    for (const Object& pod : pod_index_.selected(ns, {})) {
+      if (!node_of(pod).empty()) nodes.emplace(node_of(pod));
+    }
   }
   usage_.read({nodes.begin(), nodes.end()},
               [this](const std::vector<usage::NodeUsage>& usage) { on_usage(usage); });
@@ -219,23 +221,10 @@ void Autoscalers::reconcile(kit::Pass& pass) {
     pass.merge_patch(autoscaler.key(), json::serialize(status), "status", autoscaler.uid());
 }
 
-void Autoscalers::for_pods_in(std::string_view ns,
-                              const std::function<void(const Object&)>& f) const {
-  const auto& pods = pods_.all();
-  for (auto p = pods.lower_bound(std::pair(std::string(ns), std::string())); p != pods.end(); ++p) {
-    if (p->first.first != ns) break;
-    f(p->second);
-  }
-}
-
 std::vector<Object> Autoscalers::selected(std::string_view ns, const Result<Scale>& scale) const {
-  std::vector<Object> out;
   auto selector = selectors::LabelSelector::parse(scale ? scale->selector : "");
-  if (!selector || selector->everything()) return out;
-  for_pods_in(ns, [&](const Object& pod) {
-    if (selector->matches([&](std::string_view key) { return pod.label(key); })) out.push_back(pod);
-  });
-  return out;
+  if (!selector || selector->everything()) return {};
+  return pod_index_.selected(ns, *selector);
 }
 
 // The new number and the status that reports it are one transaction.

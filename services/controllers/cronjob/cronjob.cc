@@ -39,7 +39,7 @@ class CronJobs : public Controller {
   bus::Ports ports_;
   kit::Informer& cron_jobs_;
   kit::Informer& jobs_;
-  OwnerIndex& index_;  // of Jobs
+  ObjectIndex& index_;  // of Jobs
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
   std::map<std::string, Result<cron::TimeZone>> zones_;  // that were found
@@ -51,7 +51,7 @@ CronJobs::CronJobs(Shared& shared)
     : ports_(shared.ports),
       cron_jobs_(shared.informers.of("batch", "cronjobs")),
       jobs_(shared.informers.of("batch", "jobs")),
-      index_(shared.informers.by_owner("batch", "jobs")),
+      index_(shared.informers.index("batch", "jobs")),
       recorder_(shared.ports, shared.client, {.component = "cronjob-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "cronjob"}, {&cron_jobs_, &jobs_},
                   [this](kit::Pass& pass) { reconcile(pass); }) {

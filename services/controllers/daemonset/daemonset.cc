@@ -52,13 +52,14 @@ DaemonSets::DaemonSets(Shared& shared)
       nodes_(shared.informers.of("", "nodes")),
       revisions_(shared.informers.of("apps", "controllerrevisions")),
       owners_(shared, sets_,
-              [this](const std::string& key, Revision revision, bus::Duration delay) {
-                reconciler_.add(key, revision, delay);
+              [this](const std::string& key, const PodOwners::News& news) {
+                reconciler_.add(key, news.revision, news.delay);
               }),
       revision_cache_(
           shared, *sets_.options().kind,
           [this](const std::string& key, Revision revision) { reconciler_.add(key, revision); }),
-      recorder_(shared.ports, shared.client, {.component = "daemonset-controller"}),
+      recorder_(shared.ports, shared.client,
+                {.component = "daemonset-controller", .combine = true}),
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
       reconciler_(shared.ports, shared.client, {.name = "daemonset"},
                   {&sets_, &pods_, &nodes_, &revisions_},

@@ -10,8 +10,8 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/os.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/pod_control.h"
+#include "services/controllers/pods.h"
 #include "services/controllers/taints.h"
 #include "services/controllers/values.h"
 

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/apps/v1/apps_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "services/common/kinds/pods/pods.h"
@@ -17,6 +19,11 @@ namespace {
 
 namespace json = boost::json;
 
+bool recreates(const Object& deployment) {
+  const auto* spec = deployment.as<apps::v1::Deployment>()->spec();
+  return spec && spec->strategy() && text_of(spec->strategy()->type()) == "Recreate";
+}
+
 }  // namespace
 
 class Deployments : public Controller {
@@ -27,7 +34,7 @@ class Deployments : public Controller {
  private:
   void on_set(const kit::Informer::Change& change);
   void on_pod_gone(const Object& pod, Revision revision);
-  void wake_owner(const Object& set, Revision revision);
+  void wake_owner(const Object& set, Revision revision, bus::Duration delay);
   void wake_matching(const Object& set, Revision revision);
   void reconcile(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& deployment, const Plan& plan);
@@ -37,7 +44,7 @@ class Deployments : public Controller {
   kit::Informer& deployments_;
   kit::Informer& sets_;
   kit::Informer& pods_;
-  OwnerIndex &sets_by_owner_, &pods_by_owner_;
+  ObjectIndex &sets_by_owner_, &pods_by_owner_;
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
 };
@@ -47,13 +54,14 @@ Deployments::Deployments(Shared& shared)
       deployments_(shared.informers.of("apps", "deployments")),
       sets_(shared.informers.of("apps", "replicasets")),
       pods_(shared.informers.of("", "pods")),
-      sets_by_owner_(shared.informers.by_owner("apps", "replicasets")),
-      pods_by_owner_(shared.informers.by_owner("", "pods")),
+      sets_by_owner_(shared.informers.index("apps", "replicasets")),
+      pods_by_owner_(shared.informers.index("", "pods")),
       recorder_(shared.ports, shared.client, {.component = "deployment-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "deployment"},
                   {&deployments_, &sets_, &pods_}, [this](kit::Pass& pass) { reconcile(pass); }) {
   deployments_.on_change([this](const kit::Informer::Change& c) {
-    if (c.now) reconciler_.add(key_of(c.now), revision_of(c));
+    bus::Duration delay = same_spec(c.before, c.now) ? reconciler_.gather_time() : bus::Duration();
+    if (c.now) reconciler_.add(key_of(c.now), revision_of(c), delay);
   });
   sets_.on_change([this](const kit::Informer::Change& c) { on_set(c); });
   pods_.on_change([this](const kit::Informer::Change& c) {
@@ -68,15 +76,17 @@ Deployments::Deployments(Shared& shared)
 
 void Deployments::on_set(const kit::Informer::Change& change) {
   Revision revision = revision_of(change);
-  if (change.before) wake_owner(change.before, revision);
+  // While many Deployments roll out, each takes a step for several changes of its sets.
+  bool lost = change.before && !(change.now && same_lifecycle(change.before, change.now));
+  if (lost) wake_owner(change.before, revision, {});
   if (!change.now) return;
-  wake_owner(change.now, revision);
+  wake_owner(change.now, revision, reconciler_.gather_time());
   if (!controller_of(change.now)) wake_matching(change.now, revision);
 }
 
-void Deployments::wake_owner(const Object& set, Revision revision) {
+void Deployments::wake_owner(const Object& set, Revision revision, bus::Duration delay) {
   std::string key = controller_key(set, *deployments_.options().kind);
-  if (!key.empty()) reconciler_.add(key, revision);
+  if (!key.empty()) reconciler_.add(key, revision, delay);
 }
 
 // Sets without a controller are rare, so every Deployment of the namespace checks them.
@@ -91,7 +101,11 @@ void Deployments::wake_matching(const Object& set, Revision revision) {
 // With the strategy Recreate, a Deployment waits for the last old Pod.
 void Deployments::on_pod_gone(const Object& pod, Revision revision) {
   std::string key = controller_key(pod, *sets_.options().kind);
-  if (Object set = key.empty() ? Object() : find(sets_, key)) wake_owner(set, revision);
+  Object set = key.empty() ? Object() : find(sets_, key);
+  key = set ? controller_key(set, *deployments_.options().kind) : "";
+  Object deployment = key.empty() ? Object() : find(deployments_, key);
+  if (deployment && recreates(deployment))
+    reconciler_.add(key, revision, reconciler_.gather_time());
 }
 
 // ---- actions ----
@@ -115,7 +129,7 @@ void Deployments::reconcile(kit::Pass& pass) {
     return ports_.log.error("deployment " + pass.key() + " has an invalid or empty spec.selector");
   }
   Claims claims = claim(deployment, *selector, sets_by_owner_.owned_by(deployment.uid()),
-                        sets_by_owner_.orphans(deployment.ns()),
+                        sets_by_owner_.orphans(deployment.ns(), *selector),
                         [](const Object& set) { return !set.terminating(); });
   send_claims(pass, deployment, claims);
   auto taken = [&](const std::string& name) { return bool(sets_.find(deployment.ns(), name)); };

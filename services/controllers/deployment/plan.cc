@@ -282,8 +282,8 @@ class Planner {
 Set set_of(const Object& object) {
   Set out;
   out.object = object;
-  out.value =
-      codec::to_value(object.kind(), object.bytes(), {}, patch::FieldsForm::kOpaque).as_object();
+  out.value = std::move(
+      codec::to_value(object.kind(), object.bytes(), {}, patch::FieldsForm::kOpaque).as_object());
   const json::object& status = object_in(out.value, "status");
   out.spec = int_in(object_in(out.value, "spec"), "replicas").value_or(1);
   out.replicas = int_in(status, "replicas").value_or(0);

@@ -21,10 +21,6 @@ std::optional<Scale> scale_of(const Object& object) {
   return Scale{std::string(object.uid()), spec == nullptr ? 1 : spec->replicas().value_or(1)};
 }
 
-bool same_spec(const Object& before, const Object& now) {
-  return before && now && before.generation() == now.generation() && same_lifecycle(before, now);
-}
-
 }  // namespace
 
 class Budgets : public Controller {
@@ -36,12 +32,9 @@ class Budgets : public Controller {
   void on_budget(const kit::Informer::Change& change);
   void on_pod(const kit::Informer::Change& change);
   void on_workload(const kit::Informer::Change& change);
-  // Calls f with the key and selector of each budget in a namespace.
-  template <class F>
-  void each_budget(std::string_view ns, F f) const;
+  void wake_for_pods_of(const Object& owner, Revision revision);
   void wake_selecting(const Object& pod, Revision revision);
   void reconcile(kit::Pass& pass);
-  std::vector<Object> selected(std::string_view ns, const selectors::LabelSelector& selector) const;
   std::optional<Scale> scale_of_owner(const Object& pod) const;
 
   bus::Ports ports_;
@@ -51,7 +44,8 @@ class Budgets : public Controller {
   kit::Informer& replica_sets_;
   kit::Informer& stateful_sets_;
   kit::Informer& replication_controllers_;
-  std::map<std::string, selectors::LabelSelector, std::less<>> selectors_;  // by key of budget
+  ObjectIndex &pod_index_, &set_index_;
+  SelectorIndex selectors_;  // by key of budget
   kit::Reconciler reconciler_;
 };
 
@@ -63,6 +57,8 @@ Budgets::Budgets(Shared& shared)
       replica_sets_(shared.informers.of("apps", "replicasets")),
       stateful_sets_(shared.informers.of("apps", "statefulsets")),
       replication_controllers_(shared.informers.of("", "replicationcontrollers")),
+      pod_index_(shared.informers.index("", "pods")),
+      set_index_(shared.informers.index("apps", "replicasets")),
       reconciler_(shared.ports, shared.client, {.name = "disruption"},
                   {&budgets_, &pods_, &deployments_, &replica_sets_, &stateful_sets_,
                    &replication_controllers_},
@@ -83,28 +79,18 @@ void Budgets::on_budget(const kit::Informer::Change& change) {
   }
   std::string key = key_of(change.now);
   bool known = same_spec(change.before, change.now);
-  if (!known || !selectors_.contains(key)) {
+  if (!known || selectors_.find(key) == nullptr) {
     auto selector = selectors::LabelSelector::from_value(
         codec::part_to_value(change.now.kind(), change.now.bytes(), "spec.selector"));
     if (!selector) return;  // the store accepts no invalid one
-    selectors_.insert_or_assign(key, *std::move(selector));
+    selectors_.put(key, change.now.ns(), *std::move(selector));
   }
   reconciler_.add(key, revision_of(change));
 }
 
-template <class F>
-void Budgets::each_budget(std::string_view ns, F f) const {
-  std::string prefix = std::string(ns) + "/";
-  for (auto at = selectors_.lower_bound(prefix);
-       at != selectors_.end() && at->first.starts_with(prefix); ++at)
-    f(at->first, at->second);
-}
-
 void Budgets::wake_selecting(const Object& pod, Revision revision) {
-  each_budget(pod.ns(), [&](const std::string& key, const selectors::LabelSelector& selector) {
-    if (selector.matches([&](std::string_view label) { return pod.label(label); }))
-      reconciler_.add(key, revision, kPodDelay);
-  });
+  for (const std::string& key : selectors_.matching(pod.ns(), pod))
+    reconciler_.add(key, revision, kPodDelay);
 }
 
 void Budgets::on_pod(const kit::Informer::Change& change) {
@@ -121,25 +107,22 @@ void Budgets::on_workload(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
   if (!any || selectors_.empty()) return;
   if (same_spec(change.before, change.now)) return;
-  each_budget(any.ns(), [&](const std::string& key, const selectors::LabelSelector&) {
-    reconciler_.add(key, revision_of(change), kPodDelay);
-  });
+  // After a new list, one change can stand for the deletion of an object and its successor.
+  if (change.before && change.before.uid() != any.uid()) on_workload({change.before, Object()});
+  wake_for_pods_of(any, revision_of(change));
+  for (const Object& set : set_index_.owned_by(any.uid()))
+    wake_for_pods_of(set, revision_of(change));
+}
+
+void Budgets::wake_for_pods_of(const Object& owner, Revision revision) {
+  Object previous;
+  for (const Object& pod : pod_index_.owned_by(owner.uid())) {
+    if (!previous || !pod.has_labels_of(previous)) wake_selecting(pod, revision);
+    previous = pod;
+  }
 }
 
 // ---- one budget ----
-
-std::vector<Object> Budgets::selected(std::string_view ns,
-                                      const selectors::LabelSelector& selector) const {
-  std::vector<Object> out;
-  const auto& all = pods_.all();
-  for (auto at = all.lower_bound({std::string(ns), ""}); at != all.end() && at->first.first == ns;
-       ++at) {
-    const Object& pod = at->second;
-    if (selector.matches([&](std::string_view label) { return pod.label(label); }))
-      out.push_back(pod);
-  }
-  return out;
-}
 
 std::optional<Scale> Budgets::scale_of_owner(const Object& pod) const {
   OwnerRef owner = controller_of(pod);
@@ -160,10 +143,10 @@ std::optional<Scale> Budgets::scale_of_owner(const Object& pod) const {
 
 void Budgets::reconcile(kit::Pass& pass) {
   Object budget = find(budgets_, pass.key());
-  auto selector = selectors_.find(pass.key());
-  if (!budget || selector == selectors_.end()) return;
+  const auto* selector = selectors_.find(pass.key());
+  if (!budget || selector == nullptr) return;
   boost::json::value value = codec::to_value(budget.kind(), budget.bytes());
-  std::vector<Object> pods = selected(budget.ns(), selector->second);
+  std::vector<Object> pods = pod_index_.selected(budget.ns(), *selector);
   Plan next = plan(
       {budget, value.as_object(), pods, [this](const Object& pod) { return scale_of_owner(pod); }},
       ports_.clock.wall_seconds());

@@ -36,7 +36,7 @@ class Endpoints : public Controller {
   kit::Informer& services_;
   kit::Informer& endpoints_;
   kit::Informer& slices_;
-  OwnerIndex& slices_by_owner_;
+  ObjectIndex& slices_by_owner_;
   kit::Reconciler reconciler_;
   std::set<std::string, std::less<>> left_behind_;  // uids of Endpoints whose Service was deleted
 };
@@ -46,7 +46,7 @@ Endpoints::Endpoints(Shared& shared)
       services_(shared.informers.of("", "services")),
       endpoints_(shared.informers.of("", "endpoints")),
       slices_(shared.informers.of("discovery.k8s.io", "endpointslices")),
-      slices_by_owner_(shared.informers.by_owner("discovery.k8s.io", "endpointslices")),
+      slices_by_owner_(shared.informers.index("discovery.k8s.io", "endpointslices")),
       reconciler_(shared.ports, shared.client, {.name = "endpoints"},
                   {&services_, &endpoints_, &slices_},
                   [this](kit::Pass& pass) { reconcile(pass); }) {
@@ -54,7 +54,7 @@ Endpoints::Endpoints(Shared& shared)
   endpoints_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
     if (!c.now && any) left_behind_.erase(std::string(any.uid()));
-    if (any) wake(key_of(any), revision_of(c));
+    if (any && !reconciler_.wrote(key_of(any), revision_of(c))) wake(key_of(any), revision_of(c));
   });
   slices_.on_change([this](const kit::Informer::Change& c) {
     const Object& any = c.now ? c.now : c.before;
@@ -74,7 +74,8 @@ void Endpoints::on_service(const kit::Informer::Change& change) {
 void Endpoints::wake(const std::string& key, Revision revision) {
   Object endpoints = find(endpoints_, key);
   bool follows = endpoints && endpoints.label(kManagedBy) == kManager;
-  reconciler_.add(key, revision, follows ? kGatherTime : bus::Duration());
+  reconciler_.add(key, revision,
+                  (follows ? kGatherTime : bus::Duration()) + reconciler_.gather_time());
 }
 
 void Endpoints::reconcile(kit::Pass& pass) {

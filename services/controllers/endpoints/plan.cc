@@ -5,7 +5,10 @@
 #include <boost/json/parse.hpp>
 #include <map>
 
+#include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/patch/fieldset.h"
 #include "services/controllers/endpoints/patches.h"
 #include "services/controllers/endpointslice/plan.h"
 #include "services/controllers/values.h"
@@ -23,7 +26,7 @@ struct Subset {
 };
 
 json::object address_of(const json::object& endpoint) {
-  json::array addresses = array_in(endpoint, "addresses");
+  const json::array& addresses = array_in(endpoint, "addresses");
   json::object out{{"ip", addresses.empty() ? json::value("") : addresses[0]}};
   for (const char* field : {"hostname", "nodeName", "targetRef"}) {
     if (const json::value* v = endpoint.if_contains(field)) out[field] = *v;
@@ -34,12 +37,13 @@ json::object address_of(const json::object& endpoint) {
 class EndpointsPlanner {
  public:
   EndpointsPlanner(const Object& service, const std::vector<Object>& slices, size_t max_addresses)
-      : service_(codec::to_value(service.kind(), service.bytes())), room_(max_addresses) {
+      : service_(service), room_(max_addresses) {
     // Endpoints have addresses of the primary family only.
     std::string family = endpointslice::families_of(service).front();
     for (const Object& slice : slices) {
       if (slice.terminating()) continue;
-      json::value whole = codec::to_value(slice.kind(), slice.bytes());
+      json::value whole =
+          codec::to_value(slice.kind(), slice.bytes(), {}, patch::FieldsForm::kOpaque);
       if (text_in(whole.as_object(), "addressType") == family) add(whole.as_object());
     }
   }
@@ -56,11 +60,10 @@ class EndpointsPlanner {
       out["ports"] = json::parse(ports);
       subsets.push_back(std::move(out));
     }
-    const json::object& from = object_in(service_.as_object(), "metadata");
-    json::object labels = endpointslice::inherited_labels(service_.as_object()), annotations;
+    json::object labels = endpointslice::inherited_labels(service_), annotations;
     labels[kManagedBy] = kManager;
     if (over) annotations[kOverCapacity] = "truncated";
-    json::object meta = {{"name", text_in(from, "name")}, {"labels", std::move(labels)}};
+    json::object meta = {{"name", service_.name()}, {"labels", std::move(labels)}};
     if (!annotations.empty()) meta["annotations"] = std::move(annotations);
     return {{"metadata", std::move(meta)}, {"subsets", std::move(subsets)}};
   }
@@ -68,7 +71,7 @@ class EndpointsPlanner {
  private:
   void add(const json::object& slice) {
     // These Pods have none of the ports that the Service names.
-    bool needs_ports = !array_in(object_in(service_.as_object(), "spec"), "ports").empty();
+    bool needs_ports = !Elements(service_.as<core::v1::Service>()->spec()->ports()).empty();
     if (needs_ports && array_in(slice, "ports").empty()) return;
     Subset& subset = subsets_[json::serialize(array_in(slice, "ports"))];
     for (const json::value& v : array_in(slice, "endpoints")) {
@@ -99,7 +102,7 @@ class EndpointsPlanner {
     return out;
   }
 
-  json::value service_;
+  const Object& service_;
   size_t room_;
   std::map<std::string, Subset> subsets_;  // by ports
 };

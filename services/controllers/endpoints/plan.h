@@ -18,8 +18,8 @@ struct Plan {
   std::optional<boost::json::object> create;
   std::string patch;  // of the existing ones; "" : they are current
 };
-// `slices`: those of the Service. `endpoints`: empty if there are none. They list up to
-// `max_addresses`, ready ones first.
+// `service` has a selector. `slices`: those of the Service. `endpoints`: empty if there are none.
+// They list up to `max_addresses`, ready ones first.
 Plan plan(const Object& service, const std::vector<Object>& slices, const Object& endpoints,
           size_t max_addresses = 1000);
 

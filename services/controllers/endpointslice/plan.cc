@@ -9,8 +9,8 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/owners.h"
@@ -49,46 +49,103 @@ json::array ports_for(const json::object& spec, const Object& pod) {
   return out;
 }
 
-// Hints for the proxies of nodes: by zone, and with PreferSameNode by node, too.
-json::object hints_of(std::string_view distribution, const json::object& endpoint) {
-  json::object out;
-  auto add = [&](const char* hint, std::string_view name) {
-    if (!name.empty()) out[hint] = json::array{json::object{{"name", name}}};
-  };
-  if (!distribution.empty()) add("forZones", text_in(endpoint, "zone"));
-  if (distribution == "PreferSameNode") add("forNodes", text_in(endpoint, "nodeName"));
-  return out;
-}
+// What a slice should say about a Pod. Plans compare it with the slice as it is stored, and build
+// JSON only for slices that change. Empty texts are left out.
+struct Endpoint {
+  const Object* pod = nullptr;
+  std::string_view address, hostname, node, zone;
+  std::string_view for_zone, for_node;  // hints for the proxies of nodes
+  bool ready = false, serving = false, terminating = false;
+};
 
-json::object endpoint_of(const Object& pod, std::string_view address, std::string_view service,
-                         const json::object& service_spec) {
-  bool is_ready = ready(pod), terminating = pod.terminating();
-  bool is_published =
-      flag_in(service_spec, "publishNotReadyAddresses") || (is_ready && !terminating);
-  json::object out = {
-      {"addresses", json::array{address}},
-      {"conditions",
-       json::object{{"ready", is_published}, {"serving", is_ready}, {"terminating", terminating}}},
-      {"targetRef",
-       json::object{
-           {"kind", "Pod"}, {"namespace", pod.ns()}, {"name", pod.name()}, {"uid", pod.uid()}}}};
-  const auto* spec = pod_in(pod).spec();
-  if (spec && !text_of(spec->node_name()).empty()) out["nodeName"] = text_of(spec->node_name());
+Endpoint endpoint_of(const Object& pod, std::string_view address, std::string_view service,
+                     bool publish_all) {
+  Endpoint out{.pod = &pod, .address = address, .node = node_of(pod)};
+  out.serving = ready(pod);
+  out.terminating = pod.terminating();
+  out.ready = publish_all || (out.serving && !out.terminating);
   // Other Services of the Pod don't know it by this name.
-  if (spec && !text_of(spec->hostname()).empty() && text_of(spec->subdomain()) == service)
-    out["hostname"] = text_of(spec->hostname());
+  const auto* spec = pod_in(pod).spec();
+  if (spec && text_of(spec->subdomain()) == service) out.hostname = text_of(spec->hostname());
   return out;
 }
 
-std::string uid_of(const json::value& endpoint) {
-  return std::string(text_in(object_in(endpoint.as_object(), "targetRef"), "uid"));
+json::object json_of(const Endpoint& e) {
+  json::object out, hints;
+  out["addresses"].emplace_array().emplace_back(e.address);
+  out["conditions"].emplace_object() = {
+      {"ready", e.ready}, {"serving", e.serving}, {"terminating", e.terminating}};
+  out["targetRef"].emplace_object() = {
+      {"kind", "Pod"}, {"namespace", e.pod->ns()}, {"name", e.pod->name()}, {"uid", e.pod->uid()}};
+  if (!e.node.empty()) out["nodeName"] = e.node;
+  if (!e.hostname.empty()) out["hostname"] = e.hostname;
+  if (!e.zone.empty()) out["zone"] = e.zone;
+  if (!e.for_zone.empty()) hints["forZones"] = json::array{json::object{{"name", e.for_zone}}};
+  if (!e.for_node.empty()) hints["forNodes"] = json::array{json::object{{"name", e.for_node}}};
+  if (!hints.empty()) out["hints"] = std::move(hints);
+  return out;
 }
 
-// A slice with its present and its next endpoints.
+json::array json_of(const std::vector<Endpoint>& endpoints) {
+  json::array out;
+  out.reserve(endpoints.size());
+  for (const Endpoint& e : endpoints) out.push_back(json_of(e));
+  return out;
+}
+
+template <class Hints>
+bool is_hint(const Hints* hints, std::string_view name) {
+  Elements all(hints);
+  return name.empty() ? all.empty() : all.size() == 1 && text_of(all[0]->name()) == name;
+}
+
+bool refers_to(const core::v1::ObjectReference* r, const Object& pod) {
+  return r && text_of(r->kind()) == "Pod" && text_of(r->namespace_()) == pod.ns() &&
+         text_of(r->name()) == pod.name() && text_of(r->uid()) == pod.uid() &&
+         text_of(r->api_version()).empty() && text_of(r->resource_version()).empty() &&
+         text_of(r->field_path()).empty();
+}
+
+bool is_stored_as(const Endpoint& e, const discovery::v1::Endpoint* stored) {
+  using Hints = discovery::v1::EndpointHints;
+  Elements addresses(stored->addresses());
+  const auto* c = stored->conditions();
+  return addresses.size() == 1 && text_of(addresses[0]) == e.address && c &&
+         c->ready() == e.ready && c->serving() == e.serving && c->terminating() == e.terminating &&
+         refers_to(stored->target_ref(), *e.pod) && text_of(stored->node_name()) == e.node &&
+         text_of(stored->hostname()) == e.hostname && text_of(stored->zone()) == e.zone &&
+         is_hint(get(stored->hints(), &Hints::for_zones), e.for_zone) &&
+         is_hint(get(stored->hints(), &Hints::for_nodes), e.for_node) &&
+         Elements(stored->deprecated_topology()).empty();
+}
+
+auto endpoints_in(const Object& slice) {
+  return Elements(slice.as<discovery::v1::EndpointSlice>()->endpoints());
+}
+
+// Returns the slice's ports as the text of canonical_ports().
+std::string ports_in(const Object& slice) {
+  json::array out;
+  for (const auto* p : Elements(slice.as<discovery::v1::EndpointSlice>()->ports())) {
+    out.push_back(json::object{{"name", text_of(p->name())},
+                               {"protocol", text_of(p->protocol())},
+                               {"port", p->port().value_or(0)},
+                               {"appProtocol", text_of(p->app_protocol())}});
+  }
+  return json::serialize(canonical_ports(std::move(out)));
+}
+
+json::object labels_in(const Object& object) {
+  json::object out;
+  for (const auto* l : Elements(object.meta().labels()))
+    out[text_of(l->key())] = text_of(l->value());
+  return out;
+}
+
+// A slice with its next endpoints.
 struct Draft {
   Object slice;
-  json::array before, endpoints;
-  json::object labels;
+  std::vector<Endpoint> endpoints = {};
 };
 
 // Adds what the slices of one family need to a plan.
@@ -98,36 +155,33 @@ class Planner {
       : o_(o),
         family_(family),
         max_endpoints_(max_endpoints),
-        whole_(codec::to_value(o.service.kind(), o.service.bytes())),
-        spec_(object_in(whole_.as_object(), "spec")),
-        plan_(*plan) {}
+        spec_(part_of(o.service, "spec")),
+        publish_all_(flag_in(spec_, "publishNotReadyAddresses")),
+        labels_(inherited_labels(o.service)),
+        plan_(*plan) {
+    labels_[kServiceName] = o.service.name();
+    labels_[kManagedBy] = kManager;
+  }
 
   void run() {
     build_endpoints();
     if (!o_.unreachable.empty()) avoid_unreachable();
+    std::string_view distribution = text_in(spec_, "trafficDistribution");
     for (auto& [ports, endpoints] : wanted_) {
-      for (auto& [uid, endpoint] : endpoints) place(&endpoint);
+      for (auto& [uid, endpoint] : endpoints) place(&endpoint, distribution);
     }
     std::map<std::string, std::vector<Draft>> drafts;
     for (const Object& s : o_.slices) {
       if (s.terminating() || address_type_of(s) != ip::name_of(family_)) continue;
-      json::value v = codec::to_value(s.kind(), s.bytes());
-      Draft d{s,
-              std::move(make_array(v.as_object(), "endpoints")),
-              {},
-              object_in(object_in(v.as_object(), "metadata"), "labels")};
-      drafts[json::serialize(canonical_ports(array_in(v.as_object(), "ports")))].push_back(
-          std::move(d));
-    }
-    for (auto& [ports, list] : drafts) {
-      if (!wanted_.count(ports)) unused_.insert(unused_.end(), list.begin(), list.end());
+      std::string ports = ports_in(s);
+      wanted_.count(ports) ? drafts[ports].push_back({s}) : unused_.push_back(s);
     }
     for (auto& [ports, endpoints] : wanted_) fill(ports, std::move(endpoints), &drafts[ports]);
-    for (const Draft& d : unused_) plan_.remove.push_back(d.slice);
+    plan_.remove.insert(plan_.remove.end(), unused_.begin(), unused_.end());
   }
 
  private:
-  using Endpoints = std::map<std::string, json::object>;  // by the Pod's uid
+  using Endpoints = std::map<std::string_view, Endpoint>;  // by the Pod's uid
 
   void build_endpoints() {
     // Only named ports differ between Pods.
@@ -140,31 +194,26 @@ class Planner {
       if (address.empty() || pods::is_finished(p)) continue;
       if (endpoints == nullptr || by_name)
         endpoints = &wanted_[json::serialize(canonical_ports(ports_for(spec_, p)))];
-      endpoints->emplace(p.uid(), endpoint_of(p, address, o_.service.name(), spec_));
+      endpoints->emplace(p.uid(), endpoint_of(p, address, o_.service.name(), publish_all_));
     }
     // A Service without endpoints has one empty slice.
     if (wanted_.empty()) wanted_[json::serialize(canonical_ports({}))];
   }
 
   void avoid_unreachable() {
-    auto unreachable = [this](const json::object& endpoint) {
-      return o_.unreachable.contains(text_in(endpoint, "nodeName"));
-    };
+    auto unreachable = [this](const Endpoint& e) { return o_.unreachable.contains(e.node); };
     std::set<std::string> served;  // names of ports
     for (const auto& [ports, endpoints] : wanted_) {
-      bool serves = std::ranges::any_of(endpoints, [&](const auto& e) {
-        const json::object& conditions = object_in(e.second, "conditions");
-        return !unreachable(e.second) && flag_in(conditions, "ready");
-      });
+      bool serves = std::ranges::any_of(
+          endpoints, [&](const auto& e) { return !unreachable(e.second) && e.second.ready; });
       if (serves) served.merge(port_names(ports));
     }
     for (auto& [ports, endpoints] : wanted_) {
       if (!std::ranges::includes(served, port_names(ports))) continue;
       for (auto& [uid, endpoint] : endpoints) {
         if (!unreachable(endpoint)) continue;
-        json::object& conditions = endpoint["conditions"].as_object();
-        conditions["ready"] = flag_in(spec_, "publishNotReadyAddresses");
-        conditions["serving"] = false;
+        endpoint.ready = publish_all_;
+        endpoint.serving = false;
       }
     }
   }
@@ -178,32 +227,28 @@ class Planner {
     return out;
   }
 
-  void place(json::object* endpoint) const {
-    auto zone = o_.zones.find(text_in(*endpoint, "nodeName"));
-    if (zone != o_.zones.end()) (*endpoint)["zone"] = zone->second;
-    if (!flag_in(object_in(*endpoint, "conditions"), "ready")) return;
-    json::object hints = hints_of(text_in(spec_, "trafficDistribution"), *endpoint);
-    if (!hints.empty()) (*endpoint)["hints"] = std::move(hints);
+  void place(Endpoint* endpoint, std::string_view distribution) const {
+    auto zone = o_.zones.find(endpoint->node);
+    if (zone != o_.zones.end()) endpoint->zone = zone->second;
+    if (!endpoint->ready) return;
+    if (!distribution.empty()) endpoint->for_zone = endpoint->zone;
+    if (distribution == "PreferSameNode") endpoint->for_node = endpoint->node;
   }
 
   void fill(const std::string& ports, Endpoints endpoints, std::vector<Draft>* drafts) {
     for (Draft& d : *drafts) {
-      for (const json::value& e : d.before) {
-        auto at = endpoints.find(uid_of(e));
+      for (const auto* e : endpoints_in(d.slice)) {
+        auto at = endpoints.find(text_of(get(e->target_ref(), &core::v1::ObjectReference::uid)));
         if (at == endpoints.end()) continue;
-        d.endpoints.push_back(std::move(at->second));
+        d.endpoints.push_back(at->second);
         endpoints.erase(at);
       }
     }
-    for (Draft& d : *drafts) {
-      while (d.endpoints.size() < max_endpoints_ && !endpoints.empty())
-        take(&endpoints, &d.endpoints);
-    }
+    for (Draft& d : *drafts) take(&endpoints, &d.endpoints);
     while (!endpoints.empty()) {
-      Draft d;
-      while (d.endpoints.size() < max_endpoints_ && !endpoints.empty())
-        take(&endpoints, &d.endpoints);
-      create(ports, std::move(d.endpoints));
+      std::vector<Endpoint> next;
+      take(&endpoints, &next);
+      create(ports, next);
     }
     bool any = created_;
     for (Draft& d : *drafts) {
@@ -214,69 +259,55 @@ class Planner {
       if (empty && !last) {
         plan_.remove.push_back(d.slice);
       } else {
-        change(d);
+        change(d, {});
       }
     }
     if (drafts->empty() && !any) create(ports, {});
   }
 
-  static void take(Endpoints* from, json::array* to) {
-    to->push_back(std::move(from->begin()->second));
-    from->erase(from->begin());
+  // Moves as many as fit.
+  void take(Endpoints* from, std::vector<Endpoint>* to) const {
+    while (to->size() < max_endpoints_ && !from->empty()) {
+      to->push_back(from->begin()->second);
+      from->erase(from->begin());
+    }
   }
 
-  json::object labels() const {
-    json::object out = inherited_labels(whole_.as_object());
-    out[kServiceName] = o_.service.name();
-    out[kManagedBy] = kManager;
-    return out;
-  }
-
-  void create(const std::string& ports, json::array endpoints) {
+  void create(const std::string& ports, const std::vector<Endpoint>& endpoints) {
     created_ = true;
+    auto spare = std::ranges::find_if(
+        unused_, [this](const Object& s) { return controller_of(s).uid == o_.service.uid(); });
+    if (spare != unused_.end()) {
+      change({*spare, endpoints}, {{"ports", json::parse(ports)}});
+      unused_.erase(spare);
+      return;
+    }
     plan_.create.push_back(
-        {{"metadata", json::object{{"labels", labels()},
+        {{"metadata", json::object{{"labels", labels_},
                                    {"ownerReferences", json::array{controller_ref(o_.service)}}}},
          {"addressType", ip::name_of(family_)},
          {"ports", json::parse(ports)},
-         {"endpoints", std::move(endpoints)}});
+         {"endpoints", json_of(endpoints)}});
   }
 
-  void change(const Draft& d) {
-    json::object patch;
-    if (!same_endpoints(d.endpoints, d.before)) patch["endpoints"] = d.endpoints;
-    if (json::object changes = map_patch(d.labels, labels()); !changes.empty())
+  void change(const Draft& d, json::object patch) {
+    auto stored = endpoints_in(d.slice);
+    bool same = stored.size() == d.endpoints.size() &&
+                std::equal(d.endpoints.begin(), d.endpoints.end(), stored.begin(), is_stored_as);
+    if (!same) patch["endpoints"] = json_of(d.endpoints);
+    if (json::object changes = map_patch(labels_in(d.slice), labels_); !changes.empty())
       patch["metadata"] = json::object{{"labels", std::move(changes)}};
     if (!patch.empty()) plan_.change.push_back({d.slice, json::serialize(patch)});
-  }
-
-  bool same_endpoints(const json::array& a, const json::array& b) const {
-    return std::ranges::equal(a, b, [this](const json::value& x, const json::value& y) {
-      return x == y || canonical(x) == canonical(y);
-    });
-  }
-
-  // The codec drops empty fields and sorts the others, so both sides pass through it.
-  std::string canonical(const json::value& endpoint) const {
-    json::array endpoints(1, endpoint);
-    const schema::KindInfo& kind = schema::builtin_kind("discovery.k8s.io", "endpointslices");
-    std::vector<codec::Problem> problems;
-    json::object slice = {{"metadata", json::object{{"name", "x"}}},
-                          {"addressType", ip::name_of(family_)},
-                          {"endpoints", endpoints}};
-    auto bytes = codec::from_value(kind, slice, &problems);
-    if (!bytes) return json::serialize(endpoints);
-    return json::serialize(
-        array_in(codec::to_value(kind, ByteView(*bytes)).as_object(), "endpoints"));
   }
 
   const Observed& o_;
   ip::Family family_;
   size_t max_endpoints_;
-  json::value whole_;
-  const json::object& spec_;
+  json::object spec_;
+  bool publish_all_;
+  json::object labels_;                      // of each slice
   std::map<std::string, Endpoints> wanted_;  // by ports
-  std::vector<Draft> unused_;
+  std::vector<Object> unused_;
   bool created_ = false;
   Plan& plan_;
 };
@@ -298,11 +329,12 @@ json::array canonical_ports(json::array ports) {
   return ports;
 }
 
-json::object inherited_labels(const json::object& service) {
+json::object inherited_labels(const Object& service) {
   constexpr std::string_view kHeadless = "service.kubernetes.io/headless";
-  json::object out = object_in(object_in(service, "metadata"), "labels");
+  json::object out = labels_in(service);
   out.erase(kHeadless);
-  if (text_in(object_in(service, "spec"), "clusterIP") == "None") out[kHeadless] = "";
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  if (spec && text_of(spec->cluster_ip()) == "None") out[kHeadless] = "";
   return out;
 }
 
@@ -314,9 +346,8 @@ std::vector<std::string> families_of(const Object& service) {
 }
 
 bool is_managed(const Object& service) {
-  json::value whole = codec::to_value(service.kind(), service.bytes());
-  const json::object& spec = object_in(whole.as_object(), "spec");
-  return !object_in(spec, "selector").empty() && text_in(spec, "type") != "ExternalName";
+  const auto* spec = service.as<core::v1::Service>()->spec();
+  return spec && !Elements(spec->selector()).empty() && text_of(spec->type()) != "ExternalName";
 }
 
 Plan plan(const Observed& observed, size_t max_endpoints) {

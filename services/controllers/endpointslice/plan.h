@@ -16,13 +16,16 @@ inline constexpr std::string_view kServiceName = "kubernetes.io/service-name";
 inline constexpr std::string_view kManagedBy = "endpointslice.kubernetes.io/managed-by";
 inline constexpr std::string_view kManager = "endpointslice-controller.k8s.io";
 
+using Zones = std::map<std::string, std::string, std::less<>>;
+using NodeNames = std::set<std::string, std::less<>>;
+
 struct Observed {
   const Object& service;
   std::vector<Object> pods;    // that its selector matches
   std::vector<Object> slices;  // of this Service and this controller
-  std::map<std::string, std::string, std::less<>> zones = {};  // by node, where the node has one
+  const Zones& zones;          // by node, where the node has one
   // Nodes whose Pods count as not ready, except those without which a port had no ready endpoint.
-  std::set<std::string, std::less<>> unreachable = {};
+  const NodeNames& unreachable;
 };
 
 struct Plan {
@@ -36,7 +39,8 @@ struct Plan {
 };
 
 // Fills existing slices before it creates new ones, and never moves an endpoint between slices.
-// Each has up to `max_endpoints`, of one of the Service's families.
+// A slice whose ports aren't needed any more is reused. Each has up to `max_endpoints`, of one of
+// the Service's families.
 Plan plan(const Observed& observed, size_t max_endpoints = 100);
 
 // Returns the ports of a slice in the form in which the store returns them, sorted.
@@ -50,6 +54,6 @@ bool is_managed(const Object& service);
 
 // Returns the labels that slices and Endpoints get from their Service. The label "headless" depends
 // on its cluster IP alone.
-boost::json::object inherited_labels(const boost::json::object& service);
+boost::json::object inherited_labels(const Object& service);
 
 }  // namespace kubus::controllers::endpointslice

@@ -73,7 +73,9 @@ struct EndpointSlicePlan : ::testing::Test {
         if (m.key() != "metadata") whole.as_object()[m.key()] = m.value();
       }
       if (json::value* meta = patch.as_object().if_contains("metadata")) {
-        whole.as_object()["metadata"].as_object()["labels"] = meta->at("labels");
+        json::object& labels = whole.at("metadata").at("labels").as_object();
+        for (const auto& [key, value] : meta->at("labels").as_object())
+          value.is_null() ? void(labels.erase(key)) : void(labels[key] = value);
       }
       c.store.put(kind, "d", whole);
     }
@@ -289,12 +291,12 @@ TEST_F(EndpointSlicePlan, RemovesDuplicates) {
   EXPECT_EQ(endpoints().size(), 1u);
 }
 
-TEST_F(EndpointSlicePlan, OtherPortsGetOtherSlices) {
+TEST_F(EndpointSlicePlan, ASliceIsReusedForOtherPorts) {
   plain();
   pod({.name = "a"});
   settle();
   service(R"({"selector":{"app":"web"},"ports":[{"name":"http","port":80,"targetPort":9}]})");
-  EXPECT_EQ(settle(), 2u);
+  EXPECT_EQ(settle(), 1u);
   ASSERT_EQ(all("endpointslices").size(), 1u);
   EXPECT_EQ(slice().at("ports").at(0).at("port").to_number<int>(), 9);
 }

@@ -14,6 +14,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
@@ -28,7 +29,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t kMaxOperations = 256;
+constexpr size_t kMaxOperations = 64;  // per request; other clients wait for it in the store
 constexpr size_t kMaxAbsent = 100'000;
 constexpr bus::Duration kRetryDelay = std::chrono::seconds(1);
 constexpr std::string_view kDependentsOf = "of ";  // prefix of a key: all dependents of that uid
@@ -96,6 +97,7 @@ class GarbageCollector : public Controller {
 
  private:
   void on_change(const kit::Informer::Change& change);
+  bool needs_pass(const Object& object) const;
   void wake(const ObjectKey& key, Revision revision);
   void wake_dependents(std::string_view uid, Revision revision);
   void reconcile(kit::Pass& pass);
@@ -154,8 +156,7 @@ void GarbageCollector::on_change(const kit::Informer::Change& change) {
   bool replaced = change.now && change.before && change.now.uid() != change.before.uid();
   bool relevant = change.now && (!change.before || replaced || change.now.terminating() ||
                                  owners_of(change.before) != owners_of(change.now));
-  if (relevant && (change.now.terminating() || !owners_of(change.now).empty()))
-    wake(change.now.key(), revision);
+  if (relevant && needs_pass(change.now)) wake(change.now.key(), revision);
   if (change.now && change.now.terminating() && has_finalizer(change.now, kForeground))
     wake_dependents(change.now.uid(), revision);
   if (!change.before) return;
@@ -167,6 +168,19 @@ void GarbageCollector::on_change(const kit::Informer::Change& change) {
     of_unknown_kinds_.erase(std::string(owner));
     absent_.erase(std::string(owner));
   }
+}
+
+// An owner that the cache shows wakes its dependents when it terminates or is deleted.
+bool GarbageCollector::needs_pass(const Object& object) const {
+  if (object.terminating())
+    return has_finalizer(object, kOrphan) || has_finalizer(object, kForeground);
+  return has_any(object.meta().owner_references(), [&](const auto* r) {
+    const auto* kind = owner_kind(*r, ports_.kinds);
+    if (kind == nullptr) return true;
+    Object owner =
+        find({kind, kind->namespaced ? std::string(object.ns()) : "", string_of(r->name())});
+    return !owner || owner.uid() != text_of(r->uid()) || owner.terminating();
+  });
 }
 
 void GarbageCollector::wake(const ObjectKey& key, Revision revision) {

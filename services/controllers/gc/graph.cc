@@ -33,8 +33,8 @@ Uid Uid::of(std::string_view text) {
   return {hash(text, 14695981039346656037u), hash(text, 1099511628211u)};
 }
 
-std::vector<std::string_view> owners_of(const Object& object) {
-  std::vector<std::string_view> out;
+OwnerUids owners_of(const Object& object) {
+  OwnerUids out;
   const auto* refs = object.meta().owner_references();
   if (!refs) return out;
   for (const auto* r : *refs) {

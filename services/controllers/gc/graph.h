@@ -2,6 +2,7 @@
 // dependents cost only their uid. Pure.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <set>
 #include <string>
@@ -27,7 +28,8 @@ struct UidHash {
 };
 
 // The uids of the owners, in order.
-std::vector<std::string_view> owners_of(const Object& object);
+using OwnerUids = boost::container::small_vector<std::string_view, 2>;
+OwnerUids owners_of(const Object& object);
 
 bool has_finalizer(const Object& object, std::string_view name);
 

@@ -80,7 +80,7 @@ class Jobs : public Controller {
   bus::Ports ports_;
   kit::Informer& jobs_;
   kit::Informer& pods_;
-  OwnerIndex& index_;  // of Pods
+  ObjectIndex& index_;  // of Pods
   kit::Recorder recorder_;
   PodControl pod_control_;
   kit::Reconciler reconciler_, orphans_;  // by Job, by Pod
@@ -91,17 +91,16 @@ Jobs::Jobs(Shared& shared)
     : ports_(shared.ports),
       jobs_(shared.informers.of("batch", "jobs")),
       pods_(shared.informers.of("", "pods")),
-      index_(shared.informers.by_owner("", "pods")),
+      index_(shared.informers.index("", "pods")),
       recorder_(shared.ports, shared.client, {.component = "job-controller"}),
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
       reconciler_(shared.ports, shared.client, {.name = "job"}, {&jobs_, &pods_},
                   [this](kit::Pass& pass) { reconcile(pass); }),
       orphans_(shared.ports, shared.client, {.name = "job-orphans", .at_once = kMaxOrphans},
                {&jobs_, &pods_}, [this](kit::Pass& pass) { reconcile_orphan(pass); }),
-      owners_(shared, jobs_,
-              [this](const std::string& key, Revision revision, bus::Duration delay) {
-                wake(key, revision, delay);
-              }) {
+      owners_(shared, jobs_, [this](const std::string& key, const PodOwners::News& news) {
+        wake(key, news.revision, news.delay);
+      }) {
   jobs_.on_change([this](const kit::Informer::Change& c) { on_job(c); });
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
 }

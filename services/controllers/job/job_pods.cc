@@ -9,7 +9,6 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"

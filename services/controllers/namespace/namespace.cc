@@ -11,6 +11,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -24,6 +25,11 @@ namespace json = boost::json;
 
 constexpr bus::Duration kRetryDelay = std::chrono::milliseconds(200);
 constexpr size_t kMaxLists = 128;  // in one request
+// Other clients wait for each request in the store. Events are cheap to delete.
+constexpr uint32_t kObjectsPerRequest = 64, kEventsPerRequest = 256;
+// A pass reads all content, so it waits this long for each object that the last one found.
+constexpr bus::Duration kWaitPerObject = std::chrono::milliseconds(1),
+                        kMaxContentWait = std::chrono::seconds(1);
 constexpr bus::Duration kCompanionDelay = std::chrono::milliseconds(50);
 constexpr const char* kFinalizer = "kubernetes";
 // The objects that the store creates in every Namespace. It also sets the content of the second
@@ -81,7 +87,13 @@ class Namespaces : public Controller {
     std::map<std::string, size_t> finalizers;  // of terminating ones
   };
 
+  struct Pace {
+    bus::Duration wait{};   // for more changes of the content
+    bus::Instant answered;  // the last deletion
+  };
+
   void on_content(const kit::Informer::Change& change);
+  void wake(std::string_view name, Revision revision);
   void reconcile(kit::Pass& pass);
   void await_companions(const std::string& name);
   void complete(kit::Pass& pass);
@@ -90,9 +102,11 @@ class Namespaces : public Controller {
   std::vector<kit::Informer*> all_kinds() const;
   void on_confirmed(const std::string& name, const std::string& uid, bool empty);
   void empty(kit::Pass& pass, const std::vector<Content>& content);
-  void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token);
+  void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token,
+                  std::function<void()> then = nullptr);
   void report(kit::Pass& pass, const Object& object, const std::vector<Content>& content);
   void finalize(kit::Pass& pass, const Object& object);
+  void drop_finalizer(kit::Pass& pass, const Object& object);
 
   bus::Ports ports_;
   kit::Client& client_;
@@ -104,6 +118,7 @@ class Namespaces : public Controller {
   kit::Reconciler reconciler_;
   std::set<std::string> confirming_,
       confirmed_;  // uids of Namespaces: the store has no more content
+  std::map<std::string, Pace, std::less<>> paces_;                   // by name
   std::map<std::string, std::unique_ptr<bus::Timer>> retry_timers_;  // by name
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
@@ -121,11 +136,12 @@ Namespaces::Namespaces(Shared& shared)
   namespaces_.on_change([this](const kit::Informer::Change& c) {
     // The events of its default objects arrive later, on other lanes.
     bool fresh = c.now && !c.before && c.event;
-    if (c.now && !fresh) reconciler_.add(std::string(c.now.name()), revision_of(c));
+    if (c.now && !fresh) wake(c.now.name(), revision_of(c));
     if (fresh) await_companions(std::string(c.now.name()));
     if (!c.now && c.before) {
       confirmed_.erase(std::string(c.before.uid()));
       retry_timers_.erase(std::string(c.before.name()));
+      paces_.erase(std::string(c.before.name()));
     }
   });
   for (kit::Informer* kind : kinds_) {
@@ -151,14 +167,24 @@ void Namespaces::on_content(const kit::Informer::Change& change) {
       reconciler_.add(key.second, revision_of(change));
   }
   bool companion = !change.now && (any.name() == kAccount || any.name() == kAuthority);
-  if (ns.terminating() || companion) reconciler_.add(std::string(any.ns()), revision_of(change));
+  if (ns.terminating() || companion) wake(any.ns(), revision_of(change));
+}
+
+void Namespaces::wake(std::string_view name, Revision revision) {
+  reconciler_.add(std::string(name), revision, value_or_empty(paces_, name).wait);
 }
 
 void Namespaces::reconcile(kit::Pass& pass) {
   Object object = namespaces_.find("", pass.key());
   if (!object) return;
-  if (!object.terminating()) return complete(pass);
+  if (!object.terminating()) {
+    paces_.erase(pass.key());
+    return complete(pass);
+  }
   std::vector<Content> content = content_of(pass.key());
+  size_t objects = 0;
+  for (const Content& content_of_kind : content) objects += content_of_kind.objects;
+  paces_[pass.key()].wait = std::min<bus::Duration>(kMaxContentWait, kWaitPerObject * objects);
   bool confirmed = confirmed_.count(std::string(object.uid())) > 0;
   if (content.empty()) return confirmed ? finalize(pass, object) : confirm_empty(object);
   empty(pass, content);
@@ -251,24 +277,35 @@ std::vector<Namespaces::Content> Namespaces::content_of(std::string_view ns) con
 void Namespaces::empty(kit::Pass& pass, const std::vector<Content>& content) {
   bool pods = std::any_of(content.begin(), content.end(),
                           [](const Content& c) { return c.kind->builtin_name() == "Pod"; });
+  // The caches may not show the last deletions yet.
+  const Pace& pace = paces_[pass.key()];
+  bus::Duration left = pace.answered + pace.wait - ports_.clock.now();
   for (const Content& content_of_kind : content) {
     if (pods && content_of_kind.kind->builtin_name() != "Pod") continue;
-    if (content_of_kind.terminating < content_of_kind.objects)
-      remove_all(pass, *content_of_kind.kind, "");
+    if (content_of_kind.terminating == content_of_kind.objects) continue;
+    if (left > bus::Duration(0)) return pass.again_after(left);
+    remove_all(pass, *content_of_kind.kind, "");
   }
 }
 
-// The store ends each delete of a collection after a number of objects. This continues behind
-// `token`, so that objects that wait for finalizers don't keep the others alive.
-void Namespaces::remove_all(kit::Pass& pass, const schema::KindInfo& kind,
-                            const std::string& token) {
+// Each request deletes a page of the collection. The next one continues behind `token`, so that
+// objects that wait for finalizers don't keep the others alive. `then` follows the last one.
+void Namespaces::remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token,
+                            std::function<void()> then) {
   auto request = kit::request_for(wire::Verb::DeleteCollection, {&kind, pass.key(), ""});
-  request.operations.front()->propagation = wire::Propagation::Background;
-  request.operations.front()->continue_token = token;
-  pass.send(std::move(request), [this, &pass, &kind](const Result<kit::Answer>& answer) {
-    const auto* rest = answer ? answer->outcome().continue_token() : nullptr;
-    if (rest && rest->size() > 0) remove_all(pass, kind, rest->str());
-  });
+  wire::OperationT& operation = *request.operations.front();
+  operation.propagation = wire::Propagation::Background;
+  operation.limit = kind.builtin_resource() == "events" ? kEventsPerRequest : kObjectsPerRequest;
+  operation.continue_token = token;
+  pass.send(std::move(request),
+            [this, &pass, &kind, then = std::move(then)](const Result<kit::Answer>& answer) {
+              if (!answer || !kit::status_of(answer->outcome())) return;
+              if (auto pace = paces_.find(pass.key()); pace != paces_.end())
+                pace->second.answered = ports_.clock.now();
+              const auto* rest = answer->outcome().continue_token();
+              if (rest && rest->size() > 0) return remove_all(pass, kind, rest->str(), then);
+              if (then) then();
+            });
 }
 
 void Namespaces::report(kit::Pass& pass, const Object& object,
@@ -310,7 +347,13 @@ void Namespaces::report(kit::Pass& pass, const Object& object,
                    "status", object.uid());
 }
 
+// Events aren't cached here, and a namespace can have several for each Pod.
 void Namespaces::finalize(kit::Pass& pass, const Object& object) {
+  remove_all(pass, schema::builtin_kind("", "events"), "",
+             [this, &pass, object] { drop_finalizer(pass, object); });
+}
+
+void Namespaces::drop_finalizer(kit::Pass& pass, const Object& object) {
   json::value whole = codec::to_value(object.kind(), object.bytes());
   json::array others = array_in(object_in(whole.as_object(), "spec"), "finalizers");
   json::value ours(kFinalizer);
@@ -322,8 +365,7 @@ void Namespaces::finalize(kit::Pass& pass, const Object& object) {
   request.operations.front()->subresource = "finalize";
   request.operations.front()->object = *std::move(bytes);
   request.operations.front()->precondition_uid = object.uid();
-  // Events aren't cached here. They are deleted in the same atomic request, so none outlives its
-  // namespace.
+  // Late Events are deleted in the same atomic request, so none outlives its namespace.
   const schema::KindInfo& events = schema::builtin_kind("", "events");
   auto rest =
       kit::request_for(wire::Verb::DeleteCollection, {&events, std::string(object.name()), ""});

@@ -15,6 +15,9 @@
 namespace kubus::controllers::networkpolicy {
 namespace {
 
+// The scope of selectors for Pods of several namespaces.
+constexpr std::string_view kAnyNamespace = "*";
+
 // A PodSet that policies refer to, and the Pods in it.
 struct Referred {
   policy::PodSet set;
@@ -80,16 +83,20 @@ class NetworkPolicies : public Controller {
   void release(const std::string& key, const std::string& policy, Revision revision);
   bool holds(const std::string& key, const policy::PodSet& set, const Object& pod) const;
   void place(const std::string& key, Referred* referred, const Object& pod, Revision revision);
+  void place_namespace(const std::string& key, Referred* referred, std::string_view ns,
+                       Revision revision);
   void place_all(const std::string& key, Referred* referred, Revision revision);
   void reconcile(kit::Pass& pass);
 
   kit::Informer& policies_;
   kit::Informer& pods_;
+  ObjectIndex& pod_index_;
   kit::Informer& namespaces_;
   kit::Informer& address_sets_;
   kit::Reconciler reconciler_;
   // By the key of the first AddressSet.
   std::map<std::string, Referred, std::less<>> referred_;
+  SelectorIndex selectors_;                                      // of their Pods
   std::set<std::string> in_other_namespaces_;                    // keys of such sets
   std::map<std::string, std::set<std::string>> sets_of_policy_;  // keys
 };
@@ -97,6 +104,7 @@ class NetworkPolicies : public Controller {
 NetworkPolicies::NetworkPolicies(Shared& shared)
     : policies_(shared.informers.of("networking.k8s.io", "networkpolicies")),
       pods_(shared.informers.of("", "pods")),
+      pod_index_(shared.informers.index("", "pods")),
       namespaces_(shared.informers.of("", "namespaces")),
       address_sets_(shared.informers.of("kubus.io", "addresssets")),
       reconciler_(shared.ports, shared.client, {.name = "networkpolicy"},
@@ -121,6 +129,7 @@ void NetworkPolicies::on_policy(const kit::Informer::Change& change) {
       at->second.policies.insert(policy);
       if (!fresh) continue;
       if (set.namespaces) in_other_namespaces_.insert(key);
+      selectors_.put(key, set.namespaces ? kAnyNamespace : change.now.ns(), set.pods);
       at->second.set = std::move(set);
       place_all(key, &at->second, revision_of(change));
     }
@@ -138,26 +147,29 @@ void NetworkPolicies::release(const std::string& key, const std::string& policy,
   at->second.policies.erase(policy);
   if (!at->second.policies.empty()) return;
   referred_.erase(at);
+  selectors_.erase(key);
   in_other_namespaces_.erase(key);
   reconciler_.add(key, revision);
 }
 
 void NetworkPolicies::on_pod(const kit::Informer::Change& change) {
   const Object& pod = change.now ? change.now : change.before;
-  if (!pod || is_same(change.before, change.now)) return;
-  Revision revision = revision_of(change);
-  std::string ns = std::string(pod.ns()) + "/";
-  for (auto at = referred_.lower_bound(ns); at != referred_.end(); ++at) {
-    if (!at->first.starts_with(ns)) break;
-    if (!at->second.set.namespaces) place(at->first, &at->second, pod, revision);
-  }
-  for (const std::string& key : in_other_namespaces_) place(key, &referred_.at(key), pod, revision);
+  if (!pod || selectors_.empty() || is_same(change.before, change.now)) return;
+  auto place_in_sets_of = [&](const Object& version) {
+    for (std::string_view scope : {pod.ns(), kAnyNamespace}) {
+      for (const std::string& key : selectors_.matching(scope, version))
+        place(key, &referred_.at(key), pod, revision_of(change));
+    }
+  };
+  place_in_sets_of(pod);
+  if (change.before && !change.before.has_labels_of(pod)) place_in_sets_of(change.before);
 }
 
 void NetworkPolicies::on_namespace(const kit::Informer::Change& change) {
-  if (change.now && change.before && change.now.has_labels_of(change.before)) return;
+  const Object& any = change.now ? change.now : change.before;
+  if (!any || (change.now && change.before && change.now.has_labels_of(change.before))) return;
   for (const std::string& key : in_other_namespaces_)
-    place_all(key, &referred_.at(key), revision_of(change));
+    place_namespace(key, &referred_.at(key), any.name(), revision_of(change));
 }
 
 void NetworkPolicies::on_address_set(const kit::Informer::Change& change) {
@@ -189,14 +201,18 @@ void NetworkPolicies::place(const std::string& key, Referred* referred, const Ob
   reconciler_.add(key, revision);
 }
 
+void NetworkPolicies::place_namespace(const std::string& key, Referred* referred,
+                                      std::string_view ns, Revision revision) {
+  for (const Object& pod : pod_index_.selected(ns, referred->set.pods))
+    place(key, referred, pod, revision);
+}
+
 void NetworkPolicies::place_all(const std::string& key, Referred* referred, Revision revision) {
   reconciler_.add(key, revision);
-  const auto& all = pods_.all();
-  bool own = !referred->set.namespaces;
-  std::string ns(namespace_in(key));
-  for (auto at = own ? all.lower_bound({ns, ""}) : all.begin(); at != all.end(); ++at) {
-    if (own && at->first.first != ns) break;
-    place(key, referred, at->second, revision);
+  if (!referred->set.namespaces) return place_namespace(key, referred, namespace_in(key), revision);
+  for (const auto& [name, ns] : namespaces_.all()) {
+    if (policy::matches(*referred->set.namespaces, ns))
+      place_namespace(key, referred, name.second, revision);
   }
 }
 

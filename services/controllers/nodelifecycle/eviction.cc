@@ -7,7 +7,6 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/codec.h"
 #include "services/controllers/nodelifecycle/plan.h"
 #include "services/controllers/taints.h"
 #include "services/controllers/values.h"
@@ -89,8 +88,8 @@ std::optional<bus::Instant> eviction_time(const Object& pod,
 }
 
 std::string condition_patch(const Object& pod, std::vector<json::object> conditions, int64_t now) {
-  json::value whole = codec::to_value(pod.kind(), pod.bytes());
-  json::array list = array_in(object_in(whole.as_object(), "status"), "conditions");
+  json::object status = part_of(pod, "status");
+  json::array list = array_in(status, "conditions");
   for (json::object& c : conditions) {
     auto same = std::find_if(list.begin(), list.end(), [&](const json::value& v) {
       return v.is_object() && text_in(v.get_object(), "type") == text_in(c, "type");

@@ -10,7 +10,6 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/core/v1/node_generated.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/nodelifecycle/control_plane.h"
 #include "services/controllers/nodelifecycle/eviction.h"
@@ -74,10 +73,11 @@ class NodeLifecycle : public Controller {
   bus::Ports ports_;
   const Settings& settings_;
   bus::Duration grace_;
+  std::set<std::string, std::less<>> control_plane_;  // names of nodes
   kit::Informer& nodes_;
   kit::Informer& pods_;
   kit::Informer leases_;
-  BoundPods bound_;
+  ObjectIndex& bound_;
   Heartbeats heartbeats_;
   EvictionLimiter limiter_;
   TaintAges ages_;
@@ -95,12 +95,13 @@ NodeLifecycle::NodeLifecycle(Shared& shared)
     : ports_(shared.ports),
       settings_(shared.settings),
       grace_(shared.settings.node_grace),
+      control_plane_(control_plane_nodes(shared.settings.control_plane)),
       nodes_(shared.informers.of("", "nodes")),
       pods_(shared.informers.of("", "pods")),
       leases_(shared.ports, shared.client,
               {.kind = &schema::builtin_kind("coordination.k8s.io", "leases"),
                .ns = std::string(kLeases)}),
-      bound_(pods_),
+      bound_(shared.informers.index("", "pods")),
       heartbeats_(shared.settings.node_grace),
       last_tick_(shared.ports.clock.now()),
       recorder_(shared.ports, shared.client, {.component = "node-controller"}),
@@ -197,8 +198,7 @@ void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   if (reachability_) reachability_->put(node.name(), facts_of(node));
   note_writer(change);
   if (!change.before) {
-    for (const std::string& name : control_plane_nodes(settings_.control_plane))
-      node_reconciler_.add(name);
+    for (const std::string& name : control_plane_) node_reconciler_.add(name);
   }
   if (change.before && confirmed(change.before) != confirmed(node)) heard(node.name());
   ages_.update(node, now, ports_.clock.wall_seconds());
@@ -220,7 +220,7 @@ void NodeLifecycle::wake_pods(std::string_view node, Revision revision) {
   bool relevant = !ages_.of(node).empty() ||
                   heartbeats_.presence(node, ports_.clock.now()) == Presence::kSilent;
   if (!relevant) return;
-  for (const Object& pod : bound_.on(node)) pod_reconciler_.add(key_of(pod), revision);
+  for (const Object& pod : bound_.on_node(node)) pod_reconciler_.add(key_of(pod), revision);
 }
 
 // ---- nodes ----
@@ -283,7 +283,7 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   if (next.needs_permit && evict == EvictionState::kHold) request_permit(pass, node);
   if (next.needs_permit && evict == EvictionState::kCancel) pass.again_after(grace_ / 4);
   std::string patch = next.taints_patch;
-  if (patch.empty() && control_plane_nodes(settings_.control_plane).contains(node.name()))
+  if (patch.empty() && control_plane_.contains(node.name()))
     patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable);
   if (!patch.empty())
     pass.merge_patch(node.key(), std::move(patch), "", node.uid(), node.revision());

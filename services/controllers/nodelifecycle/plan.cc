@@ -10,7 +10,6 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/kubelet_address.h"
 #include "services/controllers/values.h"
 
@@ -132,14 +131,12 @@ std::string taints_patch(const json::array& taints, const std::vector<TaintKey>&
 }  // namespace
 
 Plan plan(const Object& node, Presence presence, EvictionState eviction_state, int64_t now) {
-  json::value whole = codec::to_value(node.kind(), node.bytes());
-  const json::object& value = whole.as_object();
   Plan out;
   if (presence == Presence::kSilent) {
-    out.status_patch = unknown_conditions(object_in(value, "status"), now);
+    out.status_patch = unknown_conditions(part_of(node, "status"), now);
     if (!out.status_patch.empty()) return out;
   }
-  const json::object& spec = object_in(value, "spec");
+  json::object spec = part_of(node, "spec");
   json::array taints = array_in(spec, "taints");
   bool evicting = evicts(taints);
   bool evict = eviction_state == EvictionState::kPermit ||
@@ -176,8 +173,8 @@ ReachChange reach_change(const Object& node, bool unreachable, int64_t now) {
                          {"reason", out.reason},
                          {"message", out.message},
                          {"lastTransitionTime", time_text(now)}};
-  json::value whole = codec::to_value(node.kind(), node.bytes());
-  json::array list = array_in(object_in(whole.as_object(), "status"), "conditions");
+  json::object status = part_of(node, "status");
+  json::array list = array_in(status, "conditions");
   if (json::object* known = find_condition(list, kMachineUnreachable)) {
     *known = std::move(condition);
   } else {

@@ -5,7 +5,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/pods.h"
-#include "services/controllers/bound_pods.h"
+#include "services/controllers/pods.h"
 
 namespace kubus::controllers::podgc {
 namespace {

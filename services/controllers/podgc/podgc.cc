@@ -9,9 +9,9 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "services/common/kinds/pods/pods.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/podgc/plan.h"
+#include "services/controllers/pods.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::podgc {
@@ -77,7 +77,7 @@ class PodGc : public Controller {
   bus::Duration grace_;  // a deleted node may return
   kit::Informer& nodes_;
   kit::Informer& pods_;
-  BoundPods bound_;
+  ObjectIndex& bound_;
   Finished finished_;
   std::map<std::string, MissingNode, std::less<>> missing_;
   kit::Reconciler pod_reconciler_, node_reconciler_, finished_reconciler_;
@@ -90,7 +90,7 @@ PodGc::PodGc(Shared& shared)
       grace_(shared.settings.node_grace),
       nodes_(shared.informers.of("", "nodes")),
       pods_(shared.informers.of("", "pods")),
-      bound_(pods_),
+      bound_(shared.informers.index("", "pods")),
       finished_(shared.settings.max_finished_pods),
       pod_reconciler_(shared.ports, shared.client, {.name = "podgc"}, {&nodes_, &pods_},
                       [this](kit::Pass& pass) { reconcile_pod(pass); }),
@@ -116,11 +116,11 @@ void PodGc::on_pod(const kit::Informer::Change& change) {
   const Object& pod = change.now;
   finished_.put(pod);
   if (finished_.excess()) finished_reconciler_.add("all", revision_of(change));
-  if (pod.terminating()) pod_reconciler_.add(key_of(pod), revision_of(change));
-  std::string node(node_of(pod));
+  std::string_view name = node_of(pod);
+  Object node = name.empty() ? Object() : nodes_.find("", name);
+  if (decide(pod, node) != Verdict::kKeep) pod_reconciler_.add(key_of(pod), revision_of(change));
   // Reconciling waits until the first list of nodes is complete.
-  bool node_missing = !node.empty() && !nodes_.find("", node);
-  if (node_missing) node_reconciler_.add(node, revision_of(change));
+  if (!name.empty() && !node) node_reconciler_.add(std::string(name), revision_of(change));
 }
 
 void PodGc::on_node(const kit::Informer::Change& change) {
@@ -130,8 +130,9 @@ void PodGc::on_node(const kit::Informer::Change& change) {
   }
   std::string name(change.now.name());
   missing_.erase(name);
-  for (const Object& pod : bound_.on(name)) {
-    if (pod.terminating()) pod_reconciler_.add(key_of(pod), revision_of(change));
+  for (const Object& pod : bound_.on_node(name)) {
+    if (decide(pod, change.now) != Verdict::kKeep)
+      pod_reconciler_.add(key_of(pod), revision_of(change));
   }
 }
 
@@ -159,7 +160,7 @@ void PodGc::reconcile_node(kit::Pass& pass) {
   MissingNode& missing = missing_.try_emplace(pass.key(), MissingNode{now}).first->second;
   if (now - missing.since < grace_) return pass.again_after(grace_ - (now - missing.since));
   if (!missing.confirmed) return confirm(pass.key());
-  std::vector<Object> pods = bound_.on(pass.key());
+  std::vector<Object> pods = bound_.on_node(pass.key());
   for (size_t from = 0; from < pods.size(); from += kPodsPerRequest) {
     wire::RequestT request;
     for (size_t i = from; i < std::min(pods.size(), from + kPodsPerRequest); ++i) {

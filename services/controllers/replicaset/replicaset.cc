@@ -15,6 +15,7 @@ namespace kubus::controllers::replicaset {
 namespace json = boost::json;
 
 constexpr int kDelays = 3;  // only a status waits for the readiness of Pods
+constexpr bus::Duration kNamespaceRetry = std::chrono::seconds(5);
 
 class ReplicaSets : public Controller {
  public:
@@ -22,12 +23,14 @@ class ReplicaSets : public Controller {
   void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
 
  private:
+  void wake(const std::string& key, const PodOwners::News& news);
   void reconcile(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& set, const json::object& value, const Plan& plan);
 
   bus::Ports ports_;
   kit::Informer& sets_;
   kit::Informer& pods_;
+  kit::Informer& namespaces_;
   PodOwners owners_;
   kit::Recorder recorder_;
   PodControl pod_control_;
@@ -38,11 +41,10 @@ ReplicaSets::ReplicaSets(Shared& shared, const schema::KindInfo& kind, const std
     : ports_(shared.ports),
       sets_(shared.informers.of(kind.group, kind.resource)),
       pods_(shared.informers.of("", "pods")),
+      namespaces_(shared.informers.metadata("", "namespaces")),
       owners_(shared, sets_,
-              [this](const std::string& key, Revision revision, bus::Duration delay) {
-                reconciler_.add(key, revision, kDelays * delay);
-              }),
-      recorder_(shared.ports, shared.client, {.component = component}),
+              [this](const std::string& key, const PodOwners::News& news) { wake(key, news); }),
+      recorder_(shared.ports, shared.client, {.component = component, .combine = true}),
       // The status reports a failure in a pass of its own; the failed write is retried with
       // backoff.
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
@@ -51,6 +53,14 @@ ReplicaSets::ReplicaSets(Shared& shared, const schema::KindInfo& kind, const std
   sets_.on_change([this](const kit::Informer::Change& c) {
     if (!c.now && c.before) pod_control_.forget(key_of(c.before));
   });
+}
+
+// Routine news and the Pods that a set has created or deleted itself change only its status.
+void ReplicaSets::wake(const std::string& key, const PodOwners::News& news) {
+  bus::Duration delay = kDelays * news.delay;
+  if (news.routine || reconciler_.wrote(key, news.revision))
+    delay = std::max(delay, reconciler_.gather_time());
+  reconciler_.add(key, news.revision, delay);
 }
 
 void ReplicaSets::reconcile(kit::Pass& pass) {
@@ -68,7 +78,13 @@ void ReplicaSets::reconcile(kit::Pass& pass) {
 void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& value,
                       const Plan& plan) {
   if (plan.create == 0 && plan.remove.empty()) pod_control_.forget(pass.key());
-  if (plan.create > 0) pod_control_.create(pass, set, value, plan.create);
+  // The store refuses Pods in a terminating namespace. The cache may show an earlier one.
+  Object ns = plan.create > 0 ? namespaces_.find("", set.ns()) : Object();
+  if (ns && ns.terminating()) {
+    pass.again_after(kNamespaceRetry);
+  } else if (plan.create > 0) {
+    pod_control_.create(pass, set, value, plan.create);
+  }
   if (!plan.remove.empty()) pod_control_.remove(pass, set, plan.remove);
   bool waits = !plan.status_patch.empty() && !plan.urgent && pass.defer_status(plan.status_wait);
   if (!plan.status_patch.empty() && !waits)

@@ -8,7 +8,7 @@ constexpr size_t kMinNamePrefix = 52;
 Cache::Cache(Shared& shared, const schema::KindInfo& owners,
              std::function<void(const std::string&, Revision)> wake)
     : revisions_(shared.informers.of("apps", "controllerrevisions")),
-      index_(shared.informers.by_owner("apps", "controllerrevisions")) {
+      index_(shared.informers.index("apps", "controllerrevisions")) {
   const auto& all = shared.informers.of(owners.group, owners.resource).all();
   revisions_.on_change([&owners, &all, wake = std::move(wake)](const kit::Informer::Change& c) {
     for (const Object& revision : {c.before, c.now}) {
@@ -25,9 +25,9 @@ Cache::Cache(Shared& shared, const schema::KindInfo& owners,
 
 std::vector<Object> Cache::claim(kit::Pass& pass, const Object& owner,
                                  const selectors::LabelSelector& selector) {
-  Claims claims =
-      controllers::claim(owner, selector, index_.owned_by(owner.uid()), index_.orphans(owner.ns()),
-                         [](const Object& revision) { return !revision.terminating(); });
+  Claims claims = controllers::claim(
+      owner, selector, index_.owned_by(owner.uid()), index_.orphans(owner.ns(), selector),
+      [](const Object& revision) { return !revision.terminating(); });
   send_claims(pass, owner, claims);
   return std::move(claims.owned);
 }

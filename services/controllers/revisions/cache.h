@@ -31,7 +31,7 @@ class Cache {
 
  private:
   kit::Informer& revisions_;
-  OwnerIndex& index_;
+  ObjectIndex& index_;
 };
 
 }  // namespace kubus::controllers::revisions

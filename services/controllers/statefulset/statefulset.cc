@@ -59,8 +59,8 @@ StatefulSets::StatefulSets(Shared& shared)
       classes_(shared.informers.of("storage.k8s.io", "storageclasses")),
       revisions_(shared.informers.of("apps", "controllerrevisions")),
       owners_(shared, sets_,
-              [this](const std::string& key, Revision revision, bus::Duration delay) {
-                reconciler_.add(key, revision, delay);
+              [this](const std::string& key, const PodOwners::News& news) {
+                reconciler_.add(key, news.revision, news.delay);
               }),
       revision_cache_(
           shared, *sets_.options().kind,

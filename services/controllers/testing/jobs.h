@@ -13,7 +13,6 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/testing/process.h"
 #include "services/controllers/values.h"

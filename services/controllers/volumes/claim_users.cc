@@ -1,7 +1,6 @@
 #include "services/controllers/volumes/claim_users.h"
 
 #include "services/common/kinds/storage/storage.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/pods.h"
 
 namespace kubus::controllers::volumes {

@@ -11,7 +11,6 @@
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
 #include "services/common/kinds/storage/kept.h"
-#include "services/controllers/bound_pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/volumes/claim_plan.h"
