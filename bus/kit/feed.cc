@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "bus/full_second.h"
 #include "bus/jumps.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
@@ -295,9 +296,11 @@ struct Feed::Impl {
   }
 
   void arm_head_timer() {
-    auto spread = static_cast<uint64_t>(kHeadTimeout.count());
-    head_timer = ports.clock.after(kHeadTimeout + bus::Duration(ports.random.below(spread)),
-                                   [this] { on_head_timeout(); });
+    bus::Duration least = kHeadTimeout + seconds(1);
+    auto spread = static_cast<uint64_t>((2 * kHeadTimeout - least - seconds(1)).count());
+    bus::Duration delay = least + bus::Duration(ports.random.below(spread));
+    head_timer =
+        ports.clock.after(bus::to_full_second(ports.clock, delay), [this] { on_head_timeout(); });
   }
 
   bus::Ports ports;

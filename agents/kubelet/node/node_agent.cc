@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/full_second.h"
 #include "bus/node_heartbeat.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
@@ -178,7 +179,8 @@ void NodeAgent::reconcile(kit::Pass& pass) {
 
 void NodeAgent::on_heartbeat_timeout() {
   heartbeat_timer_ =
-      ports_.clock.after(bus::kNodeHeartbeatInterval, [this] { on_heartbeat_timeout(); });
+      ports_.clock.after(bus::to_full_second(ports_.clock, bus::kNodeHeartbeatInterval),
+                         [this] { on_heartbeat_timeout(); });
   if (pods_checked_ && (pods_checked_() || ports_.clock.now() - started_ >= kMaxStarting))
     pods_checked_ = nullptr;
   ports_.bus.publish(client_.subjects().heartbeat("node", report_.name),
@@ -186,9 +188,10 @@ void NodeAgent::on_heartbeat_timeout() {
 }
 
 void NodeAgent::on_lease_timeout() {
-  lease_timer_ = ports_.clock.after(kCheckLeaseEvery, [this] { on_lease_timeout(); });
+  lease_timer_ = ports_.clock.after(bus::to_full_second(ports_.clock, kCheckLeaseEvery),
+                                    [this] { on_lease_timeout(); });
   bus::Instant now = ports_.clock.now();
-  if (renewed_ && now - *renewed_ < renew_every_) return;
+  if (renewed_ && now - *renewed_ < renew_every_ - kCheckLeaseEvery / 2) return;
   renewed_ = now;
   renew_lease();
 }
