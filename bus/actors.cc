@@ -63,7 +63,7 @@ const std::vector<ActorInfo>& actors() {
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}},
        .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,

@@ -32,7 +32,8 @@ Result<Credentials> read_credentials(const std::string& path) {
                 .ca_file = string_in(o, "ca"),
                 .cert_file = string_in(o, "cert"),
                 .key_file = string_in(o, "key"),
-                .file = path};
+                .file = path,
+                .ticket = string_in(o, "ticket")};
   // The file of an outside user is complete in itself, so that it works on any machine.
   bool portable = !array_in(o, "tlsServers").empty();
   if (portable) {

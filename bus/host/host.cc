@@ -113,6 +113,7 @@ NatsOptions nats_options(const HostOptions& o) {
   };
   out.user = c.user;
   out.password = c.password;
+  out.ticket = c.ticket;
   out.ca_file = c.ca_file;
   out.cert_file = c.cert_file;
   out.key_file = c.key_file;

@@ -20,14 +20,15 @@ namespace kubus::bus {
 class NatsBus;
 
 // How to reach the bus, as a credentials file (JSON: cluster, actor, servers, user, password, ca,
-// cert, key) says.
+// cert, key, ticket) says.
 struct Credentials {
   std::string cluster;
   std::string actor;
   std::vector<std::string> servers;  // "nats://127.0.0.1:4222", "tls://…"
   std::string user, password;
   std::string ca_file, cert_file, key_file;
-  std::string file = {};  // from which `servers` is read again after a lost connection
+  std::string file = {};    // from which `servers` is read again after a lost connection
+  std::string ticket = {};  // see bus/nats/tickets.h
 };
 Result<Credentials> read_credentials(const std::string& path);
 

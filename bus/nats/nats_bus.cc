@@ -13,6 +13,7 @@
 
 #include "bus/nats/gate.h"
 #include "bus/nats/inbox.h"
+#include "bus/nats/login.h"
 #include "bus/nats/message_bin.h"
 #include "bus/nats/silent_peer.h"
 #include "bus/nats/spare_reader.h"
@@ -142,7 +143,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   void deliver(uint64_t subscription, natsMsg* received);
   void tell(BusState state);
   void shut();
-  natsStatus make_options(natsOptions** out) const;
+  natsStatus make_options(Login& login, natsOptions** out) const;
   void retire();
 
   NatsOptions options;
@@ -162,6 +163,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   uint64_t number = 0;  // of the current connection or attempt
   std::shared_ptr<Gate> gate;
   size_t turn = static_cast<uint32_t>(random.next());  // spreads the clients over the servers
+  Login::Way way = Login::first_way(options);
   bool up = false, over = false;
   Duration retry = kFirstRetry;
   std::optional<Instant> lost_at;  // not set before the first loss, and after a refused login
@@ -250,15 +252,13 @@ natsStatus on_detach(void*) {
 
 }  // namespace
 
-natsStatus NatsBus::Impl::make_options(natsOptions** out) const {
+natsStatus NatsBus::Impl::make_options(Login& login, natsOptions** out) const {
   void* link_number = Numbered<Link>::as_pointer(number);
   natsStatus s = natsOptions_Create(out);
   auto set = [&](natsStatus result) {
     if (s == NATS_OK) s = result;
   };
-  set(natsOptions_SetURL(*out, server().c_str()));
-  if (!options.user.empty())
-    set(natsOptions_SetUserInfo(*out, options.user.c_str(), options.password.c_str()));
+  set(login.configure(*out, options, server()));
   set(natsOptions_SetName(*out, options.name.c_str()));
   set(natsOptions_SetAllowReconnect(*out, false));
   set(natsOptions_SetTimeout(*out, kConnectMs));
@@ -300,11 +300,12 @@ void NatsBus::Impl::connect() {
   };
   auto attempt = std::make_shared<Attempt>();
   natsOptions* made = nullptr;
-  natsStatus prepared = make_options(&made);
+  auto login = std::make_shared<Login>(options, way);
+  natsStatus prepared = make_options(*login, &made);
   std::shared_ptr<natsOptions> nats_options(made, natsOptions_Destroy);  // the job may never run
   workers.run(
       "bus-connect",
-      [attempt, nats_options, prepared] {
+      [attempt, nats_options, login, prepared] {
         attempt->status = prepared == NATS_OK
                               ? natsConnection_Connect(&attempt->connection, nats_options.get())
                               : prepared;
@@ -364,6 +365,10 @@ void NatsBus::Impl::on_flushed(natsStatus status, uint64_t attempt) {
 }
 
 void NatsBus::Impl::connect_failed(natsStatus status) {
+  if (auto next = Login::next_way(way, status)) {
+    way = *next;
+    return connect();
+  }
   std::string problem = natsStatus_GetText(status);
   if (problem != last_problem) {
     log.warn("bus: cannot connect to " + server() + ": " + problem + "; retrying");
@@ -410,6 +415,7 @@ void NatsBus::Impl::await_more_servers() {
 
 void NatsBus::Impl::schedule_retry() {
   ++turn;
+  way = Login::first_way(options);
   bool early = lost_at && clock.now() - *lost_at < kEarlyOutage;
   Duration wait = early ? std::min<Duration>(retry, kLongestEarlyRetry) : retry;
   wait += Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(wait.count()) / 2 + 1)));

@@ -28,6 +28,7 @@ struct NatsOptions {
   size_t most_waiting =
       262'144;  // messages that the loop has not yet taken; beyond it they are dropped: kLossy
   size_t most_waiting_bytes = 64 << 20;
+  std::string ticket = {};  // see login.h
 };
 
 // Watches a socket on the loop until destroyed. Owns and closes the descriptor.

@@ -1,5 +1,7 @@
 #include "bus/nats/server_config.h"
 
+#include <map>
+
 #include "bus/grants.h"
 #include "bus/machine_subjects.h"
 #include "bus/member_subjects.h"
@@ -16,11 +18,6 @@ namespace kubus::bus {
 namespace {
 
 constexpr const char* kRoutesLine = "  routes: ";
-
-struct Permissions {
-  std::vector<std::string> publish, subscribe;  // no `publish`: everything
-  bool answers = false;  // may publish one reply to each message that it receives
-};
 
 Permissions permissions_of(const Subjects& s, const BusUser& user);
 
@@ -201,35 +198,35 @@ bool of_stream(Role role) {
   return role == Role::kStreamWriter || role == Role::kStreamAdmin || role == Role::kStreamReader;
 }
 
-std::string user_block(const ServerConfig& config, const BusUser& user) {
-  Subjects subjects(config.cluster);
-  Permissions p = of_stream(user.role)
-                      ? stream_permissions(subjects, EventStreamSubjects(config.cluster), user)
-                      : permissions_of(subjects, user);
-  if (user.follows_machines) p.subscribe.push_back(machine_list(subjects).str());
-  if (user.role == Role::kAdmin || user.actor == "subscriptions")
-    p.publish.push_back(questions_of(subjects, user.actor).str());
-  if (user.actor == "gateway") {
-    p.subscribe.push_back(all_questions(subjects).str());
-    p.subscribe.push_back(rehearsal_answers(subjects, "").str());
-    p.publish.push_back(rehearsal_questions(subjects, "").str());
-  }
-  if (user.actor == kRehearsalActor) {
-    p.subscribe.push_back(rehearsal_questions(subjects, "").str());
-    p.publish.push_back(rehearsal_answers(subjects, "").str());
-  }
-  if (user.keeps_member) add_member_keeper(subjects, &p);
-  if (user.serves_metrics) {
-    p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
-    if (!p.publish.empty()) p.publish.push_back(metrics::reply_subject(subjects, "*"));
-  }
+std::string permissions_text(const ServerConfig& config, const BusUser& user) {
+  Permissions p = all_permissions(config.cluster, user);
   std::string publish =
       p.publish.empty() ? "" : "        publish: { allow: " + quoted_list(p.publish) + " }\n";
+  return "{\n" + publish + "        subscribe: { allow: " + quoted_list(p.subscribe) + " }\n" +
+         (p.answers ? "        allow_responses: { max: 1, expires: \"1m\" }\n" : "") + "      }\n";
+}
+
+std::string user_block(const BusUser& user, const std::string& permissions) {
   return "    { user: " + in_quotes(user.actor) + ", password: " + in_quotes(user.password) +
-         ",\n      permissions: {\n" + publish +
-         "        subscribe: { allow: " + quoted_list(p.subscribe) + " }\n" +
-         (p.answers ? "        allow_responses: { max: 1, expires: \"1m\" }\n" : "") +
-         "      }\n    }\n";
+         ",\n      permissions: " + permissions + "    }\n";
+}
+
+// A key and its password share their permissions in a variable, because parsing takes most of a
+// reload's time. The server refuses a configuration with the same key twice.
+std::string users_text(const ServerConfig& config) {
+  std::map<std::string_view, int> uses;
+  for (const BusUser& user : config.users) ++uses[user.key];
+  std::string variables, users;
+  for (const BusUser& user : config.users) {
+    std::string permissions = permissions_text(config, user);
+    if (!user.key.empty() && uses[user.key] == 1) {
+      variables += user.key + ": " + permissions;
+      permissions = "$" + user.key + "\n";
+      users += "    { nkey: " + user.key + ", permissions: " + permissions + "    }\n";
+    }
+    users += user_block(user, permissions);
+  }
+  return variables + "authorization {\n  users: [\n" + users + "  ]\n}\n";
 }
 
 // Each account needs a link of its own.
@@ -247,7 +244,8 @@ std::string link_text(const ServerConfig& c) {
     return in_quotes("nats-leaf://" + user + ":" + c.connects->password +
                      "@127.0.0.1:" + std::to_string(c.connects->port));
   };
-  std::string remotes = "{ url: " + url("link") + " }";
+  std::string account = c.tickets ? ", account: " + ticket_account(c.tickets->secret) : "";
+  std::string remotes = "{ url: " + url("link") + account + " }";
   if (c.stream && c.stream->store_dir.empty())
     remotes += ", { url: " + url("stream-link") + ", account: STREAM }";
   return "leafnodes { remotes: [ " + remotes + " ], reconnect: 1 }\n";
@@ -263,7 +261,7 @@ std::string stream_text(const ServerConfig& c) {
   if (c.accepts || !here) out += "default_js_domain: { STREAM: \"\" }\n";
   out += here ? "accounts {\n  STREAM { jetstream: enabled, users: [\n"
               : "accounts {\n  STREAM { users: [\n";
-  for (const BusUser& user : c.stream->users) out += user_block(c, user);
+  for (const BusUser& user : c.stream->users) out += user_block(user, permissions_text(c, user));
   return out + "  ] }\n}\n";
 }
 
@@ -284,6 +282,31 @@ std::string routes_text(const ServerRoutes& routes) {
 }
 
 }  // namespace
+
+Permissions all_permissions(const ClusterName& cluster, const BusUser& user) {
+  Subjects subjects(cluster);
+  Permissions p = of_stream(user.role)
+                      ? stream_permissions(subjects, EventStreamSubjects(cluster), user)
+                      : permissions_of(subjects, user);
+  if (user.follows_machines) p.subscribe.push_back(machine_list(subjects).str());
+  if (user.role == Role::kAdmin || user.actor == "subscriptions")
+    p.publish.push_back(questions_of(subjects, user.actor).str());
+  if (user.actor == "gateway") {
+    p.subscribe.push_back(all_questions(subjects).str());
+    p.subscribe.push_back(rehearsal_answers(subjects, "").str());
+    p.publish.push_back(rehearsal_questions(subjects, "").str());
+  }
+  if (user.actor == kRehearsalActor) {
+    p.subscribe.push_back(rehearsal_questions(subjects, "").str());
+    p.publish.push_back(rehearsal_answers(subjects, "").str());
+  }
+  if (user.keeps_member) add_member_keeper(subjects, &p);
+  if (user.serves_metrics) {
+    p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());
+    if (!p.publish.empty()) p.publish.push_back(metrics::reply_subject(subjects, "*"));
+  }
+  return p;
+}
 
 BusUser user_of(const ActorInfo& actor, const std::string& node) {
   BusUser out{.actor = std::string(actor.name) + (node.empty() ? "" : ":") + node,
@@ -318,15 +341,14 @@ std::string render_server_config(const ServerConfig& c) {
   out += "listen: " + in_quotes(c.listen + ":" + std::to_string(c.port)) + "\n";
   if (!c.name.empty()) out += "server_name: " + in_quotes(c.name) + "\n";
   out += "max_payload: " + std::to_string(kMaxMessageBytes + kHeaderRoom) + "\n";
+  out += "max_connections: 1000000\n";  // the default is too low for 10,000 machines
   out += "max_pending: " + std::to_string(c.max_pending) + "\n";
   out += "write_deadline: " + in_quotes(std::to_string(c.write_deadline_ms) + "ms") + "\n";
   out += "disable_sublist_cache: true\n";  // few subjects are used twice
   if (!c.cert_file.empty()) out += tls_text(c.cert_file, c.key_file, c.ca_file);
   if (c.routes) out += routes_text(*c.routes);
   out += link_text(c);
-  out += "authorization {\n  users: [\n";
-  for (const BusUser& user : c.users) out += user_block(c, user);
-  out += "  ]\n}\n";
+  out += c.tickets ? ticket_authorization(c.tickets->secret, c.tickets->rules) : users_text(c);
   return c.stream ? out + stream_text(c) : out;
 }
 

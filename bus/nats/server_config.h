@@ -11,6 +11,7 @@
 
 #include "bus/actors.h"
 #include "bus/event_stream_subjects.h"
+#include "bus/nats/tickets.h"
 
 namespace kubus::bus {
 
@@ -28,7 +29,14 @@ struct BusUser {
   bool follows_machines = false;  // receives the list of the control plane's machines
   bool keeps_member = false;      // speaks for a machine of a replicated control plane
   std::vector<std::string> subscriptions = {};  // kReader: namespaces; "" for all
+  std::string key = {};  // a public key that it can use instead of the password
 };
+
+struct Permissions {
+  std::vector<std::string> publish, subscribe;  // no `publish`: everything
+  bool answers = false;  // may publish one reply to each message that it receives
+};
+Permissions all_permissions(const ClusterName& cluster, const BusUser& user);
 
 // These return users for the table of actors, without passwords.
 BusUser user_of(const ActorInfo& actor, const std::string& node = "");
@@ -60,6 +68,11 @@ struct ServerRoutes {
   std::vector<std::string> others;  // to dial first; they introduce the rest
 };
 
+struct ServerTickets {
+  std::string secret;
+  TicketRules rules;
+};
+
 struct ServerConfig {
   ClusterName cluster;
   std::string name = "";  // linked servers need different ones; "" : the server makes one up
@@ -76,6 +89,7 @@ struct ServerConfig {
   std::optional<StreamConfig> stream;
   std::optional<ServerLink> accepts, connects;  // the two ends of a link
   std::optional<ServerRoutes> routes;
+  std::optional<ServerTickets> tickets;  // instead of `users` and `stream`
 };
 
 // The maximum size of a message's content. The server accepts slightly more, to leave room for

@@ -47,12 +47,16 @@ bool listens(uint16_t port) {
 
 }  // namespace
 
-TestServer::TestServer(std::vector<BusUser> users, ClusterName cluster) {
+TestServer::TestServer(std::vector<BusUser> users, ClusterName cluster)
+    : TestServer(ServerConfig{.cluster = std::move(cluster), .users = std::move(users)}) {}
+
+TestServer::TestServer(ServerTickets tickets)
+    : TestServer(ServerConfig{.cluster = ClusterName("test"), .tickets = std::move(tickets)}) {}
+
+TestServer::TestServer(ServerConfig config) : config_(std::move(config)) {
   char name[] = "/tmp/kubus-nats-XXXXXX";
   directory_ = ::mkdtemp(name);
-  config_.cluster = std::move(cluster);
   config_.port = free_port();
-  config_.users = std::move(users);
   start();
 }
 
@@ -98,6 +102,11 @@ void TestServer::reload(std::vector<BusUser> users) {
   config_.users = std::move(users);
   write_config();
   ::kill(pid_, SIGHUP);
+}
+
+void TestServer::reload(ServerTickets tickets) {
+  config_.tickets = std::move(tickets);
+  reload(config_.users);
 }
 
 }  // namespace kubus::bus

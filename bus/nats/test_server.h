@@ -15,15 +15,19 @@ class TestServer {
  public:
   // Starts it with these users; returns when it listens.
   explicit TestServer(std::vector<BusUser> users, ClusterName cluster = ClusterName("test"));
+  explicit TestServer(ServerTickets tickets);
   ~TestServer();
   TestServer(const TestServer&) = delete;
 
   std::string url() const;
+  uint16_t port() const { return config_.port; }
   void kill();   // -9
   void start();  // again, on the same port
   void reload(std::vector<BusUser> users);
+  void reload(ServerTickets tickets);
 
  private:
+  explicit TestServer(ServerConfig config);
   void write_config();
   ServerConfig config_;
   std::string directory_;

@@ -9,6 +9,7 @@
 #include "agents/machine/join/https.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/list_failure.h"
+#include "bus/nats/tickets.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/probes.h"
 #include "schemas/lib/base/printable.h"
@@ -68,6 +69,7 @@ std::optional<Probe> greeting_of(const std::string& component, const Layout& lay
   };
   if (component == "nats-server") return at(config.listen, config.bus_port);
   if (component == "nats-nodes") return at(config.address, config.nodes_port);
+  if (component == "nats-tickets") return at(config.address, bus::ticket_port(config.nodes_port));
   if (component != "containerd") return std::nullopt;
   return at(agents::containerd_socket(layout.containerd()), 0, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 }

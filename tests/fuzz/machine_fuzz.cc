@@ -9,6 +9,7 @@
 #include "agents/machine/state/config.h"
 #include "agents/machine/upgrade/order.h"
 #include "bus/grants.h"
+#include "bus/nats/keys.h"
 #include "bus/node_heartbeat.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/conditions.h"
@@ -106,6 +107,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (what == "config") check_config(text);
   if (what == "kubeconfig") check_kubeconfig(text);
   if (what == "word") check_word(text);
+  if (what == "word" && bus::is_user_key(text)) KUBUS_CHECK(text.starts_with("U"));
   if (what == "members") check_members(text);
   return 0;
 }

@@ -30,14 +30,15 @@ KnownNode known_node(const Object& object) {
   const auto* spec = object.as<access::v1::NodeCredential>()->spec();
   if (spec == nullptr) return {.name = std::string(object.name()), .password_hash = ""};
   return {std::string(object.name()), std::string(text_of(spec->password_hash())),
-          spec->ingress().value_or(false)};
+          spec->ingress().value_or(false),
+          std::string(object.annotation(bus::kKeysAnnotation).value_or(""))};
 }
 
 // Returns whether the file changed.
 template <class T>
-Result<bool> update(Disk& disk, const Layout& layout, const std::vector<T>& now,
-                    Result<std::vector<T>> (*read)(const Layout&),
-                    Status (*write)(const Layout&, const std::vector<T>&, Disk&)) {
+Result<bool> update(Disk& disk, const Layout& layout, const T& now,
+                    Result<T> (*read)(const Layout&),
+                    Status (*write)(const Layout&, const T&, Disk&)) {
   auto before = read(layout);
   if (before && *before == now) return false;
   Status s = write(layout, now, disk);
@@ -60,14 +61,18 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
                {.kind = &schema::builtin_kind("", "persistentvolumes"),
                 .label_selector = std::string(storage::kCloudVolume)}),
       subscriptions_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "subscriptions")}),
-      services_(ports, client, {.kind = &schema::builtin_kind("", "services")}) {
+      services_(ports, client, {.kind = &schema::builtin_kind("", "services")}),
+      tickets_(ports, client, [this] { on_nodes_changed(); }) {
+  nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
+  nodes_.on_synced([this] { on_progress(); });
+  nodes_.on_progress([this] { tickets_.follow(nodes_.position()); });
+  nodes_.start();
   services_.on_change([this](const kit::Informer::Change& c) {
     if (balancing::is_relevant(c.before) || balancing::is_relevant(c.now)) on_progress();
   });
   services_.on_synced([this] { on_progress(); });
   services_.start();
-  for (kit::Informer* informer :
-       {&users_, &nodes_, &queues_, &classes_, &volumes_, &subscriptions_}) {
+  for (kit::Informer* informer : {&users_, &queues_, &classes_, &volumes_, &subscriptions_}) {
     informer->on_progress([this] { on_progress(); });
     informer->start();
   }
@@ -76,6 +81,39 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
 void UserKeeper::on_progress() {
   if (users_.synced() && nodes_.synced() && !soon_)
     soon_ = ports_.clock.after(kCollectFor, [this] { write(); });
+}
+
+// A machine that joins with tickets changes no file, and neither does the report of its release.
+void UserKeeper::on_node(const kit::Informer::Change& change) {
+  if (!change.now) return on_nodes_changed();
+  std::string name(change.now.name());
+  if (change.now.terminating() ||
+      (change.before && known_node(change.before) != known_node(change.now))) {
+    tickets_.revoke(name);
+    return on_nodes_changed();
+  }
+  if (!change.before && !tickets_.spare_listing(name)) on_nodes_changed();
+}
+
+void UserKeeper::on_nodes_changed() {
+  nodes_changed_ = true;
+  on_progress();
+}
+
+// Returns whether a file changed.
+Result<bool> UserKeeper::update_nodes() {
+  if (!nodes_changed_) return false;
+  std::vector<KnownNode> nodes;
+  for (const auto& [key, object] : nodes_.all()) {
+    if (!object.terminating() && !tickets_.spare_listing(key.second))
+      nodes.push_back(known_node(object));
+  }
+  auto new_rules = update(disk_, layout_, tickets_.rules(), read_ticket_rules, write_ticket_rules);
+  if (!new_rules) return new_rules;
+  auto new_nodes = update(disk_, layout_, nodes, read_known_nodes, write_known_nodes);
+  if (!new_nodes) return new_nodes;
+  nodes_changed_ = false;
+  return *new_rules || *new_nodes;
 }
 
 // Returns whether the file changed.
@@ -106,12 +144,8 @@ void UserKeeper::write() {
   for (const auto& [key, object] : users_.all()) {
     if (!object.terminating()) users.push_back(known(object));
   }
-  std::vector<KnownNode> nodes;
-  for (const auto& [key, object] : nodes_.all()) {
-    if (!object.terminating()) nodes.push_back(known_node(object));
-  }
   auto new_users = update(disk_, layout_, users, read_known_users, write_known_users);
-  auto new_nodes = update(disk_, layout_, nodes, read_known_nodes, write_known_nodes);
+  auto new_nodes = update_nodes();
   auto new_needs = update_needs();
   if (!new_users || !new_nodes || !new_needs) {
     ports_.log.error((!new_users ? new_users : !new_nodes ? new_nodes : new_needs).error().message);
@@ -121,7 +155,7 @@ void UserKeeper::write() {
   }
   if (*new_users || *new_nodes) {
     ports_.log.info("the bus has " + std::to_string(users.size()) + " external users and " +
-                    std::to_string(nodes.size()) + " machines that joined");
+                    std::to_string(nodes_.all().size()) + " machines that joined");
   }
   if (*new_users || *new_nodes || *new_needs || !started_) on_written_();
   started_ = true;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "agents/machine/bus_users/ticket_holders.h"
 #include "agents/machine/state/known_users.h"
 #include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
@@ -20,7 +21,10 @@ class UserKeeper {
 
  private:
   void on_progress();
+  void on_node(const kit::Informer::Change& change);
+  void on_nodes_changed();
   void write();
+  Result<bool> update_nodes();
   Result<bool> update_needs();
 
   bus::Ports ports_;
@@ -28,8 +32,9 @@ class UserKeeper {
   Layout layout_;
   std::function<void()> on_written_;
   kit::Informer users_, nodes_, queues_, classes_, volumes_, subscriptions_, services_;
+  TicketHolders tickets_;
   std::unique_ptr<bus::Timer> soon_;
-  bool started_ = false;
+  bool started_ = false, nodes_changed_ = true;
 };
 
 }  // namespace kubus::machine

@@ -27,22 +27,22 @@ struct Access {
   std::string password, certificate;
   pki::KeyPair request;
   json::array bus;
+  json::value tickets = {};  // by actor; null in a small cluster
 };
 
 json::object credential(const ClusterConfig& config, const std::string& hash,
-                        const std::string& request) {
-  return {
-      {"apiVersion", "kubus.io/v1"},
-      {"kind", "NodeCredential"},
-      {"metadata",
-       {{"name", config.node},
-        {"annotations",
-         {{token::kReleaseAnnotation, version()}, {agents::kUsesAddedRangesAnnotation, "true"}}}}},
-      {"spec",
-       {{"address", config.address},
-        {"passwordHash", hash},
-        {"request", request},
-        {"ingress", config.ingress}}}};
+                        const Access& access) {
+  json::object annotations{{token::kReleaseAnnotation, version()},
+                           {agents::kUsesAddedRangesAnnotation, "true"},
+                           {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)}};
+  return {{"apiVersion", "kubus.io/v1"},
+          {"kind", "NodeCredential"},
+          {"metadata", {{"name", config.node}, {"annotations", std::move(annotations)}}},
+          {"spec",
+           {{"address", config.address},
+            {"passwordHash", hash},
+            {"request", access.request.certificate_pem},
+            {"ingress", config.ingress}}}};
 }
 
 Error explain(const Error& error, const ClusterConfig& config) {
@@ -108,6 +108,8 @@ Status write_access(const Layout& layout, const ClusterConfig& config, const Acc
     json::object o{{"cluster", config.name},      {"actor", user.actor},
                    {"servers", access.bus},       {"user", user.actor},
                    {"password", access.password}, {"ca", layout.pki("ca.crt")}};
+    if (std::string ticket = string_in(access.tickets, user.actor); !ticket.empty())
+      o["ticket"] = ticket;
     Status s = write_file(layout.credentials(user.actor), json::serialize(o) + "\n", kSecretMode);
     if (!s) return s;
   }
@@ -124,9 +126,12 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   if (!signing) return signing.error();
   access.request = *std::move(signing);
   auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
-                              credential(*config, *hash, access.request.certificate_pem));
+                              credential(*config, *hash, access));
   if (!answer) return explain(answer.error(), *config);
   if (Status s = take_facts(object_in(answer->object, "status"), config, &access); !s) return s;
+  const json::object& annotations = object_in(object_in(answer->object, "metadata"), "annotations");
+  boost::system::error_code none;
+  access.tickets = json::parse(text_in(annotations, bus::kTicketsAnnotation), none);
   config->server = request.server.str();
   config->api_port = request.server.port;
   if (Status s = leave_control_plane(layout); !s) return s;

@@ -140,6 +140,21 @@ Result<bus::StreamConfig> stream_of(const ClusterConfig& config, const Layout& l
   return out;
 }
 
+// `server`: that for nodes, without its users.
+Status write_tickets_config(const Layout& layout, bus::ServerConfig server) {
+  auto rules = read_ticket_rules(layout);
+  if (!rules) return rules.error();
+  std::string secret = read_or_empty(layout.pki("ca.key"));
+  server.port = bus::ticket_port(server.port);
+  if (!*rules || secret.empty() || server.port == 0) {
+    std::remove(tickets_bus_config(layout).c_str());
+    return {};
+  }
+  server.name = "tickets-" + server.name;
+  server.tickets = {secret, **rules};
+  return write_file(tickets_bus_config(layout), bus::render_server_config(server), kSecretMode);
+}
+
 // The server for other machines, which speaks TLS only.
 Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
                           const std::optional<ControlPlane>& plane,
@@ -152,10 +167,11 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
                            .cert_file = layout.pki("node.crt"),
                            .key_file = layout.pki("node.key"),
                            .ca_file = layout.pki("ca.crt")};
-  server.stream = std::move(stream);
   server.max_pending = kRemoteBufferBytes;
   server.write_deadline_ms = kPatientDeadlineMs;
   server.connects = {config.link_port, link_password};
+  if (Status s = write_tickets_config(layout, server); !s) return s;
+  server.stream = std::move(stream);
   // A server without users would accept everyone.
   server.users = {{.actor = "nobody", .password = link_password, .role = bus::Role::kReader}};
   if (plane) {
@@ -167,8 +183,10 @@ Status write_nodes_config(const ClusterConfig& config, const Layout& layout,
   auto nodes = read_known_nodes(layout);
   if (!nodes) return nodes.error();
   for (const KnownNode& node : *nodes) {
+    bus::AgentKeys keys = bus::parse_keys(node.name, node.keys);
     for (bus::BusUser& user : bus::node_users(node.name, node.ingress)) {
       user.password = node.password_hash;
+      user.key = keys[user.actor];
       user.serves_metrics = true;
       server.users.push_back(std::move(user));
     }

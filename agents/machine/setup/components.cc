@@ -11,13 +11,16 @@
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/known_nodes.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
+#include "schemas/lib/base/hex.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {
@@ -159,8 +162,9 @@ std::vector<std::string> reserved_port_args(const ClusterConfig& c, const Layout
   add("--own-port", {c.stream_port});
   if (!c.joined()) {
     std::optional<ControlPlane> plane = plane_of(layout);
-    add("--own-port", {c.api_port, c.bus_port, c.nodes_port, c.queues_port, kUsualProgramsPort,
-                       plane ? plane->route_port : kUsualRoutePort});
+    add("--own-port",
+        {c.api_port, c.bus_port, c.nodes_port, bus::ticket_port(c.nodes_port), c.queues_port,
+         kUsualProgramsPort, plane ? plane->route_port : kUsualRoutePort});
   }
   if (c.ingress) add("--ingress-port", {c.ingress_http_port, c.ingress_https_port});
   return out;
@@ -294,6 +298,20 @@ ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   return elected("controllers", layout, std::move(more));
 }
 
+// A reload checks every connection again, so it happens only after a change of the server's files.
+ChildSpec server_for_others(const std::string& name, const Layout& layout,
+                            const std::string& config) {
+  std::string certificates =
+      read_or_empty(layout.pki("node.crt")) + read_or_empty(layout.pki("ca.crt"));
+  return {.name = name,
+          .argv = {find_program("nats-server"), "-c", config},
+          .reload_signal = SIGHUP,
+          .niceness = kFirst,
+          .batched = true,
+          .reload_key =
+              to_hex(secrets::sha256(as_bytes(read_or_empty(config)), as_bytes(certificates)))};
+}
+
 std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout, bool replicated) {
   std::vector<ChildSpec> out;
   // Without SCHED_BATCH it preempts its clients and passes their messages on one by one, which
@@ -318,11 +336,9 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
     if (c.stream && !replicated) out.back().environment["KUBUS_STREAM"] = "here";
   }
   if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
-    out.push_back({.name = "nats-nodes",
-                   .argv = {find_program("nats-server"), "-c", layout.nodes_bus_config()},
-                   .reload_signal = SIGHUP,
-                   .niceness = kFirst,
-                   .batched = true});
+    if (exists(tickets_bus_config(layout)))
+      out.push_back(server_for_others("nats-tickets", layout, tickets_bus_config(layout)));
+    out.push_back(server_for_others("nats-nodes", layout, layout.nodes_bus_config()));
     if (c.stream)
       out.back().environment["KUBUS_STREAM"] =
           replicated ? std::to_string(c.stream_deleted) : "linked";

@@ -15,7 +15,7 @@ namespace {
 
 // The ports of the bus, upgrades, members and images are the usual ones unless those were taken.
 std::vector<std::string> ports_for_machines(const ClusterConfig& config) {
-  constexpr uint16_t kFirstBusPort = 4223, kLastBusPort = 4226, kImagesPort = 10270;
+  constexpr uint16_t kFirstBusPort = 4223, kLastBusPort = 4227, kImagesPort = 10270;
   std::vector<std::string> out;
   auto add = [&](uint16_t port) {
     if (port != 0) out.push_back(fmt::format("{}/tcp", port));

@@ -2,11 +2,13 @@
 // soon as it starts, before the store does.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "agents/machine/state/disk.h"
 #include "agents/machine/state/layout.h"
+#include "bus/nats/tickets.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::machine {
@@ -15,6 +17,7 @@ struct KnownNode {
   std::string name;
   std::string password_hash;
   bool ingress = false;
+  std::string keys = {};  // the value of bus::kKeysAnnotation
   friend bool operator==(const KnownNode&, const KnownNode&) = default;
 };
 
@@ -22,5 +25,11 @@ struct KnownNode {
 Result<std::vector<KnownNode>> read_known_nodes(const Layout& layout);
 Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes,
                          Disk& disk = real_disk());
+
+// The files of the server for tickets. It runs only while there are rules.
+std::string tickets_bus_config(const Layout& layout);
+Result<std::optional<bus::TicketRules>> read_ticket_rules(const Layout& layout);
+Status write_ticket_rules(const Layout& layout, const std::optional<bus::TicketRules>& rules,
+                          Disk& disk);
 
 }  // namespace kubus::machine

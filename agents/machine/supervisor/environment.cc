@@ -104,8 +104,8 @@ void reset_process(const Variables& variables) {
 // containerd gives no container a lower score than its own, so it must be below them all.
 int oom_score_of(std::string_view component) {
   constexpr int kLast = -999, kBeforeGuaranteedPods = -900;
-  for (std::string_view name :
-       {"supervisor", "store", "nats-server", "nats-nodes", "containerd", "kubelet"}) {
+  for (std::string_view name : {"supervisor", "store", "nats-server", "nats-nodes", "nats-tickets",
+                                "containerd", "kubelet"}) {
     if (component == name) return kLast;
   }
   return component == "backups" || component == "hollow" ? 0 : kBeforeGuaranteedPods;

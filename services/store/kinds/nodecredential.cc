@@ -4,7 +4,10 @@
 
 #include <boost/json/parse.hpp>
 
+#include "bus/nats/tickets.h"
+#include "schemas/access/v1/access_generated.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -48,15 +51,15 @@ std::optional<token::JoinToken> token_of(const Context& ctx) {
 // Other machines must not get a certificate for the address of a known one.
 std::string owner_of_address(const Context& ctx, std::string_view address, std::string_view name) {
   for (const Object& o : ctx.lookup.all(ctx.kind)) {
-    json::value v = value_of(o);
-    bool same = text_in(object_in(v.get_object(), "spec"), "address") == address;
+    const auto* spec = o.as<access::v1::NodeCredential>()->spec();
+    bool same = spec != nullptr && kubus::text_of(spec->address()) == address;
     if (same && o.name() != name) return std::string(o.name());
   }
   for (const Object& o : ctx.lookup.all(nodes())) {
-    json::value v = value_of(o);
-    for (const json::value& a : array_in(object_in(v.get_object(), "status"), "addresses")) {
-      if (text_in(object_of(a), "address") == address && o.name() != name)
-        return std::string(o.name());
+    const auto* status = o.as<core::v1::Node>()->status();
+    if (status == nullptr || status->addresses() == nullptr) continue;
+    for (const auto* a : *status->addresses()) {
+      if (kubus::text_of(a->address()) == address && o.name() != name) return std::string(o.name());
     }
   }
   return "";
@@ -104,6 +107,13 @@ Status check_uses_added_ranges(const Context& ctx, const json::object& credentia
                    std::string(name_of(credential)));
 }
 
+// A NodeCredential without keys gets no tickets, and its machine uses the password.
+void drop_keys(json::object& credential) {
+  json::value* annotations = make_object(credential, "metadata").if_contains("annotations");
+  if (annotations != nullptr && annotations->is_object())
+    annotations->get_object().erase(bus::kKeysAnnotation);
+}
+
 // Returns the parts of a NodeCredential that its machine can't change.
 json::object fixed_for_machine(const json::object& credential) {
   json::object out = object_in(credential, "spec");
@@ -126,6 +136,8 @@ class NodeCredential final : public KindBehaviour {
     spec.erase("token");
     if (const json::value* token = kinds::find(object_in(before, "spec"), "token"))
       spec["token"] = *token;
+    // The keys derive from the password, and must end with it.
+    if (!same(object_in(before, "spec"), spec, "passwordHash")) drop_keys(after);
     after["status"] = object_in(before, "status");
   }
 
@@ -147,8 +159,10 @@ class NodeCredential final : public KindBehaviour {
                            token::kFirstMachineAnnotation + "-`");
     }
     if (ctx.identity == nullptr ||
-        token::token_of_user(kubus::text_of(ctx.identity->user())).empty())
+        token::token_of_user(kubus::text_of(ctx.identity->user())).empty()) {
+      drop_keys(object);
       return {};
+    }
     std::optional<token::JoinToken> token = token_of(ctx);
     if (!token || token->expired(ctx.now_unix_seconds))
       return forbidden(ctx.kind, name, "the token has expired or was deleted");
@@ -212,10 +226,12 @@ class NodeCredential final : public KindBehaviour {
   // Records the use of the token, and returns to the machine what it needs to know.
   static Status use(Context& ctx, const token::JoinToken& token, json::object& object) {
     int64_t used = 0;
-    for (const Object& o : ctx.lookup.all(ctx.kind)) {
-      json::value v = value_of(o);
-      used += text_in(object_in(v.get_object(), "spec"), "token") == token.id ? 1 : 0;
+    const std::vector<Object>& all = ctx.lookup.all(ctx.kind);
+    for (const Object& o : all) {
+      const auto* spec = o.as<access::v1::NodeCredential>()->spec();
+      used += spec != nullptr && kubus::text_of(spec->token()) == token.id ? 1 : 0;
     }
+    if (all.size() < bus::kMachinesWithoutTickets || ctx.cluster_ca_key.empty()) drop_keys(object);
     if (token.nodes != 0 && used >= token.nodes) {
       return forbidden(ctx.kind, name_of(object),
                        "the token was for " + std::to_string(token.nodes) +

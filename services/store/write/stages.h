@@ -59,6 +59,12 @@ Step heed_brake(Scope& s, Draft* draft);
 // Adds the change to the batch, and sets `revision`.
 Step emit(Scope& s, Draft* draft);
 
+// ---- tickets.cc ----
+
+// Adds a machine's tickets for the bus to the answer that creates its NodeCredential. They aren't
+// stored.
+Step add_tickets(Scope& s, Draft* created);
+
 // ---- aggregate.cc ----
 
 // ClusterRoles with an aggregation rule have the rules of the ClusterRoles that it selects. They

@@ -119,6 +119,7 @@ Step write_object(Scope& s, Draft* draft) {
 
       {add_warnings, kIfCreated},
       {audit_violation, kIfProposed},
+      {add_tickets, kIfCreated},
       {answer_write, kAlways},
   };
   for (const WriteStage& stage : kStages) {
