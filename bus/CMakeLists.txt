@@ -1,4 +1,4 @@
-component(bus SRCS actors.cc subjects.cc ports/random.cc TESTS subjects_test.cc DEPS kubus_base)
+component(bus SRCS actors.cc subjects.cc ports/random.cc TESTS full_second_test.cc subjects_test.cc DEPS kubus_base)
 component(bus_event_stream SRCS event_stream_subjects.cc DEPS kubus_bus)
 component(bus_grants SRCS grants.cc TESTS grants_test.cc DEPS kubus_bus kubus_schema fmt::fmt)
 component(bus_nats SRCS nats/jetstream.cc nats/keys.cc nats/nats_bus.cc nats/queue_config.cc nats/server_config.cc nats/tickets.cc DEPS kubus_bus kubus_bus_event_stream kubus_codec Boost::json OpenSSL::Crypto ${KUBUS_NATS_LIBRARY})
