@@ -35,6 +35,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.runtime_socket = o.runtime_socket;
   out.log_root = o.log_root;
   out.images = o.images;
+  out.max_pods = o.node.machine.max_pods;
   return out;
 }
 

@@ -31,7 +31,10 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
                               .address = node.address,
                               .version = node.version,
                               .first = options.hollow_first,
-                              .windows = options.hollow_windows});
+                              .windows = options.hollow_windows,
+                              .machine = node.machine,
+                              .labels = node.labels,
+                              .taints = node.taints});
   return host.run();
 }
 
@@ -72,7 +75,11 @@ int main(int argc, char** argv) {
   if (auto end = program.parse(argc, argv)) return *end;
   auto options = kubelet::read_options(program.values());
   if (!options) return program.fail(options.error(), 2);
-  if (checks) return 0;
+  // Not at a start: a machine that has become smaller keeps its Pods.
+  if (checks) {
+    Status fits = kubelet::check_reserved(options->kubelet.node.machine);
+    return fits ? 0 : program.fail(fits.error(), 2);
+  }
   if (options->hollow > 0) return run_hollow(program, *options);
   bus::Host host(program.host_options());
   auto post = [&host](auto f) { host.post(std::move(f)); };

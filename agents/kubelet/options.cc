@@ -1,5 +1,6 @@
 #include "agents/kubelet/options.h"
 
+#include "agents/kubelet/hollow/hollow_nodes.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/quantity.h"
@@ -59,6 +60,35 @@ void declare_image_options(kubus::Options* options) {
   options->flag("share-private-images",
                 "Let all Pods use the images on this node, also those that were pulled with "
                 "another Pod's secret");
+}
+
+void declare_node_options(kubus::Options* options) {
+  options->number("max-pods", "N", "Maximum number of Pods", nodes::kUsualMaxPods)
+      .range(1, nodes::kHighestMaxPods);
+  options->text("system-reserved", "RESOURCE=AMOUNT,…",
+                "Resources that Pods can't request: cpu, memory and ephemeral-storage", "");
+  options->text("kube-reserved", "RESOURCE=AMOUNT,…", "Added to --system-reserved", "");
+  options->text("node-labels", "KEY=VALUE,…", "Labels of the node", "");
+  options->text("register-with-taints", "KEY[=VALUE]:EFFECT,…", "Taints of the node", "");
+}
+
+// Call it after node->machine is set.
+Status read_node_options(const OptionValues& given, NodeOptions* node) {
+  auto wrong = [](const std::string& option, const Error& error) {
+    return Error(error.code, "--" + option + " " + error.message);
+  };
+  node->machine.max_pods = static_cast<int>(given.number("max-pods"));
+  for (const char* option : {"system-reserved", "kube-reserved"}) {
+    if (Status s = nodes::add_reserved(given.text(option), &node->machine.reserved); !s)
+      return wrong(option, s.error());
+  }
+  auto labels = nodes::parse_labels(given.text("node-labels"));
+  if (!labels) return wrong("node-labels", labels.error());
+  auto taints = nodes::parse_taints(given.text("register-with-taints"));
+  if (!taints) return wrong("register-with-taints", taints.error());
+  node->labels = *std::move(labels);
+  node->taints = *std::move(taints);
+  return {};
 }
 
 Result<ImageOptions> read_image_options(const OptionValues& given) {
@@ -155,6 +185,7 @@ void declare_options(kubus::Options* options) {
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
                 "(default: kubelet.key beside the credentials)",
                 "");
+  declare_node_options(options);
   declare_reclaim_options(options);
   declare_image_options(options);
   declare_keep_options(options);
@@ -185,6 +216,8 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
     return Error(Code::kBadRequest, "--ipv6-address takes an IPv6 address");
   out.kubelet.node.version = kVersion;
   out.kubelet.node.cni_conf_dir = given.text("cni-conf-dir");
+  out.kubelet.node.machine = out.hollow > 0 ? HollowOptions::hollow_machine() : read_machine(state);
+  if (Status s = read_node_options(given, &out.kubelet.node); !s) return s.error();
   if (out.hollow > 0) return out;
   if (state.empty()) return Error(Code::kBadRequest, "--state is required");
   constexpr std::string_view kUnix = "unix://";
@@ -209,7 +242,6 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());
   out.kubelet.state_dir = std::filesystem::absolute(state).string();
   out.kubelet.gauges = make_gauges(out.kubelet.state_dir);
-  out.kubelet.node.machine = read_machine(out.kubelet.state_dir);
   out.kubelet.node.state_dir = out.kubelet.state_dir;
   if (!archive.empty()) {
     out.kubelet.pause_image = kPauseImage;

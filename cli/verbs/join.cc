@@ -82,7 +82,8 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   out.firewalld_policies = true;
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
-  if (Status s = check_kubelet_args(out); !s) return s.error();
+  if (Status s = check_kubelet_args(out, layout_of(call.options.text("state"))); !s)
+    return s.error();
   if (Status s = check_node_name(out.node); !s) return s.error();
   if (Status s = check_settings(out); !s) return s.error();
   if (out.address.empty())

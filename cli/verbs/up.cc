@@ -83,8 +83,13 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
 // Sets what the options give, and returns the settings that changed.
 Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
   auto changed = apply_options(call.options, c);
-  if (changed && call.options.given("kubelet-arg")) {
-    if (Status s = check_kubelet_args(*c); !s) return s.error();
+  bool for_kubelet = false;
+  for (const char* option :
+       {"kubelet-arg", "max-pods", "system-reserved", "kube-reserved", "node-label", "node-taint"})
+    for_kubelet |= call.options.given(option);
+  if (changed && for_kubelet) {
+    if (Status s = check_kubelet_args(*c, layout_of(call.options.text("state"))); !s)
+      return s.error();
   }
   if (!changed || call.options.text("queues-server").empty()) return changed;
   std::string problem = queue_server_problem(*c);
@@ -307,6 +312,8 @@ Status run(const Invocation& call) {
   }
   Status s = config ? start_again(call, layout, requested) : create(call, layout);
   if (!s) return s;
+  for (const std::string& command : taint_commands(config ? *config : requested, requested))
+    note("a node can't remove or change its taints; run `" + command + "`");
   std::printf("ready after %.1f s\n", now_seconds() - began);
   if (!config || !config->joined())
     std::printf("  export KUBECONFIG=%s\n", layout.kubeconfig().c_str());

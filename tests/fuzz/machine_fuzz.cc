@@ -17,6 +17,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/yaml.h"
+#include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/net/remote/kubeconfig.h"
 #include "services/history/inquiry/points.h"
 #include "tests/fuzz/folder.h"
@@ -74,6 +75,12 @@ void check_word(const std::string& text) {
     auto again = machine::parse_cluster_address(address->str());
     KUBUS_CHECK(again && again->str() == address->str());
   }
+  if (auto labels = nodes::parse_labels(text))
+    KUBUS_CHECK(*nodes::parse_labels(nodes::labels_text(*labels)) == *labels);
+  if (auto taints = nodes::parse_taints(text))
+    KUBUS_CHECK(*nodes::parse_taints(nodes::taints_text(*taints)) == *taints);
+  if (nodes::Reserved sum; nodes::add_reserved(text, &sum))
+    KUBUS_CHECK(nodes::add_reserved(text, &sum) && sum.cpu_milli.value_or(0) >= 0);
   if (auto condition = cli::parse_condition(text)) (*condition)(Object());
   (void)cli::parse_key_change(text);
   (void)cli::parse_port_argument(text);

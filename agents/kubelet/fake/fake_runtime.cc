@@ -91,7 +91,7 @@ void FakeRuntime::finish(ContainerStatus& c, int exit_code, const char* reason) 
 std::string FakeRuntime::next_ip() const {
   size_t dot = pod_cidr_.rfind('.');
   std::string network = dot == std::string::npos ? "10.0.0" : pod_cidr_.substr(0, dot);
-  constexpr int kAddresses = 250;
+  constexpr int kAddresses = 253;
   std::string ip;
   for (int i = 0; i < kAddresses; ++i) {
     ip = network + "." + std::to_string((next_ + i) % kAddresses + 2);

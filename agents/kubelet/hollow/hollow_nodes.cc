@@ -61,6 +61,8 @@ void HollowNodes::start_next() {
     o.node.machine = options_.machine;
     o.node.machine.hostname = o.node.name;
     if (i + options_.windows >= machines_.size()) o.node.machine.os = "windows";
+    o.node.labels = options_.labels;
+    o.node.taints = options_.taints;
     o.node.renew_every = kRenew;
     o.list_every = options_.list_every;
     kubelets_.push_back(

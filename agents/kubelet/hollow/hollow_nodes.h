@@ -31,6 +31,8 @@ struct HollowOptions {
   size_t first = 0;    // the number of the first node
   size_t windows = 0;  // the last nodes
   Machine machine = hollow_machine();
+  nodes::Labels labels = {};
+  std::vector<nodes::Taint> taints = {};
   bus::Duration list_every = std::chrono::seconds(10);
   // The delay between the starts of two nodes, which also spreads their heartbeats.
   bus::Duration start_every = std::chrono::milliseconds(1);

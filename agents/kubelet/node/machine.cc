@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/quantity.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/system/distribution.h"
 
@@ -30,14 +31,37 @@ std::string architecture_of(const std::string& machine) {
 }  // namespace
 
 int64_t allocatable_cpu_milli(const Machine& machine) {
-  return int64_t{machine.cpus} * 950;
+  int64_t all = int64_t{machine.cpus} * 1000;
+  return std::max<int64_t>(all - machine.reserved.cpu_milli.value_or(all / 20), 0);
 }
 
 int64_t allocatable_memory_bytes(const Machine& machine) {
   constexpr int64_t kMinKept = int64_t{100} << 20, kMaxKept = int64_t{1} << 30;
-  int64_t kept = std::clamp(machine.memory_bytes / 20, kMinKept, kMaxKept);
+  int64_t kept = machine.reserved.memory_bytes.value_or(
+      std::clamp(machine.memory_bytes / 20, kMinKept, kMaxKept));
   for (const auto& [size, bytes] : machine.huge_pages) kept += bytes;
   return std::max<int64_t>(machine.memory_bytes - kept, 0);
+}
+
+int64_t allocatable_disk_bytes(const Machine& machine) {
+  if (!machine.reserved.disk_bytes) return machine.disk_bytes / 10 * 9;
+  return std::max<int64_t>(machine.disk_bytes - *machine.reserved.disk_bytes, 0);
+}
+
+Status check_reserved(const Machine& m) {
+  auto in_mib = [](int64_t bytes) { return std::to_string(bytes >> 20) + "Mi"; };
+  auto too_much = [](const std::string& reserved, const std::string& capacity) {
+    return Error(Code::kBadRequest, "with --system-reserved and --kube-reserved, " + reserved +
+                                        " leaves nothing for Pods: the node has " + capacity);
+  };
+  const nodes::Reserved& r = m.reserved;
+  if (r.cpu_milli && allocatable_cpu_milli(m) == 0)
+    return too_much("cpu=" + Quantity::of_milli(*r.cpu_milli).str(), std::to_string(m.cpus));
+  if (r.memory_bytes && allocatable_memory_bytes(m) == 0)
+    return too_much("memory=" + in_mib(*r.memory_bytes), in_mib(m.memory_bytes));
+  if (r.disk_bytes && allocatable_disk_bytes(m) == 0)
+    return too_much("ephemeral-storage=" + in_mib(*r.disk_bytes), in_mib(m.disk_bytes));
+  return {};
 }
 
 Machine read_machine(const std::string& state_dir) {

@@ -46,6 +46,8 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
              .stream_key = options.stream_key};
   report_.ipv6_address = options.ipv6_address;
   report_.keep_hours = options.keep_hours;
+  report_.labels = options.labels;
+  report_.taints = options.taints;
   report_.runtime.name = "containerd";
   if (!options.state_dir.empty()) report_.volumes_dir = options.state_dir + "/volumes";
   renew_every_ = options.renew_every;

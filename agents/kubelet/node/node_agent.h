@@ -26,6 +26,8 @@ struct NodeOptions {
   bus::Duration renew_every = std::chrono::seconds(10);
   std::string ipv6_address = {};  // of the node; "" : none
   int64_t keep_hours = 0;         // for past logs and usage; 0: none are kept
+  nodes::Labels labels = {};
+  std::vector<nodes::Taint> taints = {};
 };
 
 class NodeAgent {

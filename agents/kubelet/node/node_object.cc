@@ -59,17 +59,16 @@ json::object room_of(const Machine& m) {
   json::object out{{"cpu", std::to_string(m.cpus)},
                    {"memory", std::to_string(m.memory_bytes / 1024) + "Ki"},
                    {"ephemeral-storage", std::to_string(m.disk_bytes / 1024) + "Ki"},
-                   {"pods", std::to_string(kMaxPods)}};
+                   {"pods", std::to_string(m.max_pods)}};
   add_huge_pages(m, &out);
   return out;
 }
 
-// 10 % of the disk are reserved, too.
 json::object room_for_pods(const Machine& m) {
   json::object out{{"cpu", std::to_string(allocatable_cpu_milli(m)) + "m"},
                    {"memory", std::to_string(allocatable_memory_bytes(m) / 1024) + "Ki"},
-                   {"ephemeral-storage", std::to_string(m.disk_bytes / 10 * 9 / 1024) + "Ki"},
-                   {"pods", std::to_string(kMaxPods)}};
+                   {"ephemeral-storage", std::to_string(allocatable_disk_bytes(m) / 1024) + "Ki"},
+                   {"pods", std::to_string(m.max_pods)}};
   add_huge_pages(m, &out);
   return out;
 }
@@ -218,12 +217,30 @@ bool same_part(const json::object& a, const json::object& b, std::string_view fi
   return x && y ? *x == *y : x == y;
 }
 
-int64_t age_of_heartbeat(const json::object& old, int64_t now) {
-  const json::object* ready = old_condition(old, "Ready");
-  const json::value* at = ready ? ready->if_contains("lastHeartbeatTime") : nullptr;
-  auto time =
-      at && at->is_string() ? codec::parse_time(std::string_view(at->as_string())) : std::nullopt;
-  return time ? now - *time : INT64_MAX;
+json::value text_or_null(const std::string& text) {
+  return text.empty() ? json::value() : json::value(text);
+}
+
+// Applies only what has changed in the options, so that the changes of an administrator stay.
+std::string options_patch(const Object& node, const NodeReport& r) {
+  std::string_view earlier = node.annotation(nodes::kSetLabels).value_or("");
+  std::string labels = nodes::labels_text(r.labels), taints = nodes::taints_text(r.taints);
+  if (labels == earlier && taints == node.annotation(nodes::kRequestedTaints).value_or(""))
+    return "";
+  auto parsed = nodes::parse_labels(earlier);
+  nodes::Labels before = parsed ? *std::move(parsed) : nodes::Labels();
+  json::object changed;
+  for (const auto& [key, value] : before) {
+    if (!r.labels.contains(key) && node.label(key) == value) changed[key] = nullptr;
+  }
+  for (const auto& [key, value] : r.labels) {
+    if (auto was = before.find(key); was == before.end() || was->second != value)
+      changed[key] = value;
+  }
+  json::object annotations{{nodes::kSetLabels, text_or_null(labels)},
+                           {nodes::kRequestedTaints, text_or_null(taints)}};
+  return json::serialize(json::object{
+      {"metadata", {{"labels", std::move(changed)}, {"annotations", std::move(annotations)}}}});
 }
 
 // A name that is too long for a label keeps its beginning, and ends with a hash.
@@ -243,10 +260,23 @@ json::object new_node(const NodeReport& r, int64_t now_seconds) {
                       {"kubernetes.io/arch", r.machine.architecture},
                       {"beta.kubernetes.io/os", r.machine.os},
                       {"beta.kubernetes.io/arch", r.machine.architecture}};
-  return {{"metadata",
-           {{"name", r.name}, {"labels", std::move(labels)}, {"annotations", annotations_of(r)}}},
-          {"spec", json::object()},
-          {"status", status_of(r, now_seconds)}};
+  json::object annotations = annotations_of(r), spec;
+  for (const auto& [key, value] : r.labels) labels[key] = value;
+  if (!r.labels.empty()) annotations[nodes::kSetLabels] = nodes::labels_text(r.labels);
+  if (!r.taints.empty()) {
+    for (const char* key : {nodes::kRequestedTaints, nodes::kAddedTaints})
+      annotations[key] = nodes::taints_text(r.taints);
+    json::array& taints = spec["taints"].emplace_array();
+    for (const nodes::Taint& t : r.taints) {
+      taints.push_back(json::object{{"key", t.key}, {"effect", t.effect}});
+      if (!t.value.empty()) taints.back().as_object()["value"] = t.value;
+    }
+  }
+  return {
+      {"metadata",
+       {{"name", r.name}, {"labels", std::move(labels)}, {"annotations", std::move(annotations)}}},
+      {"spec", std::move(spec)},
+      {"status", status_of(r, now_seconds)}};
 }
 
 std::string node_status_patch(const Object& node, const NodeReport& r, int64_t now,
@@ -266,7 +296,7 @@ std::string node_status_patch(const Object& node, const NodeReport& r, int64_t n
       news |= !old_info || !old_info->is_object() ||
               !same_part(old_info->as_object(), info->as_object(), key);
   }
-  if (!news && age_of_heartbeat(old, now) < heartbeat_seconds) return "";
+  if (!news && age_of_heartbeat(node, now) < heartbeat_seconds) return "";
   return json::serialize(json::object{{"status", std::move(status)}});
 }
 
@@ -281,8 +311,18 @@ std::string node_metadata_patch(const Object& node, const NodeReport& r) {
     auto now = node.annotation(key);
     same &= now && *now == std::string_view(value.as_string());
   }
-  if (same) return "";
+  if (same) return options_patch(node, r);
   return json::serialize(json::object{{"metadata", {{"annotations", std::move(wanted)}}}});
+}
+
+int64_t age_of_heartbeat(const Object& node, int64_t now) {
+  const auto* status = node.as<core::v1::Node>()->status();
+  if (!status || !status->conditions()) return INT64_MAX;
+  for (const auto* c : *status->conditions()) {
+    auto at = c->last_heartbeat_time();
+    if (text_of(c->type()) == "Ready" && at && *at > 0) return now - *at;
+  }
+  return INT64_MAX;
 }
 
 bool is_ready(const Object& node) {

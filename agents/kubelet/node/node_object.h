@@ -25,9 +25,11 @@ struct NodeReport {
   std::string why_not;            // the reason if not ready
   std::string ipv6_address = {};  // of the node; "" : none
   int64_t keep_hours = 0;         // for past logs and usage
+  nodes::Labels labels = {};
+  std::vector<nodes::Taint> taints = {};
 };
 
-// The object to register with: labels and status. The store assigns the Pod network.
+// The object to register with: labels, taints and status. The store assigns the Pod network.
 boost::json::object new_node(const NodeReport& report, int64_t now_seconds);
 
 // Returns the merge patch that brings the Node's status up to date with `report`; "" if it is, and
@@ -36,9 +38,12 @@ std::string node_status_patch(const Object& node, const NodeReport& report, int6
                               int64_t heartbeat_seconds);
 
 // Returns the merge patch for the annotations with the addresses of the byte stream server and of
-// the volumes, or for the label with the operating system; "" if they are right.
+// the volumes, or for the label with the operating system, or for the labels and taints that
+// differ from those of the last report; "" if they are right.
 std::string node_metadata_patch(const Object& node, const NodeReport& report);
 
+// Returns the seconds since the kubelet last wrote the status; INT64_MAX if it never did.
+int64_t age_of_heartbeat(const Object& node, int64_t now_seconds);
 // Whether the Node's Ready condition is True.
 bool is_ready(const Object& node);
 // The ranges of the Node's Pods as CRI takes them: separated by commas.

@@ -32,6 +32,7 @@ struct Identity {
   std::string runtime_socket = {};
   std::string log_root = {};  // see PublicLogs
   ImageOptions images = {};
+  int max_pods = 0;
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

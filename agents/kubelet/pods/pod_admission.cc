@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "agents/kubelet/node/machine.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "schemas/core/v1/pod_generated.h"
@@ -133,7 +132,7 @@ std::optional<Eviction> PodWorkers::conflict_of(const Worker& arrival, bool with
   }
   return conflict_with(*arrival.pod, others,
                        {identity_.allocatable_cpu_milli, identity_.allocatable_memory_bytes},
-                       kMaxPods);
+                       identity_.max_pods);
 }
 
 void PodWorkers::reject(const std::string& uid, Eviction why) {

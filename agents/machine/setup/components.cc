@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <cstdlib>
+#include <filesystem>
 
 #include <algorithm>
 #include "agents/machine/containerd/containerd.h"
@@ -14,9 +15,11 @@
 #include "agents/machine/state/known_nodes.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
+#include "agents/machine/state/settings.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -212,6 +215,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   if (c.keep_log_hours > 0)
     kubelet.insert(kubelet.end(), {"--keep-log-hours", std::to_string(*c.keep_log_hours),
                                    "--keep-log-mib", std::to_string(c.keep_log_mib)});
+  std::ranges::copy(node_arguments(c), std::back_inserter(kubelet));
   add_kubelet_args(c, &kubelet);
   if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
     kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
@@ -348,17 +352,29 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
 
 }  // namespace
 
-Status check_kubelet_args(const ClusterConfig& c) {
-  if (c.kubelet_args.empty()) return {};
-  std::vector<std::string> words{
-      find_program("kubus-kubelet"), "--check", "--node", "any", "--state", "/",
-      "--runtime-endpoint",          "unix:///"};
-  add_kubelet_args(c, &words);
-  auto checked = output_of_program(words);
-  return checked ? Status()
-                 : Error(Code::kBadRequest,
-                         "--kubelet-arg: " +
-                             checked.error().message.substr(0, checked.error().message.find('\n')));
+Status check_kubelet_args(const ClusterConfig& c, const Layout& layout) {
+  std::filesystem::path disk = layout.kubelet();
+  while (!exists(disk.string()) && disk.has_relative_path()) disk = disk.parent_path();
+  auto check = [&](const std::vector<std::string>& more, const std::string& subject) -> Status {
+    std::vector<std::string> words{
+        find_program("kubus-kubelet"), "--check", "--node", "any", "--state", disk.string(),
+        "--runtime-endpoint",          "unix:///"};
+    std::ranges::copy(node_arguments(c), std::back_inserter(words));
+    std::ranges::copy(more, std::back_inserter(words));
+    auto checked = output_of_program(words);
+    if (checked) return {};
+    std::string_view message = checked.error().message;
+    return Error(Code::kBadRequest, subject + std::string(take_until(&message, '\n')));
+  };
+  Status s;
+  bool reserves = !c.system_reserved.empty() || !c.kube_reserved.empty();
+  if (reserves && !c.node.empty()) s = check({}, "");
+  if (s && reserves && c.hollow > 0) s = check({"--hollow=1"}, "");
+  std::vector<std::string> args;
+  add_kubelet_args(c, &args);
+  if (!s || args.empty()) return s;
+  if (reserves && c.node.empty()) args.emplace_back("--hollow=1");
+  return check(args, "--kubelet-arg: ");
 }
 
 std::string api_url_of(const ClusterConfig& c, const Layout& layout) {
@@ -443,6 +459,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                   "--node", kHollowPrefix, "--hollow", std::to_string(c.hollow), "--hollow-windows",
                   std::to_string(c.hollow_windows), "--address", c.address},
          .niceness = kSimulated});
+    std::ranges::copy(node_arguments(c), std::back_inserter(out.back().argv));
     for (const std::string& arg : c.kubelet_args) {
       if (arg.starts_with("hollow-first=")) out.back().argv.push_back("--" + arg);
     }

@@ -20,7 +20,8 @@ std::string api_url_of(const ClusterConfig& config, const Layout& layout);
 // Returns the dashboard's URL for links, which ends with "/ui/"; "" if links are turned off.
 std::string dashboard_url_of(const ClusterConfig& config, const Layout& layout);
 
-// Lets the kubelet check --kubelet-arg. kBadRequest has its message.
-Status check_kubelet_args(const ClusterConfig& config);
+// Lets the kubelet check --kubelet-arg, and that the reservations leave room for Pods. kBadRequest
+// has its message.
+Status check_kubelet_args(const ClusterConfig& config, const Layout& layout);
 
 }  // namespace kubus::machine

@@ -43,6 +43,9 @@ struct ClusterConfig {
   uint16_t ingress_http_port = 80, ingress_https_port = 443;
   std::string ingress_trusted_proxies;  // address ranges, separated by commas
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
+  // Of this machine's node and the simulated ones. Each item has the form of the option's value.
+  int max_pods = 110;
+  std::vector<std::string> system_reserved, kube_reserved, node_labels, node_taints;
   // More options of the kubelet: "image-gc-high-threshold=90".
   std::vector<std::string> kubelet_args;
   // Limits of the past logs and usage on this node. A new node starts with kNewKeepLogHours.

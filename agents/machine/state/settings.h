@@ -57,6 +57,12 @@ Result<Settings> apply_options(const OptionValues& options, ClusterConfig* confi
 Settings ignored_options(const OptionValues& options, const ClusterConfig& config);
 // kBadRequest names options whose values contradict each other.
 Status check_settings(const ClusterConfig& config);
+// Returns the kubelet's options for the number of Pods, reservations, labels and taints. Defaults
+// are left out: a kubelet of an earlier release doesn't know these options.
+std::vector<std::string> node_arguments(const ClusterConfig& config);
+// Returns the commands with which an administrator removes or changes the taints that `after` has
+// dropped or changed.
+std::vector<std::string> taint_commands(const ClusterConfig& before, const ClusterConfig& after);
 // For new nodes only: an existing one can't change its name.
 Status check_node_name(const std::string& name);
 // kBadRequest names those of the `changed` settings that an existing cluster can't change.

@@ -16,6 +16,7 @@
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/nodes/node_settings.h"
 
 namespace kubus::machine {
 namespace settings_table {
@@ -220,6 +221,44 @@ Status accept_queues_server(C* c) {
   return {};
 }
 
+std::string comma_list(const std::vector<std::string>& items) {
+  return fmt::format("{}", fmt::join(items, ","));
+}
+
+template <auto kMember>
+Status accept_reserved(C* c) {
+  nodes::Reserved sum;
+  return nodes::add_reserved(comma_list(c->*kMember), &sum);
+}
+
+Status accept_node_labels(C* c) {
+  auto labels = nodes::parse_labels(comma_list(c->node_labels));
+  return labels ? Status() : labels.error();
+}
+
+Status accept_node_taints(C* c) {
+  auto taints = nodes::parse_taints(comma_list(c->node_taints));
+  return taints ? Status() : taints.error();
+}
+
+Status check_node_settings(const C& c) {
+  // A node's /24, without its first and last address and the gateway's.
+  constexpr int kPodAddresses = 253;
+  if (c.node.empty() && c.hollow == 0)
+    return unless(!node_arguments(c).empty(),
+                  "--max-pods, --…-reserved, --node-label and --node-taint need a node, but this "
+                  "machine runs no Pods");
+  int max_pods = c.max_pods;
+  for (std::string_view arg : c.kubelet_args) {
+    if (take_until(&arg, '=') == "max-pods") max_pods = parse_integer<int>(arg).value_or(0);
+  }
+  // Other networks may have addresses of their own.
+  bool own_network = c.network != "none" && c.runtime_endpoint.empty();
+  return unless(max_pods > kPodAddresses && (own_network || c.hollow > 0),
+                fmt::format("--max-pods {} is more than the {} addresses of a node's Pod range",
+                            max_pods, kPodAddresses));
+}
+
 // clang-format off
 std::vector<Setting> identity_and_places() { return {
   {"name", "name", field<&C::name>(), kCluster, kNever, "NAME",
@@ -300,6 +339,25 @@ std::vector<Setting> node() { return {
    "repeated. `kubus-kubelet --help` lists them"},
 };}
 
+std::vector<Setting> node_object() { return {
+  {"max-pods", "maxPods", field<&C::max_pods>(), kNode, kWithRestart, "N",
+   "Maximum number of Pods on this node; up to 253 with the built-in network", 1,
+   nodes::kHighestMaxPods},
+  {"system-reserved", "systemReserved", field<&C::system_reserved>(), kNode, kWithRestart,
+   "RESOURCE=AMOUNT,…",
+   "Resources that Pods can't request, such as cpu=500m,memory=1Gi,ephemeral-storage=10Gi "
+   "(default: 5 % of CPU and memory, 10 % of the disk). off: the default", 0, 0, {},
+   accept_reserved<&C::system_reserved>},
+  {"kube-reserved", "kubeReserved", field<&C::kube_reserved>(), kNode, kWithRestart,
+   "RESOURCE=AMOUNT,…", "Resources that are added to --system-reserved. off: none", 0, 0, {},
+   accept_reserved<&C::kube_reserved>},
+  {"node-label", "nodeLabels", field<&C::node_labels>(), kNode, kWithRestart, "KEY=VALUE",
+   "Label of this node; can be repeated. off: none", 0, 0, {}, accept_node_labels},
+  {"node-taint", "nodeTaints", field<&C::node_taints>(), kNode, kWithRestart, "KEY[=VALUE]:EFFECT",
+   "Taint of this node; can be repeated. off: none. Only an administrator can remove a taint from "
+   "an existing node", 0, 0, {}, accept_node_taints},
+};}
+
 std::vector<Setting> control_plane() { return {
   {"load-balancer-range", "loadBalancerRange", field<&C::load_balancer_range>(), kCluster,
    kWithRestart, "RANGE",
@@ -371,7 +429,7 @@ std::vector<Setting> control_plane() { return {
 
 std::vector<Setting> rows() {
   std::vector<Setting> out;
-  for (const auto& part : {identity_and_places(), node(), control_plane()})
+  for (const auto& part : {identity_and_places(), node(), node_object(), control_plane()})
     out.insert(out.end(), part.begin(), part.end());
   return out;
 }
@@ -382,6 +440,36 @@ std::vector<Setting> rows() {
 const std::vector<Setting>& all_settings() {
   static const std::vector<Setting> kAll = settings_table::rows();
   return kAll;
+}
+
+std::vector<std::string> node_arguments(const ClusterConfig& c) {
+  std::vector<std::string> out;
+  if (c.max_pods != nodes::kUsualMaxPods) out.push_back(fmt::format("--max-pods={}", c.max_pods));
+  auto add = [&](const char* option, const std::vector<std::string>& items) {
+    if (!items.empty()) out.push_back(option + settings_table::comma_list(items));
+  };
+  add("--system-reserved=", c.system_reserved);
+  add("--kube-reserved=", c.kube_reserved);
+  add("--node-labels=", c.node_labels);
+  add("--register-with-taints=", c.node_taints);
+  return out;
+}
+
+std::vector<std::string> taint_commands(const ClusterConfig& before, const ClusterConfig& after) {
+  auto old = nodes::parse_taints(settings_table::comma_list(before.node_taints)),
+       now = nodes::parse_taints(settings_table::comma_list(after.node_taints));
+  std::vector<std::string> out;
+  if (!old || !now) return out;
+  std::string command = "kubus taint node " + (after.node.empty() ? "NAME" : after.node);
+  for (const nodes::Taint& taint : *old) {
+    auto next = std::ranges::find_if(*now, [&](const auto& t) { return t.collides_with(taint); });
+    if (next == now->end()) {
+      out.push_back(fmt::format("{} {}:{}-", command, taint.key, taint.effect));
+    } else if (*next != taint) {
+      out.push_back(fmt::format("{} --overwrite {}", command, next->str()));
+    }
+  }
+  return out;
 }
 
 Status check_node_name(const std::string& name) {
@@ -395,6 +483,7 @@ Status check_settings(const ClusterConfig& c) {
   using settings_table::unless;
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
+  if (Status s = settings_table::check_node_settings(c); !s) return s;
   bool registries =
       !c.registry_mirrors.empty() || !c.registry_cas.empty() || !c.plain_http_registries.empty();
   if (registries && (c.node.empty() || !c.runtime_endpoint.empty()))

@@ -64,10 +64,34 @@ TEST(Settings, TheDashboardsUrlIsSafeInEveryMessage) {
     EXPECT_NE(error_of({"--dashboard-url", url}), "") << url;
 }
 
+TEST(Settings, OnlyAnotherNetworkHoldsMorePodsThanTheRange) {
+  ClusterConfig c;
+  c.node = "n1";
+  EXPECT_TRUE(node_arguments(c).empty()) << "earlier kubelets know none of these options";
+  c.max_pods = 253;
+  EXPECT_TRUE(check_settings(c));
+  c.max_pods = 254;
+  EXPECT_FALSE(check_settings(c));
+  c.network = "none";
+  EXPECT_TRUE(check_settings(c));
+}
+
+TEST(Settings, DroppedAndChangedTaintsNeedAnAdministrator) {
+  ClusterConfig before, after;
+  after.node = "n1";
+  before.node_taints = {"a=1:NoSchedule,b=1:NoSchedule", "c:NoExecute"};
+  after.node_taints = {"b=2:NoSchedule", "c:NoExecute", "d:NoExecute"};
+  EXPECT_EQ(taint_commands(before, after),
+            (std::vector<std::string>{"kubus taint node n1 a:NoSchedule-",
+                                      "kubus taint node n1 --overwrite b=2:NoSchedule"}));
+}
+
 TEST(Settings, AWrongValueIsNamed) {
   EXPECT_EQ(error_of({"--ingress", "yes"}), "--ingress must be on or off, not \"yes\"");
-  for (const char* option : {"--keep-kind", "--load-balancer-range", "--cloud-provider",
-                             "--proxy-mode", "--ingress-trusted-proxies", "--dashboard-url"})
+  for (const char* option :
+       {"--keep-kind", "--load-balancer-range", "--cloud-provider", "--proxy-mode",
+        "--ingress-trusted-proxies", "--dashboard-url", "--system-reserved", "--kube-reserved",
+        "--node-label", "--node-taint"})
     EXPECT_TRUE(error_of({option, "?"}).starts_with(option)) << option;
 }
 

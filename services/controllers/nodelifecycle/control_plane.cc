@@ -1,5 +1,6 @@
 #include "services/controllers/nodelifecycle/control_plane.h"
 
+#include <algorithm>
 #include <sstream>
 
 #include "schemas/lib/codec/codec.h"
@@ -28,7 +29,11 @@ std::string control_plane_patch(const Object& node, bool others, bool schedulabl
   if (others && !schedulable && !node.annotation(kTainted)) {
     json::value whole = codec::to_value(node.kind(), node.bytes());
     json::array taints = array_in(object_in(whole.get_object(), "spec"), "taints");
-    taints.push_back(json::object{{"key", kRole}, {"effect", "NoSchedule"}});
+    bool present = std::ranges::any_of(taints, [](const json::value& t) {
+      return text_in(t.as_object(), "key") == kRole &&
+             text_in(t.as_object(), "effect") == "NoSchedule";
+    });
+    if (!present) taints.push_back(json::object{{"key", kRole}, {"effect", "NoSchedule"}});
     patch["spec"] = json::object{{"taints", std::move(taints)}};
     meta["annotations"] = json::object{{kTainted, "true"}};
   }

@@ -31,6 +31,13 @@ TEST(ControlPlane, IsTaintedOnceThereAreOtherNodes) {
   EXPECT_EQ(control_plane_patch(node_of(kLabelled), true, true), "") << "--schedulable";
 }
 
+TEST(ControlPlane, DoesNotGetItsTaintTwice) {
+  Object node = node_of(
+      R"({"metadata":{"name":"a"},"spec":{"taints":[{"key":"node-role.kubernetes.io/control-plane","effect":"NoSchedule"}]}})");
+  std::string patch = control_plane_patch(node, true, false);
+  EXPECT_EQ(patch.find("NoSchedule"), patch.rfind("NoSchedule")) << patch;
+}
+
 TEST(ControlPlane, StaysOpenIfSomebodyRemovedTheTaint) {
   Object node = node_of(
       R"({"metadata":{"name":"a","labels":{"node-role.kubernetes.io/control-plane":""},"annotations":{"kubus.io/control-plane-tainted":"true"}}})");

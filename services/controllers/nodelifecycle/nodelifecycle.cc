@@ -15,6 +15,7 @@
 #include "services/controllers/nodelifecycle/eviction.h"
 #include "services/controllers/nodelifecycle/heartbeats.h"
 #include "services/controllers/nodelifecycle/plan.h"
+#include "services/controllers/nodelifecycle/requested_taints.h"
 #include "services/controllers/pods.h"
 
 namespace kubus::controllers::nodelifecycle {
@@ -282,7 +283,9 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   }
   if (next.needs_permit && evict == EvictionState::kHold) request_permit(pass, node);
   if (next.needs_permit && evict == EvictionState::kCancel) pass.again_after(grace_ / 4);
-  std::string patch = next.taints_patch;
+  // First: the Node must not lose its taint for being not ready before it has the requested ones.
+  std::string patch = requested_taints_patch(node);
+  if (patch.empty()) patch = next.taints_patch;
   if (patch.empty() && control_plane_.contains(node.name()))
     patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable);
   if (!patch.empty())

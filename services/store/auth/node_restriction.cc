@@ -1,7 +1,5 @@
 #include "services/store/auth/node_restriction.h"
 
-#include <algorithm>
-#include <array>
 #include <set>
 
 #include "bus/actors.h"
@@ -12,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/store/auth/authorizer.h"
@@ -25,37 +24,15 @@ namespace json = boost::json;
 using kinds::array_in;
 using kinds::object_in;
 
-constexpr std::array<std::string_view, 11> kKubeletLabels = {
-    "beta.kubernetes.io/arch",
-    "beta.kubernetes.io/instance-type",
-    "beta.kubernetes.io/os",
-    "failure-domain.beta.kubernetes.io/region",
-    "failure-domain.beta.kubernetes.io/zone",
-    "kubernetes.io/arch",
-    "kubernetes.io/hostname",
-    "kubernetes.io/os",
-    "node.kubernetes.io/instance-type",
-    "topology.kubernetes.io/region",
-    "topology.kubernetes.io/zone"};
-
 // Records that the control plane's taint was added once. A node that set it would get no taint.
 constexpr std::string_view kTaintedAnnotation = "kubus.io/control-plane-tainted";
-
-bool is_reserved_label(std::string_view key) {
-  size_t slash = key.find('/');
-  if (slash == std::string_view::npos) return false;
-  std::string domain = "." + std::string(key.substr(0, slash));
-  if (!domain.ends_with(".kubernetes.io") && !domain.ends_with(".k8s.io")) return false;
-  return !domain.ends_with(".kubelet.kubernetes.io") && !domain.ends_with(".node.kubernetes.io") &&
-         std::find(kKubeletLabels.begin(), kKubeletLabels.end(), key) == kKubeletLabels.end();
-}
 
 // Returns the reserved labels that are added, changed or removed: "a, b".
 std::string changed_reserved_labels(const json::object& before, const json::object& after) {
   std::set<std::string_view> keys;
   for (const json::object* labels : {&before, &after}) {
     for (const auto& label : *labels) {
-      if (is_reserved_label(label.key()) && !kinds::same(before, after, label.key()))
+      if (nodes::is_reserved_label(label.key()) && !kinds::same(before, after, label.key()))
         keys.insert(label.key());
     }
   }
