@@ -21,7 +21,8 @@ namespace {
 constexpr std::chrono::milliseconds kPrepareAgain{100};
 constexpr std::chrono::seconds kPatience{1};  // before Pods that only the disk knows are started
 constexpr std::chrono::seconds kForgetAfter{1};
-constexpr std::chrono::seconds kStartWait{1};  // for the status of a Pod that is starting
+constexpr std::chrono::seconds kStepsWait{
+    1};  // for the status of a Pod that is starting or being removed
 
 Identity identity_of(const KubeletOptions& o) {
   Identity out{o.client.cluster.value(), o.node.name, o.node.address, o.state_dir, o.dns};
@@ -164,7 +165,7 @@ void Kubelet::on_pod(const kit::Informer::Change& change) {
   if (change.before && (!change.now || replaced)) {
     std::string uid(change.before.uid());
     workers_.unset(uid, true);
-    keys_.erase(uid);
+    entries_.erase(uid);
     outputs_.remove(uid);
     if (!change.now) known_.drop(change.before.key());
     drop_timer_ = ports_.clock.after(kForgetAfter, [this] { drop_unreferenced(); });
@@ -174,7 +175,7 @@ void Kubelet::on_pod(const kit::Informer::Change& change) {
   if (!change.before || replaced) keeper_.add(change.now);
   recalled_.erase(std::string(change.now.uid()));
   std::string key = namespaced_name(change.now);
-  keys_[std::string(change.now.uid())] = key;
+  entries_[std::string(change.now.uid())] = {key};
   workers_.set(change.now);
   reconciler_.add(key, change.event ? change.event->revision() : Revision());
 }
@@ -198,6 +199,7 @@ void Kubelet::recall() {
 
 // Drops ConfigMaps, Secrets, claims and volumes from disk that no Pod of this node refers to.
 void Kubelet::drop_unreferenced() {
+  if (options_.state_dir.empty()) return;
   std::set<ObjectKey> used;
   for (const auto& [name, pod] : pods_.all()) {
     for (const RefKey& ref : PodSupply::references_of(pod))
@@ -222,26 +224,35 @@ void Kubelet::on_pods_synced() {
 }
 
 void Kubelet::on_dirty(const std::string& uid) {
-  auto key = keys_.find(uid);
-  if (key != keys_.end()) reconciler_.add(key->second);
+  auto entry = entries_.find(uid);
+  if (entry == entries_.end() || (entry->second.deferred && workers_.is_busy(uid))) return;
+  reconciler_.add(entry->second.key);
+}
+
+Object Kubelet::pod_at(std::string_view key) const {
+  std::string_view ns = take_until(&key, '/');
+  return pods_.find(ns, key);
 }
 
 std::optional<PodWorkers::View> Kubelet::find_pod(const std::string& uid) const {
-  auto key = keys_.find(uid);
-  if (key == keys_.end()) return std::nullopt;
-  size_t slash = key->second.find('/');
-  Object pod = pods_.find(key->second.substr(0, slash), key->second.substr(slash + 1));
+  auto entry = entries_.find(uid);
+  if (entry == entries_.end()) return std::nullopt;
+  Object pod = pod_at(entry->second.key);
   if (!pod || pod.uid() != uid) return std::nullopt;
   return workers_.view(pod);
 }
 
 void Kubelet::reconcile(kit::Pass& pass) {
-  size_t slash = pass.key().find('/');
-  Object pod = pods_.find(pass.key().substr(0, slash), pass.key().substr(slash + 1));
+  Object pod = pod_at(pass.key());
   if (!pod) return;
-  // The steps of a start follow each other quickly: one status is enough for them.
-  bool starts = !pod.terminating() && pod.field("status.phase").value_or("Pending") == "Pending";
-  if (starts && workers_.is_busy(pod.uid()) && pass.defer_status(kStartWait)) return;
+  // The steps of a start follow each other quickly: one status is enough for them. Those after the
+  // final phase of a terminating Pod end in its deletion.
+  std::string phase = pod.field("status.phase").value_or("Pending");
+  bool passing = pod.terminating() ? phase == "Succeeded" || phase == "Failed" : phase == "Pending";
+  bool deferred = passing && workers_.is_busy(pod.uid()) && pass.defer_status(kStepsWait);
+  if (auto entry = entries_.find(pod.uid()); entry != entries_.end())
+    entry->second.deferred = deferred;
+  if (deferred) return;
   PodWorkers::View view = workers_.view(pod);
   if (!view.known) return;
   // Before the status: whoever sees the failure finds its output.

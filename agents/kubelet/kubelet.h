@@ -89,6 +89,7 @@ class Kubelet {
   void import_pause_image();
   void try_again(const Error& error);
   void record(const PodWorkers::PodEvent& news);
+  Object pod_at(std::string_view key) const;
   std::optional<PodWorkers::View> find_pod(const std::string& uid) const;
 
   bus::Ports ports_;
@@ -110,8 +111,12 @@ class Kubelet {
   LogKeeper logs_;
   OutputReporter outputs_;
   DiskWatch disk_;
-  std::map<std::string, std::string> keys_;  // of Pods, by uid
-  std::set<std::string> recalled_;           // uids of Pods known from disk only
+  struct PodEntry {
+    std::string key;
+    bool deferred = false;  // its status waits for the end of operations, and a timer is set
+  };
+  std::map<std::string, PodEntry, std::less<>> entries_;  // by uid
+  std::set<std::string> recalled_;                        // uids of Pods known from disk only
   std::unique_ptr<bus::Timer> drop_timer_;
   std::unique_ptr<WebPages> web_pages_;
   std::unique_ptr<WebAccess> web_access_;

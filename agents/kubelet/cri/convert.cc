@@ -176,8 +176,6 @@ SandboxStatus from(const pb::PodSandbox& s) {
   out.attempt = s.metadata().attempt();
   out.ready = s.state() == pb::SANDBOX_READY;
   out.created_at = s.created_at();
-  out.labels = labels_of(s.labels());
-  out.annotations = labels_of(s.annotations());
   return out;
 }
 
@@ -208,8 +206,6 @@ ContainerStatus from(const pb::Container& s) {
   out.attempt = s.metadata().attempt();
   out.state = static_cast<ContainerState>(s.state());
   out.created_at = s.created_at();
-  out.labels = labels_of(s.labels());
-  out.annotations = labels_of(s.annotations());
   out.image = s.image().image();
   out.image_ref = s.image_ref();
   return out;

@@ -110,7 +110,7 @@ struct SandboxStatus {
   bool ready = false;
   int64_t created_at = 0;
   std::vector<std::string> ips;  // empty on the node's network, and in lists
-  Labels labels, annotations;
+  Labels labels, annotations;    // not in lists
 };
 
 enum class ContainerState : uint8_t { kCreated, kRunning, kExited, kUnknown };
@@ -120,7 +120,7 @@ struct ContainerStatus {
   uint32_t attempt = 0;
   ContainerState state = ContainerState::kUnknown;
   int64_t created_at = 0;
-  Labels labels, annotations;
+  Labels labels, annotations;  // not in lists
   std::string image, image_ref;
   // Not in lists:
   int64_t started_at = 0, finished_at = 0;
@@ -135,6 +135,7 @@ struct Image {
   std::optional<int64_t> uid;  // the numeric user it runs as, if it has one
   std::string user;            // or the user's name
   bool pinned = false;         // the runtime needs it
+  friend bool operator==(const Image&, const Image&) = default;
 };
 
 // Empty: the runtime uses the credentials of its own configuration.
@@ -153,6 +154,7 @@ struct RuntimeState {
 
 struct RuntimeVersion {
   std::string name, version;
+  friend bool operator==(const RuntimeVersion&, const RuntimeVersion&) = default;
 };
 
 struct ExecResult {

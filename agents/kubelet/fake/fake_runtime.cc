@@ -50,10 +50,11 @@ std::optional<FakeExit> parse_fake_exit(const std::string& text) {
 }
 
 template <class T>
-void FakeRuntime::answer(const std::string& operation, Done<T> done,
-                         std::function<Result<T>()> work, bus::Duration besides) {
+void FakeRuntime::answer(const char* operation, Done<T> done, std::function<Result<T>()> work,
+                         bus::Duration besides) {
   auto result = std::make_shared<Result<T>>([&]() -> Result<T> {
     if (away_) return Error(Code::kUnavailable, "the runtime is away");
+    if (failures_.empty()) return work();
     auto failure = failures_.extract(operation);
     if (failure) return failure.mapped();
     return work();
@@ -68,6 +69,14 @@ void FakeRuntime::answer(const std::string& operation, Done<T> done,
 
 void FakeRuntime::note(std::string what) {
   if (remembers_) done_.push_back(std::move(what));
+}
+
+void FakeRuntime::narrow_common(const Labels& labels) {
+  if (!common_) common_ = labels;
+  for (auto at = common_->begin(); at != common_->end();) {
+    auto found = labels.find(at->first);
+    at = found != labels.end() && found->second == at->second ? at + 1 : common_->erase(at);
+  }
 }
 
 // ---- what a test does ----
@@ -153,7 +162,8 @@ void FakeRuntime::run_sandbox(const SandboxConfig& config, Done<std::string> don
         s.ips = {next_ip()};
         s.labels = config.labels;
         s.annotations = config.annotations;
-        sandboxes_[id] = s;
+        narrow_common(s.labels);
+        sandboxes_[id] = std::move(s);
         if (remembers_) sandbox_configs_[config.name] = config;
         note("run sandbox " + config.name + " " + std::to_string(config.attempt));
         return id;
@@ -196,8 +206,11 @@ void FakeRuntime::sandbox_status(const std::string& id, Done<SandboxStatus> done
 void FakeRuntime::list_sandboxes(const Labels& labels, Done<std::vector<SandboxStatus>> done) {
   answer<std::vector<SandboxStatus>>("list sandboxes", std::move(done), [&] {
     std::vector<SandboxStatus> out;
+    out.reserve(sandboxes_.size());
+    bool all = common_ && matches(*common_, labels);
     for (const auto& [id, s] : sandboxes_) {
-      if (matches(s.labels, labels)) out.push_back(s);
+      if (!all && !matches(s.labels, labels)) continue;
+      out.push_back({s.id, s.name, s.uid, s.ns, s.attempt, s.ready, s.created_at});
     }
     return out;
   });
@@ -226,7 +239,8 @@ void FakeRuntime::create_container(const std::string& sandbox_id, const Containe
     c.labels = config.labels;
     c.annotations = config.annotations;
     c.image = c.image_ref = config.image;
-    containers_[id] = c;
+    narrow_common(c.labels);
+    containers_[id] = std::move(c);
     if (auto exit = exit_of(config, sandboxes_[sandbox_id].annotations)) planned_exits_[id] = *exit;
     if (remembers_) configs_[config.name] = config;
     note("create " + config.name + " " + std::to_string(config.attempt));
@@ -313,8 +327,20 @@ void FakeRuntime::container_status(const std::string& id, Done<ContainerStatus> 
 void FakeRuntime::list_containers(const Labels& labels, Done<std::vector<ContainerStatus>> done) {
   answer<std::vector<ContainerStatus>>("list containers", std::move(done), [&] {
     std::vector<ContainerStatus> out;
+    out.reserve(containers_.size());
+    bool all = common_ && matches(*common_, labels);
     for (const auto& [id, c] : containers_) {
-      if (matches(c.labels, labels)) out.push_back(c);
+      if (!all && !matches(c.labels, labels)) continue;
+      out.push_back({c.id,
+                     c.sandbox_id,
+                     c.name,
+                     c.attempt,
+                     c.state,
+                     c.created_at,
+                     {},
+                     {},
+                     c.image,
+                     c.image_ref});
     }
     return out;
   });
@@ -337,6 +363,7 @@ void FakeRuntime::reopen_log(const std::string& id, Done<void> done) {
 
 void FakeRuntime::add_container(const std::string& id) {
   ContainerStatus& c = containers_[id];
+  narrow_common({});
   c.id = c.name = id;
   c.state = ContainerState::kRunning;
 }

@@ -144,9 +144,10 @@ class FakeRuntime : public Runtime {
  private:
   // Computes the result now and delivers it after the latency.
   template <class T>
-  void answer(const std::string& operation, Done<T> done, std::function<Result<T>()> work,
+  void answer(const char* operation, Done<T> done, std::function<Result<T>()> work,
               bus::Duration besides = {});
   void note(std::string what);
+  void narrow_common(const Labels& labels);
   std::string next_ip() const;
   std::optional<FakeExit> exit_of(const ContainerConfig& config, const Labels& of_pod) const;
   void end_by_itself(const ContainerStatus& c);
@@ -157,6 +158,8 @@ class FakeRuntime : public Runtime {
   FakeTimes times_;
   bool any_image_ = false, remembers_ = true, completes_tasks_ = false;
   std::map<std::string, SandboxStatus> sandboxes_;
+  std::optional<Labels>
+      common_;  // of all sandboxes and containers so far: lists need not check them
   std::map<std::string, SandboxConfig> sandbox_configs_;
   std::map<std::string, ContainerStatus> containers_;
   std::map<std::string, ContainerConfig> configs_;

@@ -70,6 +70,25 @@ TEST_F(HollowTest, EachNodeRunsItsPodsUnderItsOwnName) {
   EXPECT_EQ(c.store.find(key("pods", "d", name(7))).field("status.podIP")->substr(0, 7), "10.0.7.");
 }
 
+TEST_F(HollowTest, AtRestANodeWritesItsStatusEveryFiveMinutes) {
+  put_pods();
+  ASSERT_TRUE(all_in_phase("Running"));
+  c.world.run_for(seconds(60));  // the status lists the image
+  size_t before = c.store.writes().size(), statuses = 0;
+  c.world.run_for(seconds(200));
+  // Another change of the Node must not postpone the status.
+  boost::json::value node = c.get("nodes", "", "hollow-0");
+  node.at("metadata").as_object()["labels"] = {{"a", "b"}};
+  c.store.put(kit::testing::kind("nodes"), "", node);
+  c.world.run_for(seconds(100));
+  for (size_t i = before; i < c.store.writes().size(); ++i) {
+    const std::string& resource = c.store.writes()[i].operations.front()->resource;
+    statuses += resource == "nodes";
+    EXPECT_TRUE(resource == "nodes" || resource == "leases") << resource;
+  }
+  EXPECT_EQ(statuses, static_cast<size_t>(kNodes));
+}
+
 TEST_F(HollowTest, APodEndsAsItsAnnotationSays) {
   put_pods(R"(,"annotations":{"kubus.io/fake-exit":"0 after 5s"})");
   ASSERT_TRUE(all_in_phase("Running"));

@@ -2,9 +2,9 @@
 // however many subscribers this process has. Loop thread only.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <string>
+#include <unordered_map>
 
 #include "bus/ports/bus.h"
 
@@ -28,15 +28,12 @@ class SharedBus final : public bus::Bus {
   size_t max_payload() const override { return bus_.max_payload(); }
 
  private:
-  struct Shared {
-    std::map<uint64_t, std::shared_ptr<Handler>> handlers;
-    std::unique_ptr<bus::Subscription> subscription;
-  };
-  void deliver(const std::string& pattern, const bus::Message& message);
+  struct Shared;
+  class Handle;
+  using ByPattern = std::unordered_map<std::string, std::shared_ptr<Shared>>;
 
   bus::Bus& bus_;
-  std::shared_ptr<std::map<std::string, Shared>> all_ =
-      std::make_shared<std::map<std::string, Shared>>();  // by pattern
+  std::shared_ptr<ByPattern> all_ = std::make_shared<ByPattern>();
   uint64_t next_ = 1;
 };
 

@@ -16,7 +16,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::chrono::milliseconds kRuntimeRetry{50};
-constexpr std::chrono::seconds kCheckRuntimeEvery{10}, kPluginRetry{1}, kCheckLeaseEvery{10},
+constexpr std::chrono::seconds kCheckRuntimeEvery{10}, kNetworkRetry{1}, kCheckLeaseEvery{10},
     kListImagesEvery{30};
 // One Pod whose status can't be written must not keep the others out of service.
 constexpr std::chrono::seconds kMaxStarting{30};
@@ -55,6 +55,8 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   nodes_.on_change([this](const kit::Informer::Change& c) {
     if (c.before || c.now)
       reconciler_.add(report_.name, c.event ? c.event->revision() : Revision());
+    if (waits_for_range_ && c.now && !pod_cidr_of(c.now).empty())
+      runtime_timer_ = ports_.clock.after(bus::Duration(0), [this] { on_runtime_timeout(); });
   });
 }
 
@@ -103,7 +105,7 @@ void NodeAgent::refresh_images() {
   images_listed_ = now;
   images_known_ = true;
   runtime_.list_images(held([this](Result<std::vector<Image>> images) {
-    if (!images) return;
+    if (!images || *images == report_.images) return;
     report_.images = *std::move(images);
     reconciler_.add(report_.name);
   }));
@@ -115,7 +117,7 @@ void NodeAgent::on_runtime_timeout() {
 
 void NodeAgent::on_version(Result<RuntimeVersion> version) {
   if (!version) return on_runtime_status(version.error());
-  report_.runtime = *std::move(version);
+  if (std::exchange(report_.runtime, *version) != *version) reconciler_.add(report_.name);
   refresh_images();
   runtime_.status(held([this](Result<RuntimeState> s) { on_runtime_status(std::move(s)); }));
 }
@@ -125,13 +127,15 @@ void NodeAgent::on_runtime_status(Result<RuntimeState> state) {
   if (std::string failure = list_failure_(); state_.runtime_ready && !failure.empty())
     state_ = {.message = std::move(failure)};
   bool good = state_.runtime_ready && state_.network_ready;
-  runtime_timer_ = ports_.clock.after(good                 ? bus::Duration(kCheckRuntimeEvery)
-                                      : waits_for_plugin() ? bus::Duration(kPluginRetry)
-                                                           : bus::Duration(kRuntimeRetry),
-                                      [this] { on_runtime_timeout(); });
-  judge();
   Object now = node();
-  std::string cidr = now ? pod_cidr_of(now) : "";
+  std::string cidr = now && !good ? pod_cidr_of(now) : "";
+  waits_for_range_ = state_.runtime_ready && !state_.network_ready && cidr.empty();
+  runtime_timer_ =
+      ports_.clock.after(good ? bus::Duration(kCheckRuntimeEvery)
+                         : waits_for_plugin() || waits_for_range_ ? bus::Duration(kNetworkRetry)
+                                                                  : bus::Duration(kRuntimeRetry),
+                         [this] { on_runtime_timeout(); });
+  judge();
   if (state_.network_ready || !state_.runtime_ready || cidr.empty() || cidr == sent_cidr_) return;
   sent_cidr_ = cidr;
   runtime_.set_pod_cidr(cidr, held([this](Status s) {
@@ -169,7 +173,10 @@ void NodeAgent::reconcile(kit::Pass& pass) {
   if (!metadata.empty())
     return pass.merge_patch(now.key(), std::move(metadata), "", now.uid(), now.revision());
   std::string patch = node_status_patch(now, report_, seconds, kStatusHeartbeatSeconds);
-  if (patch.empty()) return;
+  if (patch.empty()) {
+    int64_t age = std::max<int64_t>(age_of_heartbeat(now, seconds), 0);
+    return pass.again_after(std::chrono::seconds(kStatusHeartbeatSeconds - age));
+  }
   if (is_ready(now) != report_.ready) {
     std::string turn = report_.ready ? "NodeReady" : "NodeNotReady";
     recorder_.normal(now, turn, "Node " + report_.name + " status is now: " + turn);

@@ -94,6 +94,7 @@ class NodeAgent {
   std::function<std::string()> list_failure_;
   bus::Instant started_;
   bool images_known_ = false;
+  bool waits_for_range_ = false;  // the runtime lacks a network, and the Node a Pod range
   std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_, lease_timer_;
   std::unique_ptr<bus::Subscription> bus_state_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -66,11 +66,12 @@ std::optional<Eviction> label_mismatch(const Object& pod, const Object& node,
 }
 
 std::optional<Eviction> conflict_with(const Object& pod, const std::vector<const Object*>& others,
-                                      const Room& allocatable, int64_t max_pods) {
+                                      const Room& allocatable, int64_t max_pods,
+                                      std::optional<Room> requested) {
   std::vector<PortMapping> ports = occupied_ports(pod);
-  Room wanted = requests_of(pod), used;
+  Room wanted = requests_of(pod), used = requested.value_or(Room());
   for (const Object* other : others) {
-    if (wanted.cpu > 0 || wanted.memory > 0) used.add(requests_of(*other));
+    if (!requested && (wanted.cpu > 0 || wanted.memory > 0)) used.add(requests_of(*other));
     if (ports.empty()) continue;
     std::vector<PortMapping> taken = occupied_ports(*other);
     auto port =
@@ -125,14 +126,17 @@ void PodWorkers::decide_admission(const std::string& uid, Worker& worker) {
 
 std::optional<Eviction> PodWorkers::conflict_of(const Worker& arrival, bool with_ending) const {
   std::vector<const Object*> others;
+  Room requested;
   int64_t now = ports_.clock.wall_ns();
   for (const auto& [uid, other] : workers_) {
     if (!other.pod || other.admission != Admission::kAdmitted || other.desired.finished) continue;
-    if (with_ending || !must_end(other.desired, other.memory, now)) others.push_back(&*other.pod);
+    if (!with_ending && must_end(other.desired, other.memory, now)) continue;
+    others.push_back(&*other.pod);
+    requested.add(other.requests);
   }
   return conflict_with(*arrival.pod, others,
                        {identity_.allocatable_cpu_milli, identity_.allocatable_memory_bytes},
-                       identity_.max_pods);
+                       identity_.max_pods, requested);
 }
 
 void PodWorkers::reject(const std::string& uid, Eviction why) {

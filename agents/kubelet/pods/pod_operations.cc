@@ -319,7 +319,7 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   if (!s) return settle(uid, action.container, s, "CreateContainerError");
   std::string container = action.container;
   ContainerStatus made = status_of_new(*config, action.id);
-  auto created = [this, uid, container, made](Result<std::string> id) {
+  auto created = [this, uid, container, made = std::move(made)](Result<std::string> id) {
     if (!id) return settle(uid, container, id.error(), "CreateContainerError");
     record(uid, container, false, "Created", "Created container: " + container);
     ContainerStatus status = made;
@@ -331,7 +331,7 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   const SandboxStatus* now = observed->sandbox();
   runtime_.create_container(action.id, *config,
                             sandbox_config(*worker.pod, identity_, now ? now->attempt : 0),
-                            held(created));
+                            held(std::move(created)));
 }
 
 void PodWorkers::start_container(const std::string& uid, const Action& action) {

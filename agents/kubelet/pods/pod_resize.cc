@@ -60,6 +60,7 @@ void PodWorkers::set_pod(Worker& worker, Object pod) {
     m.image_id.clear();
     m.retry_at = 0;
   }
+  worker.requests = requests_of(pod);
   worker.pod = std::move(pod);
 }
 
@@ -79,7 +80,7 @@ Room PodWorkers::room_of_others(const std::string& uid) const {
   for (const auto& [other, worker] : workers_) {
     if (other == uid || !worker.pod || worker.desired.finished) continue;
     if (worker.admission == Admission::kRejected) continue;
-    out.add(requests_of(*worker.pod));
+    out.add(worker.requests);
   }
   return out;
 }

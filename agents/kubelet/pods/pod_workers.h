@@ -120,6 +120,7 @@ class PodWorkers {
     bus::Instant ending_since;  // memory.ending_since by the monotonic clock, or the last step
     Admission admission = Admission::kWaiting;
     std::optional<Object> pod;      // with the resources that the node grants; nullopt: an orphan
+    Room requests;                  // of `pod`
     DesiredPod desired;             // what `pod` says
     std::optional<Object> resized;  // the Pod as it is, while the node doesn't grant its resources
     bus::Instant known_since;       // when the Pod was first seen

@@ -28,6 +28,17 @@ int rank(ContainerState state) {
   return 0;
 }
 
+// Returns the ids of the entries that the list with this number lacks; it has `found` of them.
+template <class Entries>
+std::vector<std::string> unlisted(const Entries& entries, size_t found, uint64_t number) {
+  std::vector<std::string> out;
+  if (found == entries.size()) return out;
+  for (const auto& [id, entry] : entries) {
+    if (entry.seen < number) out.push_back(id);
+  }
+  return out;
+}
+
 bool is_away(const Error& error) {
   return error.code == Code::kUnavailable || error.code == Code::kTimeout;
 }
@@ -50,6 +61,7 @@ std::shared_ptr<const ObservedPod> RuntimeView::of(const std::string& uid) const
   auto parts = parts_.find(uid);
   if (parts == parts_.end()) return kNothing;
   if (parts->second.observed) return parts->second.observed;
+  has_observed_ = true;
   ObservedPod out;
   for (const std::string& id : parts->second.sandboxes)
     out.sandboxes.push_back(sandboxes_.at(id).status);
@@ -116,7 +128,9 @@ void RuntimeView::on_containers(uint64_t number, Result<std::vector<ContainerSta
 
 void RuntimeView::on_listed() {
   timer_ = ports_.clock.after(list_every_, [this] { on_list_timeout(); });
-  for (auto& [uid, parts] : parts_) parts.observed.reset();  // most won't change for long
+  if (std::exchange(has_observed_, false)) {
+    for (auto& [uid, parts] : parts_) parts.observed.reset();  // most won't change for long
+  }
   auto sandboxes = std::exchange(listing_.sandboxes, {});
   auto containers = std::exchange(listing_.containers, {});
   if (synced_ || !listing_.status) note_outcome(listing_.status);
@@ -161,33 +175,31 @@ void RuntimeView::finish_if_complete() {
 }
 
 void RuntimeView::compare(const std::vector<SandboxStatus>& listed) {
-  std::set<std::string> found, gone;
+  size_t found = 0;
   for (const SandboxStatus& s : listed) {
-    found.insert(s.id);
-    auto known = sandboxes_.find(s.id);
-    if (known != sandboxes_.end() && known->second.status.ready == s.ready) continue;
+    if (auto known = sandboxes_.find(s.id); known != sandboxes_.end()) {
+      ++found;
+      known->second.seen = listing_.number;
+      if (known->second.status.ready == s.ready) continue;
+    }
     ++pending_reads_;
     read_sandbox(s.id, [this, number = listing_.number] { on_detail(number); });
   }
-  for (const auto& [id, e] : sandboxes_) {
-    if (!found.count(id) && e.added < listing_.number) gone.insert(id);
-  }
-  for (const std::string& id : gone) drop_sandbox(id);
+  for (const std::string& id : unlisted(sandboxes_, found, listing_.number)) drop_sandbox(id);
 }
 
 void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
-  std::set<std::string> found, gone;
+  size_t found = 0;
   for (const ContainerStatus& c : listed) {
-    found.insert(c.id);
-    auto known = containers_.find(c.id);
-    if (known != containers_.end() && known->second.status.state == c.state) continue;
+    if (auto known = containers_.find(c.id); known != containers_.end()) {
+      ++found;
+      known->second.seen = listing_.number;
+      if (known->second.status.state == c.state) continue;
+    }
     ++pending_reads_;
     read_container(c, [this, number = listing_.number] { on_detail(number); });
   }
-  for (const auto& [id, e] : containers_) {
-    if (!found.count(id) && e.added < listing_.number) gone.insert(id);
-  }
-  for (const std::string& id : gone) drop_container(id);
+  for (const std::string& id : unlisted(containers_, found, listing_.number)) drop_container(id);
 }
 
 // ---- details ----
@@ -239,7 +251,7 @@ void RuntimeView::put(SandboxStatus status) {
   std::string uid = uid_of(std::exchange(status.labels, {}));
   auto [at, added] = sandboxes_.try_emplace(status.id);
   changed_parts(uid).sandboxes.insert(status.id);
-  if (added) at->second = {.uid = uid, .added = listing_.number};
+  if (added) at->second = {.uid = uid, .seen = listing_.number};
   at->second.status = std::move(status);
   on_change_(uid);
 }
@@ -248,7 +260,7 @@ void RuntimeView::put(ContainerStatus status) {
   std::string uid = uid_of(std::exchange(status.labels, {}));
   auto [at, added] = containers_.try_emplace(status.id);
   changed_parts(uid).containers.insert(status.id);
-  if (added) at->second = {.uid = uid, .added = listing_.number};
+  if (added) at->second = {.uid = uid, .seen = listing_.number};
   // A container only goes forward: a status older than the one known is ignored.
   if (!added && rank(at->second.status.state) > rank(status.state)) return;
   at->second.status = std::move(status);

@@ -45,9 +45,9 @@ class RuntimeView {
  private:
   template <class T>
   struct Entry {
-    T status;            // without its labels, which take more memory than all the rest
-    std::string uid;     // of its Pod
-    uint64_t added = 0;  // the number of the list in progress at that time
+    T status;           // without its labels, which take more memory than all the rest
+    std::string uid;    // of its Pod
+    uint64_t seen = 0;  // the number of the last list that had it, or during which it was added
   };
   // The ids of a Pod's sandboxes and containers.
   struct Parts {
@@ -100,7 +100,8 @@ class RuntimeView {
   Listing listing_;
   int pending_reads_ = 0;  // status requests that the current list waits for
   bool synced_ = false;
-  std::string failure_;  // of the last list
+  mutable bool has_observed_ = false;  // some of `parts_` may have `observed`
+  std::string failure_;                // of the last list
   bus::Instant failing_since_;
   bus::Duration list_every_{};
   std::unique_ptr<bus::Timer> timer_;
