@@ -114,21 +114,25 @@ void PodSupply::fetch(const Object& pod, const std::string& container,
 void PodSupply::resolve(const Object& pod, const std::string& container, bus::Instant since,
                         std::function<void(Result<Supplies>)> done) {
   follow(pod);
-  auto finish = [this, pod, done](Supplies supplies, Environment links) {
+  auto finish = [this, pod, done](Supplies supplies, Environment links, bool whole) {
+    // A container keeps its variables for life, so it waits for a store that is only busy.
+    if (!whole && identity_.on_disk() && ports_.bus.connected())
+      return done(Error(Code::kUnavailable, "the store didn't answer with the Pod's Services"));
     auto volumes = prepare(pod);
     if (!volumes) return done(volumes.error());
     show_old_volumes(pod);
     supplies.volumes.merge(*volumes);
-    if (identity_.on_disk()) save_links(links_file(std::string(pod.uid())), links);
+    if (whole && identity_.on_disk()) save_links(links_file(std::string(pod.uid())), links);
     supplies.links = std::move(links);
     done(std::move(supplies));
   };
   auto with_mounts = [this, pod, since, done, finish](Supplies supplies) {
     if (!supplies.mounted) return done(std::move(supplies));
     bool all = pod.as<core::v1::Pod>()->spec()->enable_service_links().value_or(true);
-    services_.links(
-        std::string(pod.ns()), all, since, earlier_links(pod),
-        held([finish, supplies](Environment links) { finish(supplies, std::move(links)); }));
+    services_.links(std::string(pod.ns()), all, since, earlier_links(pod),
+                    held([finish, supplies](Environment links, bool whole) {
+                      finish(supplies, std::move(links), whole);
+                    }));
   };
   fetch(pod, container, held([this, pod, done, with_mounts](const Status& fetched) {
           if (!fetched) return done(fetched.error());

@@ -68,21 +68,21 @@ Environment service_links(const std::vector<Object>& services) {
 
 void ServiceCache::links(const std::string& ns, bool all, bus::Instant since,
                          std::optional<Environment> earlier,
-                         std::function<void(Environment)> done) {
+                         std::function<void(Environment, bool whole)> done) {
   Key api{kHome, kApi};
   bus::Instant now = ports_.clock.now();
   since = std::max(since, now + -kFresh);
   bool patient = !earlier;
   auto with_api = [this, ns, all, since, patient, earlier = std::move(earlier),
                    done = std::move(done)](const Known& home) {
-    if (!home.answered) return done(earlier.value_or(Environment()));
-    if (!all) return done(home.variables);
+    if (!home.answered) return done(earlier.value_or(Environment()), !patient);
+    if (!all) return done(home.variables, true);
     auto with_list = [ns, earlier, done, first = home.variables](const Known& list) {
-      if (!list.answered) return done(earlier.value_or(first));
-      if (ns == kHome && !list.variables.empty()) return done(list.variables);
+      if (!list.answered) return done(earlier.value_or(first), earlier.has_value());
+      if (ns == kHome && !list.variables.empty()) return done(list.variables, true);
       Environment out = first;
       out.insert(out.end(), list.variables.begin(), list.variables.end());
-      done(std::move(out));
+      done(std::move(out), true);
     };
     fetch({ns, ""}, {since, with_list, patient});
   };

@@ -31,9 +31,9 @@ class ServiceCache {
   // Calls back, at once or later, with the variables of default/kubernetes and, if `all`, of every
   // Service that the namespace had at `since` and ten seconds ago. If the store doesn't answer, the
   // result is `earlier` after a second. Without `earlier`, it is what is known after the request
-  // has failed.
+  // has failed, and isn't `whole`.
   void links(const std::string& ns, bool all, bus::Instant since,
-             std::optional<Environment> earlier, std::function<void(Environment)> done);
+             std::optional<Environment> earlier, std::function<void(Environment, bool whole)> done);
   // Calls back, at once or later, with the Service as it was up to ten seconds ago, or with an
   // empty Object if it didn't exist at `since`. While the store doesn't answer, the result is the
   // last known version, or nullopt.

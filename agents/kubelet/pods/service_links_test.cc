@@ -67,11 +67,15 @@ class ServiceCacheTest : public testing::Test {
               std::optional<Environment> earlier = {}) {
     std::optional<Hosts> out;
     cache_.links(ns, all, since.value_or(now()), std::move(earlier),
-                 [&](const Environment& links) { out = hosts_in(links); });
+                 [&](const Environment& links, bool whole) {
+                   out = hosts_in(links);
+                   whole_ = whole;
+                 });
     cluster_.world.run_until([&] { return out.has_value(); }, std::chrono::seconds(60));
     return out.value();
   }
 
+  bool whole_ = false;  // of the last answer
   kit::testing::Cluster cluster_;
   bus::sim::Host& host_ = cluster_.host("kubelet");
   kit::Client client_{host_.ports(), cluster_.client_options("kubelet:n1")};
@@ -111,11 +115,12 @@ TEST_F(ServiceCacheTest, ShowsServicesThatWereThereAtTheGivenTime) {
 
 TEST_F(ServiceCacheTest, ARequestUnderWayIsTooOldForALaterPod) {
   hosts("default", false);
-  cache_.links("shop", true, now(), {}, [](const Environment&) {});
+  cache_.links("shop", true, now(), {}, [](const Environment&, bool) {});
   cluster_.world.run_for(std::chrono::microseconds(1));
   size_t before = client_.stats().sent;
   std::optional<size_t> seen;
-  cache_.links("shop", true, now(), {}, [&](const auto& links) { seen = hosts_in(links).size(); });
+  cache_.links("shop", true, now(), {},
+               [&](const auto& links, bool) { seen = hosts_in(links).size(); });
   put("shop", "new", "10.96.0.4");
   cluster_.world.run_until([&] { return seen.has_value(); }, std::chrono::seconds(60));
   EXPECT_EQ(seen, 3u);
@@ -130,7 +135,9 @@ TEST_F(ServiceCacheTest, WithoutTheStoreAPodKeepsItsEarlierVariables) {
   EXPECT_THAT(hosts("shop", true, {}, Environment{{"OLD_SERVICE_HOST", "10.96.0.9"}}),
               ElementsAre("10.96.0.9"));
   EXPECT_LE(now() - asked, std::chrono::seconds(1));
+  EXPECT_TRUE(whole_);
   EXPECT_THAT(hosts("shop", true), ElementsAre("10.96.0.1")) << "the list was kept";
+  EXPECT_FALSE(whole_);
 }
 
 TEST_F(ServiceCacheTest, ANewPodWaitsForASlowStore) {
