@@ -103,6 +103,22 @@ class Tables {
 
 const RuleOptions kOptions{.name = "t", .pod_cidr = "10.0.0.0/8", .service_cidr = "10.96.0.0/16"};
 
+TEST(Chains, NoPodRangeCountsAsOutside) {
+  RuleOptions options = kOptions;
+  options.added_pod_cidrs = {"172.16.0.0/16"};
+  bus::sim::World world(7);
+  bus::Random& random = world.add_host("h").ports().random;
+  Chains chains(options);
+  for (int i = 0; i < 20; ++i) chains.set(std::to_string(i), {testing::random_frontend(random)});
+  std::string whole = chains.whole();
+  Tables tables;
+  EXPECT_EQ(tables.run(replacement(chain_prefix(options.name), tables.saved(), whole)), "");
+  EXPECT_EQ(whole.find("! -s "), std::string::npos);
+  for (const char* rule : {"OUTSIDE -s 172.16.0.0/16 -j RETURN", "-s 172.16.0.0/16 -d 10.0.0.0/8 ",
+                           "-s 10.0.0.0/8 -d 172.16.0.0/16 "})
+    EXPECT_NE(whole.find(rule), std::string::npos) << rule;
+}
+
 TEST(Chains, ChangesEqualAWholeWrite) {
   bus::sim::World world(7);
   bus::Random& random = world.add_host("h").ports().random;

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/alibis.h"
 #include "services/history/explanation/changes.h"
@@ -624,6 +625,7 @@ std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, u
 Repair find_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (problem.aspect != 0) return Investigation(reader, problem, out).run();
   out->certainty = Certainty::kNoChange;
+  if (problem.finding.message == agents::kNoPodRange) return {};
   using enum diagnosis::Reason;
   if (std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kStoreFull},
                          problem.finding.reason) > 0)

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changes.h"
@@ -66,6 +67,7 @@ std::string advice_for(const Case& problem) {
     case Reason::kNodeLost:
     case Reason::kNodeNotReady:
       if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
+      if (finding.message == agents::kNoPodRange) return "add a range with `kubus range add CIDR`";
       return fmt::format(
           "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
           finding.subject.name);

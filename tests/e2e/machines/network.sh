@@ -30,6 +30,7 @@ expect "nodes without a range: 1" kubus range list
 eventually 20 10.78.0.0/24 kubus get node c -o json
 refuse "overlaps 10.77.0.0/24, a network of this machine" kubus range add 10.77.0.0/16
 refuse "overlaps 10.78.0.0/24, a network of the node c" kubus range add 10.78.0.0/16
+eventually 30 "add a range with" kubus why node/c
 expect 10.250.0.0/16 kubus range add 10.250.0.0/16
 expect 10.250.0.0/24 kubus get node c -o json
 for host in a b c; do eventually 20 "10.244.0.0/23,10.250.0.0/16" on "$host" kubus status; done
