@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "bus/nats/message_bin.h"
 #include "bus/nats/silent_peer.h"
 #include "bus/nats/spare_reader.h"
+#include "bus/nats/spin_guard.h"
 #include "bus/overtaking.h"
 #include "schemas/lib/base/backoff.h"
 
@@ -126,6 +128,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   void on_connect(natsStatus status, natsConnection* c, uint64_t attempt);
   void on_flushed(natsStatus status, uint64_t attempt);
   void connect_failed(natsStatus status);
+  void watch_login(const std::shared_ptr<SpinGuard>& guard);
   void drop_connection();
   void on_closed(uint64_t number);
   void schedule_retry();
@@ -168,7 +171,7 @@ struct NatsBus::Impl : std::enable_shared_from_this<NatsBus::Impl> {
   Duration retry = kFirstRetry;
   std::optional<Instant> lost_at;  // not set before the first loss, and after a refused login
   Instant attempt_began;
-  std::unique_ptr<Timer> retry_timer;
+  std::unique_ptr<Timer> retry_timer, login_timer;
   std::map<uint64_t, Entry> entries;
   std::vector<uint64_t> direct;  // of `entries`: those that bypass the delivery thread
   std::map<uint64_t, std::shared_ptr<StateHandler>> watchers;
@@ -303,17 +306,30 @@ void NatsBus::Impl::connect() {
   auto login = std::make_shared<Login>(options, way);
   natsStatus prepared = make_options(*login, &made);
   std::shared_ptr<natsOptions> nats_options(made, natsOptions_Destroy);  // the job may never run
+  auto guard = std::make_shared<SpinGuard>();
+  watch_login(guard);
   workers.run(
       "bus-connect",
-      [attempt, nats_options, login, prepared] {
+      [attempt, nats_options, login, guard, prepared] {
+        guard->begin();
         attempt->status = prepared == NATS_OK
                               ? natsConnection_Connect(&attempt->connection, nats_options.get())
                               : prepared;
+        guard->end();
         if (attempt->status == NATS_OK) end_when_silent(attempt->connection);
       },
       [self = shared_from_this(), attempt, mine = number] {
         self->on_connect(attempt->status, attempt->connection, mine);
       });
+}
+
+void NatsBus::Impl::watch_login(const std::shared_ptr<SpinGuard>& guard) {
+  if (guard->spins()) {
+    log.error("bus: libnats hangs in a login at " + server() + "; exiting");
+    std::_Exit(EXIT_FAILURE);
+  }
+  login_timer =
+      clock.after(std::chrono::milliseconds(kConnectMs), [this, guard] { watch_login(guard); });
 }
 
 // Detaches the previous connection or attempt: its callbacks no longer find this bus.
@@ -324,6 +340,7 @@ void NatsBus::Impl::retire() {
 void NatsBus::Impl::on_connect(natsStatus status, natsConnection* c, uint64_t attempt) {
   std::shared_ptr<natsConnection> fresh(c, natsConnection_Destroy);
   if (over || attempt != number) return;
+  login_timer.reset();
   if (status != NATS_OK) return connect_failed(status);
   connection = std::move(fresh);
   int descriptor = link->descriptor.exchange(-1);
@@ -545,6 +562,7 @@ void NatsBus::Impl::shut() {
   over = true;
   gate->shut();
   retry_timer.reset();
+  login_timer.reset();
   drop_connection();
   retire();
   entries.clear();

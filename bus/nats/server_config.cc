@@ -18,6 +18,9 @@ namespace kubus::bus {
 namespace {
 
 constexpr const char* kRoutesLine = "  routes: ";
+// Clients give up long before the timeout. The server reports it in plain text, on which libnats
+// hangs (spin_guard.h).
+constexpr const char* kTlsTimeout = ", timeout: 10";
 
 Permissions permissions_of(const Subjects& s, const BusUser& user);
 
@@ -265,9 +268,10 @@ std::string stream_text(const ServerConfig& c) {
   return out + "  ] }\n}\n";
 }
 
-std::string tls_text(const std::string& cert, const std::string& key, const std::string& ca) {
+std::string tls_text(const std::string& cert, const std::string& key, const std::string& ca,
+                     const char* more = "") {
   return "tls { cert_file: " + in_quotes(cert) + ", key_file: " + in_quotes(key) +
-         ", ca_file: " + in_quotes(ca) + " }\n";
+         ", ca_file: " + in_quotes(ca) + more + " }\n";
 }
 
 // Routes always verify both certificates. The server has no pings for routes alone.
@@ -345,7 +349,7 @@ std::string render_server_config(const ServerConfig& c) {
   out += "max_pending: " + std::to_string(c.max_pending) + "\n";
   out += "write_deadline: " + in_quotes(std::to_string(c.write_deadline_ms) + "ms") + "\n";
   out += "disable_sublist_cache: true\n";  // few subjects are used twice
-  if (!c.cert_file.empty()) out += tls_text(c.cert_file, c.key_file, c.ca_file);
+  if (!c.cert_file.empty()) out += tls_text(c.cert_file, c.key_file, c.ca_file, kTlsTimeout);
   if (c.routes) out += routes_text(*c.routes);
   out += link_text(c);
   out += c.tickets ? ticket_authorization(c.tickets->secret, c.tickets->rules) : users_text(c);
