@@ -46,10 +46,8 @@ int main(int argc, char** argv) {
     std::fputs("usage: fleet-load DIRECTORY SERVER TOKEN CA_HASH\n", stderr);
     return 2;
   }
-  constexpr int kWorkers = 8;  // each connection needs one while it connects
   bus::Host host({.component = "fleet",
                   .log_level = bus::Level::kWarn,
-                  .workers = kWorkers,
                   .create_bus = [](auto&, auto&) { return std::make_unique<NoBus>(); }});
   bench::Traffic traffic;
   std::vector<std::shared_ptr<void>> machines;
