@@ -284,7 +284,8 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   if (next.needs_permit && evict == EvictionState::kHold) request_permit(pass, node);
   if (next.needs_permit && evict == EvictionState::kCancel) pass.again_after(grace_ / 4);
   // First: the Node must not lose its taint for being not ready before it has the requested ones.
-  std::string patch = requested_taints_patch(node);
+  // A request that the store refuses must not keep a dead node's Pods from being evicted.
+  std::string patch = condition_of(node, "Ready") == "True" ? requested_taints_patch(node) : "";
   if (patch.empty()) patch = next.taints_patch;
   if (patch.empty() && control_plane_.contains(node.name()))
     patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable);

@@ -10,6 +10,7 @@ namespace kubus::controllers::nodelifecycle {
 
 std::string requested_taints_patch(const Object& node) {
   namespace json = boost::json;
+  constexpr size_t kMaxTaints = 256;  // the scheduler reads them all
   std::string_view text = node.annotation(nodes::kRequestedTaints).value_or(""),
                    earlier = node.annotation(nodes::kAddedTaints).value_or("");
   if (text == earlier) return "";
@@ -22,6 +23,7 @@ std::string requested_taints_patch(const Object& node) {
       return text_in(t.as_object(), "key") == taint.key &&
              text_in(t.as_object(), "effect") == taint.effect;
     });
+    if (taints.size() >= kMaxTaints) break;
     if (present || (added && std::ranges::count(*added, taint) > 0)) continue;
     json::object entry{{"key", taint.key}, {"effect", taint.effect}};
     if (!taint.value.empty()) entry["value"] = taint.value;

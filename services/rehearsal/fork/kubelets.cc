@@ -12,6 +12,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
@@ -208,7 +209,7 @@ void Kubelets::on_volume(const Object& volume) {
   node->volumes->start();
 }
 
-// Like a real kubelet, it brings none of the labels and taints that others had added.
+// Like a real kubelet, it brings the labels and taints of its options, and none that others added.
 void Kubelets::register_again(const Object& deleted) {
   Node* node = working_node(deleted.name());
   if (node == nullptr) return;
@@ -216,7 +217,16 @@ void Kubelets::register_again(const Object& deleted) {
   for (const char* key : {"kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/arch"}) {
     if (auto value = deleted.label(key)) labels[key] = *value;
   }
+  if (auto own = nodes::parse_labels(deleted.annotation(nodes::kSetLabels).value_or(""))) {
+    for (const auto& [key, value] : *own) labels[key] = value;
+  }
+  json::array taints;
+  if (auto own = nodes::parse_taints(deleted.annotation(nodes::kRequestedTaints).value_or(""))) {
+    for (const nodes::Taint& t : *own)
+      taints.push_back(json::object{{"key", t.key}, {"value", t.value}, {"effect", t.effect}});
+  }
   json::object object{{"metadata", json::object{{"name", node->name}, {"labels", labels}}},
+                      {"spec", json::object{{"taints", taints}}},
                       {"status", codec::part_to_value(deleted.kind(), deleted.bytes(), "status")}};
   client_of(*node).create(deleted.kind(), "", object, {}, [](const Result<Object>&) {});
 }
