@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "bus/kit/past_clock.h"
+#include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 
@@ -15,6 +16,7 @@ namespace {
 constexpr size_t kRingBytes = 16 << 20;
 constexpr size_t kRingEvents = 10'000;
 constexpr bus::Duration kRingAge = std::chrono::minutes(5);
+constexpr size_t kMaxLaneReads = 64;
 // While events for many watchers follow each other closely, the watchers take turns. Each gets
 // several events in one write, which costs the gateway and the client little more than one. And
 // other answers on their connections wait behind a few of these writes, not behind all.
@@ -220,6 +222,28 @@ std::shared_ptr<WatchChannel> Hub::channel(const schema::KindInfo& kind, Revisio
 const WatchChannel* Hub::find(const schema::KindInfo& kind) const {
   auto found = channels_.find(kind.number);
   return found == channels_.end() ? nullptr : found->second.get();
+}
+
+void Hub::read_lane(bus::LaneId lane, Revision after, std::weak_ptr<void> reader,
+                    kit::Client::Done<kit::Answer> done) {
+  waiting_reads_.push_back({std::move(lane), after, std::move(reader), std::move(done)});
+  start_reads();
+}
+
+void Hub::start_reads() {
+  for (; running_reads_ < kMaxLaneReads && !waiting_reads_.empty(); waiting_reads_.pop_front()) {
+    LaneRead& read = waiting_reads_.front();
+    if (read.reader.expired()) continue;
+    ++running_reads_;
+    client_.call(kit::events_after_request(read.lane, read.after),
+                 [this, alive = std::weak_ptr(alive_),
+                  done = std::move(read.done)](Result<kit::Answer> answer) {
+                   if (alive.expired()) return;
+                   --running_reads_;
+                   start_reads();
+                   done(std::move(answer));
+                 });
+  }
 }
 
 void Hub::retire(uint16_t number) {

@@ -128,6 +128,10 @@ class Hub {
   std::shared_ptr<WatchChannel> channel(const schema::KindInfo& kind, Revision after);
   // Returns null if the kind has no channel yet.
   const WatchChannel* find(const schema::KindInfo& kind) const;
+  // Reads events with the gateway's own rights, unless `reader` ends first. Only a few such reads
+  // run at a time, because the store queues them with those of the channels.
+  void read_lane(bus::LaneId lane, Revision after, std::weak_ptr<void> reader,
+                 kit::Client::Done<kit::Answer> done);
   // Owns a watcher until it is dropped. drop() destroys it in a later turn of the event loop, since
   // the watcher may be the caller.
   Place keep(std::shared_ptr<Watch> watch) { return kept_.insert(kept_.end(), std::move(watch)); }
@@ -137,11 +141,22 @@ class Hub {
   void retire(uint16_t number);
 
  private:
+  struct LaneRead {
+    bus::LaneId lane;
+    Revision after;
+    std::weak_ptr<void> reader;
+    kit::Client::Done<kit::Answer> done;
+  };
+  void start_reads();
+
   bus::Ports ports_;
   kit::Client& client_;
   std::map<uint16_t, std::shared_ptr<WatchChannel>> channels_;
   std::list<std::shared_ptr<Watch>> kept_, dropped_;
   std::unique_ptr<bus::Timer> drop_timer_;
+  std::deque<LaneRead> waiting_reads_;
+  size_t running_reads_ = 0;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace kubus::gateway

@@ -3,7 +3,6 @@
 #include <boost/json.hpp>
 
 #include "bus/kit/past_clock.h"
-#include "bus/kit/requests.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
@@ -18,8 +17,6 @@ constexpr auto kBookmarkEvery = std::chrono::seconds(60);
 // The deletions of a kind's objects may arrive after the deletion of its definition.
 constexpr auto kRetireAfter = std::chrono::seconds(1);
 constexpr int kMaxSeconds = 3600;
-// The store accepts this revision, and has no events after it.
-constexpr uint64_t kAfterAll = UINT64_MAX >> 1;
 
 class Watcher final : public Watch,
                       public WatchListener,
@@ -127,13 +124,18 @@ class Watcher final : public Watch,
 
   template <class F>
   void call(wire::RequestT request, F&& then) {
-    client_.call(std::move(request), [weak = weak_from_this(), then](Result<kit::Answer> answer) {
+    client_.call(std::move(request), on_success(then));
+  }
+
+  template <class F>
+  kit::Client::Done<kit::Answer> on_success(const F& then) {
+    return [weak = weak_from_this(), then](Result<kit::Answer> answer) {
       auto self = weak.lock();
       if (!self || self->over_) return;
       Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
       if (!s) return self->fail(s.error());
       then(*self, *answer);
-    });
+    };
   }
 
   void list(const std::string& token) {
@@ -201,9 +203,9 @@ class Watcher final : public Watch,
     catching_up_ = true;
     const WatchChannel* ring = channel_ ? channel_.get() : hub_.find(stored_kind());
     bool in_ring = ring && ring->base() <= position_ && position_ <= ring->position();
-    bool permission_only = in_ring || !selected_node().empty();
-    wire::RequestT r = request(wire::Verb::EventsAfter);
-    r.operations[0]->after = permission_only ? kAfterAll : position_.value();
+    bool by_node = !selected_node().empty() && !(ring && ring->base() <= position_);
+    wire::RequestT r = request(by_node ? wire::Verb::Heads : wire::Verb::EventsAfter);
+    r.operations[0]->after = (in_ring ? ring->position() : position_).value();
     r.operations[0]->lane = std::make_unique<wire::LaneT>();
     r.operations[0]->lane->group = stored_kind().group;
     r.operations[0]->lane->resource = stored_kind().resource;
@@ -211,8 +213,8 @@ class Watcher final : public Watch,
     // Some clients may watch certain objects only.
     if (!path_.kind->namespaced || !path_.ns.empty()) r.operations[0]->lane->name = filter_.name();
     call(std::move(r), [=](Watcher& self, const kit::Answer& answer) {
-      if (!permission_only) return self.on_missed(answer);
-      if (!in_ring) return self.read_node_lane();
+      if (by_node) return self.read_node_lane();
+      if (!in_ring) return self.on_missed(answer);
       self.listen(self.position_);
       self.pump();
     });
@@ -231,8 +233,9 @@ class Watcher final : public Watch,
 
   // With the gateway's own rights: the lane has other kinds too, which the client doesn't get.
   void read_node_lane() {
-    call(kit::events_after_request({.node = selected_node()}, position_),
-         [](Watcher& self, const kit::Answer& answer) { self.on_missed(answer); });
+    hub_.read_lane(
+        {.node = selected_node()}, position_, weak_from_this(),
+        on_success([](Watcher& self, const kit::Answer& answer) { self.on_missed(answer); }));
   }
 
   // `start`: where the kind's channel begins if this is its first watcher.

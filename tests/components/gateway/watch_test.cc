@@ -222,6 +222,17 @@ TEST_F(LargeWatchTest, AWatchOfOneNodeReadsOnlyItsPods) {
   EXPECT_EQ(seen(call), "ADDED first, ADDED second, ADDED third");
 }
 
+TEST_F(LargeWatchTest, WatchesStartWithoutAMajority) {
+  create_pod("first", "n1", 1);
+  create("a");
+  w.api.store().executor().set_duty(store::Duty::kNoMajority);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(seen(w.begin("GET", kMaps + start)), "ADDED a");
+  std::vector<std::shared_ptr<sim::Call>> calls(100);  // more than may read their lanes at a time
+  for (auto& call : calls)
+    call = w.begin("GET", "/api/v1/pods" + start + "&fieldSelector=spec.nodeName%3Dn1");
+  for (const auto& call : calls) ASSERT_EQ(seen(call), "ADDED first");
+}
+
 TEST_F(LargeWatchTest, AWatchOfOneNodeNeedsPermission) {
   create_pod("first", "n1", 1);
   auto exchange = std::make_shared<FakeExchange>(
