@@ -2,12 +2,14 @@
 
 #include "bus/kit/requests.h"
 #include "bus/member_subjects.h"
+#include "schemas/lib/base/backoff.h"
 
 namespace kubus::kit {
 namespace {
 
 // The agents of all nodes hear of a new leader at the same moment.
 constexpr bus::Duration kProbeSpread = std::chrono::seconds(10);
+constexpr bus::Duration kFirstProbeRetry = std::chrono::milliseconds(400);
 // The upgrade of a replicated store can end without a new leader.
 constexpr bus::Duration kProbeAgain = std::chrono::minutes(10);
 
@@ -24,7 +26,7 @@ void Selection::start() {
   if (lane_.empty()) return follow("");
   // The store may be of another release now.
   auto probe_soon = [this] {
-    if (synced()) probe_after({});
+    if (synced() || next_) probe_after(kProbeSpread);
   };
   leaders_ = ports_.bus.subscribe(bus::Pattern::given(bus::new_leader(client_.subjects()).str()),
                                   [probe_soon](const bus::Message&) { probe_soon(); });
@@ -52,17 +54,21 @@ void Selection::probe() {
 }
 
 void Selection::probe_after(bus::Duration delay) {
-  delay += bus::Duration(ports_.random.below(static_cast<uint64_t>(kProbeSpread.count())));
+  delay -= bus::Duration(ports_.random.below(static_cast<uint64_t>(delay.count() / 2)));
   timer_ = ports_.clock.after(delay, [this] { probe(); });
 }
 
 void Selection::on_probe(const Status& status) {
   if (lane_.empty()) return;
-  if (status) return follow(lane_);
+  if (status) {
+    failures_ = 0;
+    return follow(lane_);
+  }
   Code code = status.error().code;
   // Only a pending request is repeated as soon as the store is reachable again.
   if (code == Code::kTimeout) return probe();
-  if (code == Code::kUnavailable || code == Code::kTooManyRequests) return probe_after({});
+  if (code == Code::kUnavailable || code == Code::kTooManyRequests)
+    return probe_after(backoff_delay(kFirstProbeRetry, kProbeSpread, failures_++));
   probe_after(kProbeAgain);
   follow("");
 }

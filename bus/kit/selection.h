@@ -42,6 +42,7 @@ class Selection {
   Client& client_;
   InformerOptions options_;
   std::string lane_;
+  int failures_ = 0;  // of probes, in a row
   Informer::OnChange changed_ = [](const Informer::Change&) {};
   std::function<void()> synced_ = [] {};
   std::unique_ptr<Informer> current_, next_;  // the first current_ is empty, and never starts

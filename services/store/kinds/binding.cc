@@ -1,6 +1,7 @@
 // Subresource binding of a Pod, and the objects that the node of a Pod must follow.
 #include <algorithm>
 
+#include "bus/selections.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/history/references/references.h"
@@ -41,6 +42,11 @@ Status bind(Context& ctx, const json::object& binding, json::object& pod) {
     FieldErrors errors;
     if (node.empty()) errors.required("target.name");
     if (!node.empty()) errors.not_supported("target.kind", json::value(kind), {"Node"});
+    return errors.error("Binding", name);
+  }
+  if (bus::is_selection(node)) {
+    FieldErrors errors;
+    errors.invalid("target.name", json::value(node), "must be the name of a node");
     return errors.error("Binding", name);
   }
   std::string_view uid = text_in(object_in(binding, "metadata"), "uid");

@@ -32,7 +32,10 @@ void note_upgraded_members(const Environment& env, Transaction& tx) {
 }
 
 bool members_write_selections(const Environment& env) {
-  return is_settled(env, kGuardsFormat);  // they came with the same release
+  constexpr uint32_t kFormat = kGuardsFormat;  // they came with the same release
+  if (!env.members_outdated) return true;
+  // An older member may have joined since. Silent members are outdated for every format.
+  return is_settled(env, kFormat) && env.members_outdated(kFormat) == env.members_outdated(0);
 }
 
 Step check_members_know(Scope& s, Draft* draft) {

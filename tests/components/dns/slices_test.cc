@@ -154,8 +154,26 @@ TEST_F(SlicesTest, AllSlicesAreFollowedUntilAllMembersAreUpgraded) {
   EXPECT_FALSE(follows_web());
   set_endpoint("db", "10.1.0.2");
   EXPECT_TRUE(resolves("10-1-0-2.db"));
+  w.store().executor().set_members_outdated([](uint32_t format) {
+    return std::vector<std::string>(format == 0 ? 0 : 1, "joined later");
+  });
+  w.host("agent").set_connected(false);
+  w.world.run_for(seconds(1));
+  w.host("agent").set_connected(true);
+  w.world.run_for(seconds(15));
+  EXPECT_TRUE(follows_web());
   dns.reset();
   w.crash();
+}
+
+TEST_F(SlicesTest, APodCantBeBoundToTheSelection) {
+  ASSERT_TRUE(w.create_pod("p"));
+  auto request = kit::create_request(
+      store::testing::kind("pods"), "default",
+      store::testing::parse(R"({"metadata":{"name":"p"},"target":{"name":"~dns"}})"),
+      {.subresource = "binding"});
+  ASSERT_TRUE(request);
+  EXPECT_EQ(w.call(*std::move(request)).code(), Code::kInvalid);
 }
 
 TEST_F(SlicesTest, OtherAgentsMayNotReadTheSelection) {
