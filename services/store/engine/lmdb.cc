@@ -507,8 +507,11 @@ Status check_all(const Environment& e) {
   std::array<Status, kKeyspaces> results;
   std::atomic<size_t> next = 0;
   auto check_rest = [&] {
-    for (size_t space = next++; space < kKeyspaces; space = next++)
+    for (size_t space = next++; space < kKeyspaces; space = next++) {
       results[space] = check_space(e, space);
+      // LMDB trusts its pages: more damage could end the process before this one is reported.
+      if (!results[space].ok()) next = kKeyspaces;
+    }
   };
   std::thread other(check_rest);
   check_rest();
