@@ -1,5 +1,5 @@
-// An index of Pods by their labels, or of workloads by the labels of their template. It is for the
-// objects of one kind in one namespace. Pure.
+// An index of workloads by the labels of their template for Pods. It is for the objects of one kind
+// in one namespace. Pure.
 #pragma once
 
 #include <set>

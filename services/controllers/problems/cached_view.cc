@@ -21,6 +21,16 @@ std::string label_topic(const schema::KindInfo& kind, std::string_view ns, std::
   return fmt::format("labels/{}/{}/{}={}", kind.number, ns, key, value);
 }
 
+std::string selector_topic(std::string_view ns, const selectors::LabelSelector& selector) {
+  std::string out = fmt::format("selector/{}/", ns);
+  for (const auto& term : selector.requirements()) {
+    out += fmt::format("{} {}", term.key, static_cast<int>(term.op));
+    for (const std::string& value : term.values) out += " " + value;
+    out += ",";
+  }
+  return out;
+}
+
 std::string deadlines_topic(std::string_view ns) {
   return fmt::format("deadlines/{}", ns);
 }
@@ -69,7 +79,9 @@ bus::Duration time_until(bus::Clock& clock, int64_t second) {
 }
 
 CachedView::CachedView(Shared& shared, OnDirty on_dirty)
-    : shared_(shared), on_dirty_(std::move(on_dirty)) {
+    : shared_(shared),
+      on_dirty_(std::move(on_dirty)),
+      pod_index_(shared.informers.index("", "pods")) {
   for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
     bool partly = kind->confidential || kind->builtin_name() == "ConfigMap";
     kit::Informer& informer = partly ? shared.informers.metadata(kind->group, kind->resource)
@@ -144,6 +156,14 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
 void CachedView::on_pod_labels(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
   if ((readers_.empty() && by_labels_.empty()) || !changes_selection(change)) return;
+  if (any.kind().builtin_name() == "Pod") {
+    for (const Object* pod : {&change.before, &change.now}) {
+      if (!*pod) continue;
+      for (const std::string& topic : pod_selectors_.matching(pod->ns(), *pod))
+        notify(topic, revision_of(change));
+    }
+    return;
+  }
   if (auto index = by_labels_.find({any.kind().number, std::string(any.ns())});
       index != by_labels_.end()) {
     if (change.before) index->second.remove(change.before);
@@ -230,7 +250,9 @@ Object CachedView::begin(const ObjectKey& subject) {
   if (auto read = topics_.extract(subject)) {
     for (const std::string& topic : read.mapped()) {
       readers_[topic].erase(subject);
-      if (readers_[topic].empty()) readers_.erase(topic);
+      if (!readers_[topic].empty()) continue;
+      readers_.erase(topic);
+      pod_selectors_.erase(topic);
     }
   }
   subject_ = subject;
@@ -267,8 +289,17 @@ std::optional<diagnosis::View::Objects> CachedView::list(const schema::KindInfo&
   return std::nullopt;
 }
 
+diagnosis::View::Objects CachedView::selected_pods(std::string_view ns,
+                                                   const selectors::LabelSelector& selector) {
+  std::string topic = selector_topic(ns, selector);
+  pod_selectors_.put(topic, ns, selector);
+  subscribe(std::move(topic));
+  return pod_index_.selected(ns, selector);
+}
+
 std::optional<diagnosis::View::Objects> CachedView::selected(
     const schema::KindInfo& kind, std::string_view ns, const selectors::LabelSelector& selector) {
+  if (kind.builtin_name() == "Pod") return selected_pods(ns, selector);
   const kit::Informer& informer = *informers_.at(kind.number);
   auto [index, is_new] = by_labels_.try_emplace({kind.number, std::string(ns)});
   if (is_new) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "services/controllers/controller.h"
+#include "services/controllers/index.h"
 #include "services/controllers/problems/by_pod_labels.h"
 #include "services/history/diagnosis/indexes.h"
 
@@ -57,6 +58,7 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   void on_pod_timeout();
   void arm_pod_timer();
   void count(const std::string& owner, const diagnosis::PodState& state, bool add);
+  Objects selected_pods(std::string_view ns, const selectors::LabelSelector& selector);
   Object lookup(const ObjectKey& key);
   Objects members(const std::string& topic);
   void subscribe(std::string topic);
@@ -64,6 +66,7 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
 
   Shared& shared_;
   OnDirty on_dirty_;
+  const ObjectIndex& pod_index_;
   std::map<uint16_t, kit::Informer*> informers_;  // by the kind's number
   // Of kinds that `informers_` has as metadata: the whole objects that hold certificates.
   std::map<uint16_t, std::unique_ptr<kit::Informer>> parts_;
@@ -75,7 +78,8 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   std::unordered_map<std::string, std::set<ObjectKey>> readers_;           // by topic
   std::map<ObjectKey, std::vector<std::string>> topics_;                   // by reader
 
-  // By the kind's number and the namespace, from the first use until its last object has gone.
+  SelectorIndex pod_selectors_;  // by topic, while that has readers
+  // Workloads by the kind's number and the namespace, from the first use until the last has gone.
   std::map<std::pair<uint16_t, std::string>, ByPodLabels> by_labels_;
   // How many Pods of a namespace have that deletionTimestamp.
   std::map<std::pair<std::string, int64_t>, int> deadlines_;

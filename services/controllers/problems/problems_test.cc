@@ -161,7 +161,7 @@ TEST_F(ProblemsTest, NoticesAPodThatAServiceSelects) {
   EXPECT_EQ(after(20), "");
 }
 
-TEST_F(ProblemsTest, AWorkloadWakesOnlyTheServicesThatMaySelectIt) {
+TEST_F(ProblemsTest, AWorkloadOrPodWakesOnlyTheServicesThatMaySelectIt) {
   auto deploy = [&](const std::string& app) {
     put("deployments", app,
         R"("spec":{"template":{"metadata":{"labels":{"all":"x","app":")" + app + "\"}}}}");
@@ -191,6 +191,22 @@ TEST_F(ProblemsTest, AWorkloadWakesOnlyTheServicesThatMaySelectIt) {
   c.store.erase(key("deployments", "a7"));
   pass(1);
   EXPECT_TRUE(has_finding(7));
+
+  woken.clear();
+  put("pods", "lone", "", R"("labels":{"all":"x","app":"a3"},)");
+  pass(1);
+  woken.erase("lone");
+  EXPECT_EQ(woken, (std::set<std::string>{"s3"}));
+  const ObjectIndex& pods = informers.index("", "pods");
+  uint64_t inspected = pods.inspected();
+  view.begin(key("services", "s3"));
+  auto selector = selectors::LabelSelector::parse("all=x,app=a3");
+  EXPECT_EQ(view.selected(schema::builtin_kind("", "pods"), "d", *selector).value().size(), 1);
+  EXPECT_EQ(pods.inspected(), inspected + 1) << "Pods need no second index";
+  woken.clear();
+  c.store.erase(key("pods", "lone"));
+  pass(1);
+  EXPECT_TRUE(woken.contains("s3"));
 }
 
 TEST_F(ProblemsTest, ANamespaceIsStuckOnlyAfterTheLastDeadlineOfItsPods) {
