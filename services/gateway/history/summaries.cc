@@ -60,6 +60,7 @@ Answer answer_overview(const Question& q) {
   question.until = at->revision.value();
   question.workloads = part != "nodes";
   question.nodes = part != "workloads";
+  question.partial = q.arguments.flag("partial");
   Answer out = ask_store(q.source, question);
   if (out) (*out)["time"] = codec::format_micro_time(at->time_ns / 1'000);
   return out;
@@ -97,6 +98,7 @@ Route overview_route() {
            {"part", kText, "List only workloads, or only nodes"},
            {"limit", kNumber, "Problems, workloads and nodes to list, each (default: 60)", false,
             outline::kMaxListed},
+           {"partial", kFlag, "Omit earlier changes rather than wait until the history is read"},
            kOffset, kWithPrograms}};
 }
 

@@ -22,6 +22,7 @@ void each_member(Asked& q, F f) {
   f("nodes", q.nodes);
   f("programs", q.programs);
   f("older", q.older);
+  f("partial", q.partial);
 }
 
 }  // namespace

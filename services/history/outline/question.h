@@ -21,6 +21,7 @@ struct Question {
   bool workloads = true, nodes = true;  // the parts that are listed
   bool programs = false;                // their changes too
   bool older = false;                   // a timeline may begin before the exact history
+  bool partial = false;                 // an overview may lack earlier changes rather than wait
 
   std::string text() const;
   // Lowers numbers to their maximum. kBadRequest: it is malformed.

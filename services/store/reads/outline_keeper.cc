@@ -84,7 +84,7 @@ std::string answer_text(outline::Reading& reading, bool partial) {
   if (partial) {
     out["partial"] = true;
     out["notes"].as_array().emplace_back(
-        "the store is still reading its history, so recent changes may be missing");
+        "the store is still reading its history, so earlier changes may be missing");
   }
   return boost::json::serialize(out);
 }
@@ -173,7 +173,8 @@ bool OutlineKeeper::read_present(const View& view, size_t max_events) {
 }
 
 bool OutlineKeeper::needs_present(const View& view, const outline::Question& question) {
-  if (question.timeline || view.past() || !is_far_behind(view, position_)) return false;
+  if (!question.partial || question.timeline || view.past() || !is_far_behind(view, position_))
+    return false;
   // The changes during its build don't count: a new one would be as far behind.
   if (present_ && present_->ended_at() &&
       (present_->position < view.compacted() ||

@@ -250,7 +250,8 @@ def restart(run: Run) -> None:
         return "" if have == NEW_REPLICAS else f"the new Deployment has {have} of {NEW_REPLICAS} Pods"
 
     def ask_outline(note: Callable[[str], None]) -> None:
-        await_right(lambda: "" if run.api.must("GET", "/history/v1/overview")["groups"] else "the overview is empty", deadline)
+        overview = "/history/v1/overview?programs=true&partial=true"  # as the dashboard asks
+        await_right(lambda: "" if run.api.must("GET", overview)["groups"] else "the overview is empty", deadline)
         note("outline_s")
 
     with timed(run, "restart") as note, concurrent.futures.ThreadPoolExecutor(1) as dashboard:

@@ -325,7 +325,7 @@ TEST_F(Summaries, ALongHistoryIsReadInSlices) {
   EXPECT_LE(timeline("buckets=10").at("markers").as_array().size(), 10);
 }
 
-TEST_F(Summaries, ThePresentOverviewDoesNotWaitForALongHistory) {
+TEST_F(Summaries, OnlyAPartialOverviewDoesNotWaitForALongHistory) {
   deploy("shop", "web");
   deploy("bank", "vault");
   deploy("shop", "gone");
@@ -347,15 +347,19 @@ TEST_F(Summaries, ThePresentOverviewDoesNotWaitForALongHistory) {
   w_.restart();
   w_.world.run_for(std::chrono::seconds(1));
   ASSERT_GT(w_.store().state().committed().revision().value(), early + 20'000 - 1);
-  json::object partial = overview().as_object();
+  json::object partial = overview("partial=true").as_object();
   EXPECT_LT(std::exchange(calls_, 0), 20) << "the history takes 39 requests";
   EXPECT_EQ(partial["partial"], true);
-  EXPECT_THAT(each(partial["notes"], {""}), ElementsAre(HasSubstr("still reading")));
+  EXPECT_THAT(each(partial["notes"], {""}),
+              ElementsAre(HasSubstr("earlier changes may be missing")));
   uint64_t before = partial["revision"].to_number<uint64_t>();
   deploy("shop", "new");
-  EXPECT_THAT(workloads(), Contains("new Starting 0 2"));
-  EXPECT_THAT(each(overview().at("changes"), {"/object/name"}), ElementsAre("new"));
-  EXPECT_EQ(overview(fmt::format("at={}", before)).at("groups"), partial["groups"]);
+  EXPECT_THAT(workloads("partial=true"), Contains("new Starting 0 2"));
+  EXPECT_THAT(each(overview("partial=true").at("changes"), {"/object/name"}), ElementsAre("new"));
+  EXPECT_EQ(overview(fmt::format("partial=true&at={}", before)).at("groups"), partial["groups"]);
+  json::object plain = overview().as_object();
+  EXPECT_FALSE(plain.contains("partial"));
+  EXPECT_THAT(each(plain["changes"], {"/object/name"}), Contains("config"));
   EXPECT_THAT(workloads(fmt::format("at={}", start_ + 3)), Contains("gone Starting 0 2"));
   json::object whole = overview(fmt::format("at={}", before)).as_object();
   EXPECT_FALSE(whole.contains("partial"));

@@ -84,9 +84,10 @@ export async function postJson<T>(path: string, body: unknown, signal?: AbortSig
 /** Reads a route below /history/v1, as in `getHistory('/state', { kind: 'pods' })`. */
 export function getHistory<T>(route: string, params?: Params, signal?: AbortSignal): Promise<T> {
   return getJson<T>(`/history/v1${route}`, params, signal).catch((error: ApiError) => {
-    // `kubus ui` may show a cluster of an earlier release, which has only people's changes.
-    if (!params?.programs || error.code !== 400) throw error;
-    return getHistory<T>(route, { ...params, programs: undefined }, signal);
+    // `kubus ui` may show a cluster of an earlier release, which refuses these parameters. The newest goes first.
+    const unknown = ['partial', 'programs'].find((name) => params?.[name]);
+    if (!unknown || error.code !== 400) throw error;
+    return getHistory<T>(route, { ...params, [unknown]: undefined }, signal);
   });
 }
 

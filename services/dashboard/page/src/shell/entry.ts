@@ -26,7 +26,8 @@ export async function readReach(): Promise<void> {
   const listed = await getHistory<State>('/state', { kind: 'namespaces', limit: 5000 }).catch(() => undefined);
   const namespaces = listed?.items.map((item) => item.metadata.name) ?? [];
   if (namespaces.length > 0) reach.set({ namespaces, everywhere: true });
-  else await getHistory<NamespaceAccess>('/overview', { limit: 1 }).then(reach.set.bind(reach), () => {});
+  else
+    await getHistory<NamespaceAccess>('/overview', { limit: 1, partial: true }).then(reach.set.bind(reach), () => {});
 }
 
 async function readUser(): Promise<void> {

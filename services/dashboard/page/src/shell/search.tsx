@@ -83,7 +83,7 @@ export function SearchDialog() {
   const [chosen, setChosen] = useState(0);
   const search = typed.trim().toLowerCase();
   const picked = useNamespace();
-  const params = { search, namespace: reach.get().everywhere ? '' : picked, limit: 10 };
+  const params = { search, namespace: reach.get().everywhere ? '' : picked, limit: 10, partial: true };
   const query = useQuery<Overview>(search ? '/overview' : null, params, { keep: true, concerns: () => false });
   const others = useRead(
     search ? `${params.namespace}/${search}` : null,

@@ -1,5 +1,5 @@
 import './overview.css';
-import { useCallback, useLayoutEffect, useState } from 'react';
+import { useCallback, useEffect, useLayoutEffect, useState } from 'react';
 import { getHistory } from '../core/api';
 import { type Causes, useCauses } from '../core/causes';
 import { count, formatNumber, safe } from '../core/format';
@@ -30,13 +30,15 @@ const EXPLAINED = 3;
 const EXPLANATION_PAUSE_MS = 1000;
 const LISTED_PROBLEMS = 8;
 const MAX_UNFOLDED = 2000;
+const PARTIAL_PAUSE_MS = 2000;
 
 /** Reads the overview, with the entire lists of the groups that the user has opened. */
 function useOverview(namespace: string): Query<Overview> {
   const opened = useNames('open').filter((name) => !namespace || name === namespace);
   const [allNodes] = useParam('nodes');
   const read = async (at: number | undefined, signal: AbortSignal) => {
-    const get = (params: object) => getHistory<Overview>('/overview', { at, namespace, ...params }, signal);
+    const get = (params: object) =>
+      getHistory<Overview>('/overview', { at, namespace, partial: true, ...params }, signal);
     const overview = await get({ programs: true });
     const rest = { at: overview.revision, limit: MAX_UNFOLDED };
     const groups = overview.groups.map(async (group) => {
@@ -49,7 +51,15 @@ function useOverview(namespace: string): Query<Overview> {
   };
   const concerns = (event: HistoryEvent) =>
     event.resource !== 'events' && (!namespace || !event.namespace || event.namespace === namespace);
-  return useRead(JSON.stringify([namespace, opened, allNodes]), read, { keep: true, concerns });
+  const query = useRead(JSON.stringify([namespace, opened, allNodes]), read, { keep: true, concerns });
+  const partial = query.data?.partial;
+  // No event says that the store has read its history.
+  useEffect(() => {
+    if (!partial) return;
+    const timer = setInterval(query.reload, PARTIAL_PAUSE_MS);
+    return () => clearInterval(timer);
+  }, [partial, query.reload]);
+  return query;
 }
 
 /** Returns whether the namespace of an empty overview is known not to exist at the moment. */

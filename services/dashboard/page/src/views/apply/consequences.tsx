@@ -83,7 +83,7 @@ async function readEffects(written: Outcome[], at: number | undefined, signal: A
 async function readWorkloads(namespaces: string[], at: number | undefined, signal: AbortSignal): Promise<Workload[]> {
   const out: Workload[] = [];
   for (const namespace of namespaces.slice(0, MAX_NAMESPACES)) {
-    const params = { namespace, at, part: 'workloads', limit: 200 };
+    const params = { namespace, at, part: 'workloads', limit: 200, partial: true };
     const { groups } = await getHistory<{ groups: { workloads: Workload[] }[] }>('/overview', params, signal);
     out.push(...groups.flatMap((group) => group.workloads));
   }
