@@ -60,9 +60,11 @@ class Conformance : public ::testing::TestWithParam<Mode> {
 
   void SetUp() override {
     if (!network_) GTEST_SKIP() << "no network namespace of its own";
-    adapter_ = make_adapter(
-        GetParam(), ports_, loop_,
-        {.name = "kubus-t", .pod_cidr = "10.0.0.0/16", .service_cidr = "10.96.0.0/16"});
+    adapter_ = make_adapter(GetParam(), ports_, loop_,
+                            {.name = "kubus-t",
+                             .pod_cidr = "10.200.0.0/16",
+                             .service_cidr = "10.96.0.0/16",
+                             .added_pod_cidrs = {"10.0.0.0/16"}});
     proxy_ = std::make_unique<Proxy>(
         ports_, *adapter_.rules, *adapter_.dataplane,
         ProxyOptions{.client = c_.client_options("proxy:n1"),

@@ -3,7 +3,6 @@
 #include <boost/json.hpp>
 
 #include "agents/machine/join/range_keeper.h"
-#include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/ranges.h"
 #include "bus/kit/requests.h"
 #include "cli/cluster/pod_ranges.h"
@@ -37,21 +36,6 @@ Status check_here(const ip::Range& range, const ClusterConfig& config, const Lay
                                             config.load_balancer_range));
 }
 
-// The store recognizes machines by their NodeCredentials, and the first one has none.
-Status check_first_machine(Session& session) {
-  auto plane = machine::read_control_plane(session.layout());
-  if (!plane) return plane.error();
-  if (!*plane || (*plane)->first_node.empty()) return {};
-  const std::string& name = (*plane)->first_node;
-  auto node = session.get({&schema::builtin_kind("", "nodes"), "", name});
-  if (!node) return node.error().code == Code::kNotFound ? Status() : Status(node.error());
-  if (node->annotation(agents::kNetworksAnnotation)) return {};
-  return Error(Code::kConflict,
-               fmt::format("{} runs programs that can't reach Pods in an added range; run `kubus "
-                           "upgrade` first",
-                           name));
-}
-
 Status write_list(Session& session, const Object& cluster, const std::string& list, bool dry_run) {
   json::object annotations{{agents::kAddedRangesAnnotation, list}};
   json::object patch{{"metadata", {{"annotations", annotations}}}};
@@ -70,7 +54,6 @@ Status add(Session& session, const ClusterConfig& config, const std::vector<ip::
   for (const ip::Range& range : ranges) {
     if (Status s = check_here(range, config, session.layout()); !s) return s;
   }
-  if (Status s = check_first_machine(session); !s) return s;
   auto cluster = get_cluster_namespace(session);
   if (!cluster) return cluster.error();
   // A store of an earlier release accepts any text, and ignores it.

@@ -14,6 +14,7 @@
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
+#include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
@@ -149,6 +150,13 @@ RequestedPlaces requested_ports(const Invocation& call) {
   return {.bus_port = port_given(call, "bus-port"),
           .api_port = port_given(call, "api-port"),
           .nodes_port = port_given(call, "nodes-port")};
+}
+
+Status check_balancers_beside_pods(const ClusterConfig& c, const Layout& layout) {
+  std::string added = machine::read_added_ranges(layout);
+  if (!machine::overlap(c.load_balancer_range, added)) return {};
+  return Error(Code::kBadRequest, "--load-balancer-range " + c.load_balancer_range +
+                                      " overlaps the added Pod ranges " + added);
 }
 
 // `c`: the settings of an existing cluster, with the options.
@@ -287,6 +295,7 @@ Status run(const Invocation& call) {
       note("a node ignores " + option_names(ignored) + "; set that on the control plane");
     if (Status s = check_fixed_settings(changed, *config, requested); !s) return s;
     if (Status s = check_settings(requested); !s) return s;
+    if (Status s = check_balancers_beside_pods(requested, layout); !s) return s;
     if (requested.api_names != config->api_names && !exists(layout.pki("ca.key")))
       return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
   }

@@ -11,7 +11,6 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
-#include "services/common/host/node/added_ranges.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
 
@@ -33,7 +32,6 @@ struct Access {
 json::object credential(const ClusterConfig& config, const std::string& hash,
                         const Access& access) {
   json::object annotations{{token::kReleaseAnnotation, version()},
-                           {agents::kUsesAddedRangesAnnotation, "true"},
                            {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)}};
   return {{"apiVersion", "kubus.io/v1"},
           {"kind", "NodeCredential"},

@@ -30,7 +30,7 @@ using testing::run;
 constexpr const char* kName = "kubus-test";
 
 ClusterTraffic test_traffic() {
-  return {.pods = *ip::parse_cluster_ranges("10.244.0.0/16,fd44::/56"),
+  return {.pods = *ip::parse_cluster_ranges("10.244.0.0/16,fd44::/56", "10.250.0.0/16,fd45::/56"),
           .services = *ip::parse_cluster_ranges("10.96.0.0/16,fd96::/112"),
           .bridge = "pods"};
 }

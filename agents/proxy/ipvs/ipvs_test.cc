@@ -158,7 +158,10 @@ TEST(Ipvs, EndpointsAreDeletedAfterTheirLastConnection) {
 TEST(Ipvs, TheKernelTakesRoutesAndRules) {
   if (::geteuid() != 0) GTEST_SKIP() << "needs root";
   testing::Namespace().in([] {
-    VirtualServers servers({.name = "t", .pod_cidr = "10.0.0.0/16", .service_cidr = "10.96.0.0/16"},
+    VirtualServers servers({.name = "t",
+                            .pod_cidr = "10.0.0.0/16",
+                            .service_cidr = "10.96.0.0/16",
+                            .added_pod_cidrs = {"10.9.0.0/16"}},
                            {});
     Status written = Ipvs::run(servers.whole());
     // Only the last step needs IPVS.

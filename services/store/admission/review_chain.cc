@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
+#include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/catalog.h"
@@ -26,9 +27,9 @@ using StepPtr = std::shared_ptr<ReviewStep>;
 
 constexpr std::chrono::seconds kConversionTimeout{30};
 
-// Whether a kubelet patches nothing but the annotations by which its streams and volumes are found.
-// The key is new at each start.
-bool announces_kubelet(const Scope& s, const Target& target) {
+// Whether the patch has nothing but the annotations by which a node's streams and volumes are
+// found, and its machine learns of added Pod ranges. The streams' key is new at each start.
+bool annotates_node(const Scope& s, const Target& target) {
   if (target.kind.builtin_resource() != "nodes" || !target.subresource.empty() ||
       s.op.verb() != wire::Verb::Patch || s.op.patch_type() != wire::PatchType::Merge)
     return false;
@@ -38,7 +39,8 @@ bool announces_kubelet(const Scope& s, const Target& target) {
   auto is_own = [](const auto& note) {
     std::string_view key = note.key();
     return key == stream::kEndpointAnnotation || key == stream::kKeyAnnotation ||
-           key == storage::kVolumesDirectory;
+           key == storage::kVolumesDirectory || key == agents::kNetworksAnnotation ||
+           key == agents::kAddedRangesAnnotation;
   };
   json::object only;
   make_object(only, "metadata")["annotations"] = notes;
@@ -54,7 +56,8 @@ bool is_exempt(const Scope& s, const Target& target) {
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;
-  if (actor->role == bus::Role::kKubelet && announces_kubelet(s, target)) return true;
+  bool keeps_nodes = actor->role == bus::Role::kKubelet || actor->role == bus::Role::kStore;
+  if (keeps_nodes && annotates_node(s, target)) return true;
   return target.kind.builtin_resource() == "leases" || target.operation == "CONNECT" ||
          (target.kind.group == "kubus.io" && !target.kind.custom);
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/token/machine.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/host/node/node_route.h"
 #include "services/common/host/node/pod_range.h"
@@ -63,15 +64,12 @@ std::string check_on_node(const ip::Range& range, const Object& node) {
   return wrong;
 }
 
-// Earlier releases would neither route to an added range nor exempt it from masquerading.
 std::string check_machines(const View& view) {
   constexpr size_t kMaxNames = 20;
-  const schema::KindInfo& nodes = schema::builtin_kind("", "nodes");
   std::vector<std::string> names;
   each_object(view, schema::builtin_kind("kubus.io", "nodecredentials"), [&](const Object& o) {
-    Stored node = view.find(nodes, "", o.name());
-    if (!o.annotation(agents::kUsesAddedRangesAnnotation) &&
-        !(node && node.object(nodes).annotation(agents::kNetworksAnnotation)))
+    if (!token::is_later_release(o.annotation(token::kReleaseAnnotation).value_or(""),
+                                 agents::kLastReleaseWithOneRange))
       names.emplace_back(o.name());
   });
   if (names.empty()) return "";

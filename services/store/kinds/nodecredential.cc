@@ -9,6 +9,7 @@
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/options/program.h"
@@ -95,16 +96,24 @@ Status check_machine_release(const json::object& credential) {
                why + "; install " + version() + " on node " + std::string(name_of(credential)));
 }
 
-Status check_uses_added_ranges(const Context& ctx, const json::object& credential) {
+Status check_added_pod_ranges(const Context& ctx, const json::object& credential) {
   auto cluster = ctx.lookup.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
-  if (!cluster || cluster->annotation(agents::kAddedRangesAnnotation).value_or("").empty() ||
-      has(object_in(object_in(credential, "metadata"), "annotations"),
-          agents::kUsesAddedRangesAnnotation))
+  auto added = ip::parse_networks(
+      cluster ? cluster->annotation(agents::kAddedRangesAnnotation).value_or("") : "");
+  if (!added || added->empty()) return {};
+  std::string name(name_of(credential));
+  auto address = ip::parse_address(text_in(object_in(credential, "spec"), "address"));
+  for (const ip::Range& range : *added) {
+    if (address && range.contains(*address))
+      return forbidden(ctx.kind, name, "its address is in the Pod range " + ip::cidr_of(range));
+  }
+  const json::object& annotations = object_in(object_in(credential, "metadata"), "annotations");
+  if (token::is_later_release(text_in(annotations, token::kReleaseAnnotation),
+                              agents::kLastReleaseWithOneRange))
     return {};
   return Error(Code::kInvalid,
-               "the cluster has added Pod ranges, which these programs can't use; install the "
-               "control plane's Kubus on node " +
-                   std::string(name_of(credential)));
+               "the cluster has added Pod ranges, which these programs can't use; install " +
+                   std::string(version()) + " on node " + name);
 }
 
 // A NodeCredential without keys gets no tickets, and its machine uses the password.
@@ -167,7 +176,7 @@ class NodeCredential final : public KindBehaviour {
     if (!token || token->expired(ctx.now_unix_seconds))
       return forbidden(ctx.kind, name, "the token has expired or was deleted");
     if (Status s = check_machine_release(object); !s) return s;
-    if (Status s = check_uses_added_ranges(ctx, object); !s) return s;
+    if (Status s = check_added_pod_ranges(ctx, object); !s) return s;
     return use(ctx, *token, object);
   }
 
@@ -176,8 +185,10 @@ class NodeCredential final : public KindBehaviour {
     if (!ctx.actor.starts_with("kubelet:")) return {};
     if (fixed_for_machine(before) != fixed_for_machine(after))
       return forbidden(ctx.kind, before, "a machine can change only spec.request and its release");
-    if (same(object_in(before, "spec"), object_in(after, "spec"), "request"))
-      return check_machine_release(after);
+    if (same(object_in(before, "spec"), object_in(after, "spec"), "request")) {
+      Status release = check_machine_release(after);
+      return release ? check_added_pod_ranges(ctx, after) : release;
+    }
     if (ctx.cluster_ca_key.empty())
       return forbidden(ctx.kind, before, "the first machine needs pki/ca.key to sign certificates");
     std::string certificate(text_in(object_in(before, "status"), "certificate"));

@@ -10,7 +10,7 @@
 namespace kubus::store {
 namespace {
 
-// Admission or a full disk can refuse a patch.
+// A full disk can refuse a patch.
 constexpr bus::Duration kPatchNodesAgain = std::chrono::seconds(2);
 constexpr size_t kNodesInRequest = 64;
 

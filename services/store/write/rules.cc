@@ -16,6 +16,7 @@
 #include "services/store/operation/kind_context.h"
 #include "services/store/operation/kind_form.h"
 #include "services/store/subscriptions/rights.h"
+#include "services/store/write/new_kinds.h"
 #include "services/store/write/stages.h"
 #include "services/store/write/write.h"
 
@@ -170,6 +171,9 @@ Step check_pod_ranges(Scope& s, Draft* draft) {
   std::string_view before = list_in(draft->old), now = list_in(draft->now);
   if (before == now) return {};
   std::string wrong = check_added_ranges(before, now, s.env.allocator, s.view());
+  // Selections came with the same release.
+  if (wrong.empty() && !members_write_selections(s.env))
+    wrong = "machines of the control plane run an earlier release; run `kubus upgrade` first";
   if (wrong.empty()) return {};
   std::string field = std::string("metadata.annotations[") + agents::kAddedRangesAnnotation + "]";
   return Error(Code::kInvalid, "Namespace \"kube-system\" is invalid: " + field + ": " + wrong,

@@ -79,6 +79,25 @@ TEST(AddedRanges, ARangeThatAnOperatorAssignedStaysTaken) {
   EXPECT_EQ(ranges_of(w, "b"), R"(["10.9.1.0/24"])");
 }
 
+TEST(AddedRanges, AdmissionDoesntKeepTheListFromNodes) {
+  StoreWorld w;
+  ASSERT_TRUE(w.create_node("a"));
+  ASSERT_TRUE(w.create("validatingadmissionpolicies", "", R"({"metadata":{"name":"p"},"spec":{
+      "matchConstraints":{"resourceRules":[{"apiGroups":[""],"apiVersions":["v1"],
+      "operations":["UPDATE"],"resources":["nodes"]}]},"validations":[{"expression":"false"}]}})"));
+  ASSERT_TRUE(w.create("validatingadmissionpolicybindings", "", R"({"metadata":{"name":"p"},
+      "spec":{"policyName":"p","validationActions":["Deny"]}})"));
+  ASSERT_FALSE(annotate(w, "nodes", "a", "other", "x"));
+  ASSERT_TRUE(set_added(w, "10.9.0.0/16"));
+  EXPECT_EQ(list_on(w, "a"), "10.9.0.0/16");
+}
+
+TEST(AddedRanges, AllMembersMustBeUpgraded) {
+  StoreWorld w;
+  w.store().executor().set_members_outdated([](uint32_t) { return std::vector<std::string>{"b"}; });
+  EXPECT_NE(set_added(w, "10.9.0.0/16").message().find("kubus upgrade"), std::string::npos);
+}
+
 TEST(AddedRanges, BadListsAreRefused) {
   StoreWorld w;
   ASSERT_TRUE(w.create("nodes", "", R"({"metadata":{"name":"a"},"spec":{"podCIDR":"10.7.0.0/22"},

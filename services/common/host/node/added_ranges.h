@@ -8,10 +8,10 @@ namespace kubus::agents {
 // store checks each change. It repeats the value on each Node, so that its machine notices.
 inline constexpr const char* kAddedRangesAnnotation = "kubus.io/added-pod-ranges";
 // Annotation of a Node: its machine's networks in the same form, which no added range may overlap.
-// Machines that can't use added ranges lack it.
 inline constexpr const char* kNetworksAnnotation = "kubus.io/networks";
-// Annotation of a new NodeCredential: the machine that joins can use added ranges.
-inline constexpr const char* kUsesAddedRangesAnnotation = "kubus.io/uses-added-pod-ranges";
+// Machines up to this release would neither route to an added range nor exempt it from
+// masquerading.
+inline constexpr const char* kLastReleaseWithOneRange = "0.1.0";
 
 // The message of the condition Ready of a Node that waits for a range.
 inline constexpr const char* kNoPodRange =
