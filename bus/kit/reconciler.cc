@@ -91,6 +91,7 @@ class RefusedStatus {
 struct OwnWrite {
   ObjectKey key;
   Revision revision;
+  bool conflicted = false;  // then the revision is that of another writer
 };
 
 // Counts the keys that have written in this second and in the one before.
@@ -365,7 +366,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   void set_cause(wire::RequestT* request) const {
     WriteOptions options;
     options.cause = cause_;
-    options.fence = shell_.fence;
+    options.fence = fence_;
     stamp(options, request);
   }
 
@@ -387,7 +388,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
         // again.
         bool known = ok || (ok.error().code == Code::kConflict && outcome.revision() != 0);
         if (known && touched[i].kind)
-          shell_.note_write(key_, {touched[i], Revision(outcome.revision())});
+          shell_.note_write(key_, {touched[i], Revision(outcome.revision()), !ok});
       }
     }
     if (--outstanding_ == 0 && decided_) shell_.on_finished(*this);
@@ -396,6 +397,7 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
   Impl& shell_;
   std::string key_;
   kit::Cause cause_;
+  std::optional<Fence> fence_ = shell_.fence;  // also for writes after the lease is lost
   bus::Instant began_ = shell_.ports.clock.now();
   size_t outstanding_ = 0;
   bool decided_ = false;
@@ -534,8 +536,9 @@ bus::Duration Reconciler::gather_time() const {
 
 bool Reconciler::wrote(const std::string& key, Revision revision) const {
   auto at = impl_->keys.find(key);
-  return revision && at != impl_->keys.end() &&
-         std::ranges::binary_search(at->second.own_writes, revision, {}, &OwnWrite::revision);
+  if (!revision || at == impl_->keys.end()) return false;
+  auto same = std::ranges::equal_range(at->second.own_writes, revision, {}, &OwnWrite::revision);
+  return !same.empty() && !same.front().conflicted;
 }
 
 void Reconciler::set_fence(std::optional<Fence> fence) {

@@ -70,13 +70,15 @@ class Reconciler {
   void forget(const Informer& informer);
 
   // Marks a key dirty because of `revision` (0: a timer, the start). With a delay, what else
-  // happens meanwhile is seen in the same pass. Keys of the first lists wait behind all others.
+  // happens meanwhile is seen in the same pass. Keys of the first lists wait behind all
+  // others instead.
   void add(const std::string& key, Revision revision = {}, bus::Duration delay = {});
   // Returns the delay for news that can wait: 0 while few keys write, and up to a second while many
   // do. Then one write reports several changes.
   bus::Duration gather_time() const;
   // Returns whether a write of the key's last pass left its object at this revision. For handlers:
-  // a write whose answer is later than its event isn't known yet.
+  // a write whose answer is later than its event isn't known yet. A write without effect leaves
+  // the revision of the previous writer.
   bool wrote(const std::string& key, Revision revision) const;
   // A leader's fence for all writes; nullopt: reconcile nothing until set again.
   void set_fence(std::optional<Fence> fence);

@@ -350,6 +350,25 @@ TEST_F(ReconcilerTest, DoesNothingWithoutAFenceOrWhenDisabled) {
   EXPECT_EQ(label("a"), "1");
 }
 
+TEST_F(ReconcilerTest, APassKeepsItsFenceAfterTheLeaseIsLost) {
+  c.store.put(kind("leases", "coordination.k8s.io"), "kube-system",
+              parse(R"({"metadata":{"name":"l"},"spec":{"leaseTransitions":3}})"));
+  on_pass = [&](Pass& pass) {
+    pass.send(merge_patch_request(key("pods", "d", "a"), "{}", {}), [&](const Result<Answer>&) {
+      reconciler->set_fence(std::nullopt);
+      c.store.put(kind("leases", "coordination.k8s.io"), "kube-system",
+                  parse(R"({"metadata":{"name":"l"},"spec":{"leaseTransitions":4}})"));
+      pass.remove(key("pods", "d", "a"));
+    });
+  };
+  pod("a", "1");
+  start();
+  reconciler->set_fence(Fence{"l", 3});
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(reconciler->stats().failures, 1u);
+  EXPECT_TRUE(c.store.find(key("pods", "d", "a")));
+}
+
 TEST_F(ReconcilerTest, MayBeDestroyedAtAnyMoment) {
   pod("a", "1");
   pod("b", "1");

@@ -195,7 +195,11 @@ struct Recorder::Impl {
 
   void replace_message(Occurrence& o, const Report& report) const {
     o.message = report.message;
-    if (!o.body.empty()) o.body = event_of(o.event, report);
+    if (o.body.empty()) return;
+    auto first = flatbuffers::GetRoot<core::v1::Event>(o.body.data())->first_timestamp();
+    o.body = event_of(o.event, report);
+    flatbuffers::GetMutableRoot<flatbuffers::Table>(o.body.data())
+        ->SetField<int64_t>(core::v1::Event::VT_FIRST_TIMESTAMP, first.value_or(0));
   }
 
   void again(Place at, const Cause& cause) {
