@@ -9,6 +9,7 @@
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -173,6 +174,14 @@ Object find(const kit::Informer& informer, std::string_view key) {
 
 Revision revision_of(const kit::Informer::Change& change) {
   return change.event ? change.event->revision() : Revision();
+}
+
+Revision revision_to_observe(const kit::Informer::Change& change) {
+  // Jobs have no observedGeneration.
+  if (change.event || change.now.kind().builtin_resource() == "jobs") return revision_of(change);
+  auto observed =
+      leading_integer<int64_t>(change.now.field("status.observedGeneration").value_or(""));
+  return observed < change.now.generation() ? change.now.revision() : Revision();
 }
 
 }  // namespace kubus::controllers

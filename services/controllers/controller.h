@@ -114,5 +114,8 @@ std::string key_of(const Object& object);
 Object find(const kit::Informer& informer, std::string_view key);
 // The revision of a change; 0: it came with a list.
 Revision revision_of(const kit::Informer::Change& change);
+// The same for a workload, but a listed one whose status lacks its generation has its own revision.
+// So it counts as new work, and doesn't wait behind the rest of the list.
+Revision revision_to_observe(const kit::Informer::Change& change);
 
 }  // namespace kubus::controllers

@@ -46,7 +46,7 @@ PodOwners::PodOwners(Shared& shared, kit::Informer& owners, Wake wake)
 
 void PodOwners::on_owner(const kit::Informer::Change& change) {
   if (change.now) {
-    return wake_(key_of(change.now), {.revision = revision_of(change),
+    return wake_(key_of(change.now), {.revision = revision_to_observe(change),
                                       .routine = same_spec(change.before, change.now)});
   }
   if (!change.before) return;
@@ -62,7 +62,7 @@ void PodOwners::on_pod(const kit::Informer::Change& change) {
     size_t pods = index_.count_of(controller_of(change.now).uid);
     bus::Duration delay =
         std::min<bus::Duration>(kMaxReadinessDelay, std::chrono::milliseconds(pods));
-    return wake_owner(change.now, {revision, delay, true});
+    return wake_owner(change.now, {revision, delay, ready(change.now)});
   }
   bool replaced = change.before && change.now && change.before.uid() != change.now.uid();
   News news{.revision = revision,

@@ -21,7 +21,7 @@ class PodOwners {
   struct News {
     Revision revision;
     bus::Duration delay = {};  // for which a large owner should wait for more
-    // Nothing has changed but a status, a Pod's readiness, or a Pod that was terminating already.
+    // Nothing has changed but a status, a Pod that became ready, or one that was terminating.
     bool routine = false;
   };
   using Wake = std::function<void(const std::string& key, const News& news)>;

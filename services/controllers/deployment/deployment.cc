@@ -61,7 +61,7 @@ Deployments::Deployments(Shared& shared)
                   {&deployments_, &sets_, &pods_}, [this](kit::Pass& pass) { reconcile(pass); }) {
   deployments_.on_change([this](const kit::Informer::Change& c) {
     bus::Duration delay = same_spec(c.before, c.now) ? reconciler_.gather_time() : bus::Duration();
-    if (c.now) reconciler_.add(key_of(c.now), revision_of(c), delay);
+    if (c.now) reconciler_.add(key_of(c.now), revision_to_observe(c), delay);
   });
   sets_.on_change([this](const kit::Informer::Change& c) { on_set(c); });
   pods_.on_change([this](const kit::Informer::Change& c) {

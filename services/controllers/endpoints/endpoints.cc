@@ -73,9 +73,9 @@ void Endpoints::on_service(const kit::Informer::Change& change) {
 
 void Endpoints::wake(const std::string& key, Revision revision) {
   Object endpoints = find(endpoints_, key);
-  bool follows = endpoints && endpoints.label(kManagedBy) == kManager;
-  reconciler_.add(key, revision,
-                  (follows ? kGatherTime : bus::Duration()) + reconciler_.gather_time());
+  if (!endpoints) return reconciler_.add(key, revision, reconciler_.gather_time());
+  bool follows = endpoints.label(kManagedBy) == kManager;
+  reconciler_.add(key, revision, follows ? kGatherTime : bus::Duration());
 }
 
 void Endpoints::reconcile(kit::Pass& pass) {

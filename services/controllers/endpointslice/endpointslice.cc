@@ -44,8 +44,10 @@ bool is_same_endpoint(const Object& before, const Object& now) {
          });
 }
 
-bool takes_traffic(const Object& pod) {
-  return pod && active(pod) && ready(pod);
+// Terminating Pods that are ready can get traffic too, and some Services publish those that aren't.
+bool may_lose_traffic(const Object& before, const Object& now) {
+  return ready(before) || !now || pods::is_finished(now) || now.uid() != before.uid() ||
+         !now.has_labels_of(before);
 }
 
 }  // namespace
@@ -121,7 +123,7 @@ void EndpointSlices::on_pod(const kit::Informer::Change& change) {
   const Object &before = change.before, &now = change.now;
   if (selectors_.empty() || (before && now && is_same_endpoint(before, now))) return;
   if (before && has_address(before))
-    wake_services(before, revision_of(change), takes_traffic(before));
+    wake_services(before, revision_of(change), may_lose_traffic(before, now));
   if (now && has_address(now)) wake_services(now, revision_of(change), false);
 }
 

@@ -30,6 +30,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t kMaxOperations = 64;  // per request; other clients wait for it in the store
+constexpr size_t kRequestsPerPass = 4;
 constexpr size_t kMaxAbsent = 100'000;
 constexpr bus::Duration kRetryDelay = std::chrono::seconds(1);
 constexpr std::string_view kDependentsOf = "of ";  // prefix of a key: all dependents of that uid
@@ -231,6 +232,7 @@ void GarbageCollector::reconcile(kit::Pass& pass) {
 
 void GarbageCollector::reconcile_dependents(kit::Pass& pass, std::string_view owner_uid) {
   wire::RequestT request;
+  size_t requests = 0;
   for (const ObjectKey& key : graph_.dependents(owner_uid)) {
     Object d = find(key);
     if (!d || d.terminating()) continue;
@@ -238,8 +240,8 @@ void GarbageCollector::reconcile_dependents(kit::Pass& pass, std::string_view ow
     if (!action) continue;
     request.operations.push_back(std::move(action));
     if (request.operations.size() < kMaxOperations) continue;
-    pass.again_after({});  // after the caches show these
-    break;
+    pass.send(std::exchange(request, {}));
+    if (++requests == kRequestsPerPass) return pass.again_after({});  // after the caches show these
   }
   pass.send(std::move(request));
 }

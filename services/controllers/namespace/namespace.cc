@@ -12,6 +12,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -58,6 +59,11 @@ bool shows_nothing(const Result<kit::Answer>& answer, Revision known) {
   });
 }
 
+// Returns where a deletion continues; "" : nowhere.
+std::string token_in(const Result<kit::Answer>& answer) {
+  return answer ? string_of(answer->outcome().continue_token()) : "";
+}
+
 json::object condition(const char* type, bool on, const char* reason, const std::string& message,
                        const json::array& before, int64_t now) {
   std::string status = on ? "True" : "False";
@@ -102,11 +108,10 @@ class Namespaces : public Controller {
   std::vector<kit::Informer*> all_kinds() const;
   void on_confirmed(const std::string& name, const std::string& uid, bool empty);
   void empty(kit::Pass& pass, const std::vector<Content>& content);
-  void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token,
-                  std::function<void()> then = nullptr);
+  void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token);
   void report(kit::Pass& pass, const Object& object, const std::vector<Content>& content);
-  void finalize(kit::Pass& pass, const Object& object);
-  void drop_finalizer(kit::Pass& pass, const Object& object);
+  void finalize(kit::Pass& pass, const Object& object, const std::string& token = "");
+  std::optional<wire::RequestT> events_request(const Object& object, bool last) const;
 
   bus::Ports ports_;
   kit::Client& client_;
@@ -289,23 +294,18 @@ void Namespaces::empty(kit::Pass& pass, const std::vector<Content>& content) {
 }
 
 // Each request deletes a page of the collection. The next one continues behind `token`, so that
-// objects that wait for finalizers don't keep the others alive. `then` follows the last one.
-void Namespaces::remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token,
-                            std::function<void()> then) {
+// objects that wait for finalizers don't keep the others alive.
+void Namespaces::remove_all(kit::Pass& pass, const schema::KindInfo& kind,
+                            const std::string& token) {
   auto request = kit::request_for(wire::Verb::DeleteCollection, {&kind, pass.key(), ""});
-  wire::OperationT& operation = *request.operations.front();
-  operation.propagation = wire::Propagation::Background;
-  operation.limit = kind.builtin_resource() == "events" ? kEventsPerRequest : kObjectsPerRequest;
-  operation.continue_token = token;
-  pass.send(std::move(request),
-            [this, &pass, &kind, then = std::move(then)](const Result<kit::Answer>& answer) {
-              if (!answer || !kit::status_of(answer->outcome())) return;
-              if (auto pace = paces_.find(pass.key()); pace != paces_.end())
-                pace->second.answered = ports_.clock.now();
-              const auto* rest = answer->outcome().continue_token();
-              if (rest && rest->size() > 0) return remove_all(pass, kind, rest->str(), then);
-              if (then) then();
-            });
+  request.operations.front()->propagation = wire::Propagation::Background;
+  request.operations.front()->limit = kObjectsPerRequest;
+  request.operations.front()->continue_token = token;
+  pass.send(std::move(request), [this, &pass, &kind](const Result<kit::Answer>& answer) {
+    if (auto pace = paces_.find(pass.key()); pace != paces_.end())
+      pace->second.answered = ports_.clock.now();
+    if (std::string rest = token_in(answer); !rest.empty()) remove_all(pass, kind, rest);
+  });
 }
 
 void Namespaces::report(kit::Pass& pass, const Object& object,
@@ -348,30 +348,41 @@ void Namespaces::report(kit::Pass& pass, const Object& object,
 }
 
 // Events aren't cached here, and a namespace can have several for each Pod.
-void Namespaces::finalize(kit::Pass& pass, const Object& object) {
-  remove_all(pass, schema::builtin_kind("", "events"), "",
-             [this, &pass, object] { drop_finalizer(pass, object); });
+void Namespaces::finalize(kit::Pass& pass, const Object& object, const std::string& token) {
+  auto request = events_request(object, false);
+  if (!request) return;
+  request->operations.front()->limit = kEventsPerRequest;
+  request->operations.front()->continue_token = token;
+  pass.send(*std::move(request), [this, &pass, object](const Result<kit::Answer>& answer) {
+    if (!answer || !kit::status_of(answer->outcome(0)) || !kit::status_of(answer->outcome(1)))
+      return;
+    if (std::string rest = token_in(answer); !rest.empty()) return finalize(pass, object, rest);
+    if (auto last = events_request(object, true)) pass.send(*std::move(last));
+  });
 }
 
-void Namespaces::drop_finalizer(kit::Pass& pass, const Object& object) {
+// Returns an atomic request that deletes Events, and fails for another Namespace of that name. The
+// last one also removes the finalizer, so no Event outlives its namespace.
+std::optional<wire::RequestT> Namespaces::events_request(const Object& object, bool last) const {
   json::value whole = codec::to_value(object.kind(), object.bytes());
-  json::array others = array_in(object_in(whole.as_object(), "spec"), "finalizers");
-  json::value ours(kFinalizer);
-  others.erase(std::remove(others.begin(), others.end(), ours), others.end());
-  whole.as_object()["spec"] = json::object{{"finalizers", std::move(others)}};
+  json::array kept = array_in(object_in(whole.as_object(), "spec"), "finalizers");
+  if (last) kept.erase(std::remove(kept.begin(), kept.end(), json::value(kFinalizer)), kept.end());
+  whole.as_object()["spec"] = json::object{{"finalizers", std::move(kept)}};
   auto bytes = codec::from_value(object.kind(), whole, nullptr);
-  if (!bytes) return ports_.log.error("namespace " + pass.key() + ": " + bytes.error().message);
-  auto request = kit::request_for(wire::Verb::Update, object.key());
-  request.operations.front()->subresource = "finalize";
-  request.operations.front()->object = *std::move(bytes);
-  request.operations.front()->precondition_uid = object.uid();
-  // Late Events are deleted in the same atomic request, so none outlives its namespace.
+  if (!bytes) {
+    ports_.log.error("namespace " + std::string(object.name()) + ": " + bytes.error().message);
+    return std::nullopt;
+  }
+  auto update = kit::request_for(wire::Verb::Update, object.key());
+  update.operations.front()->subresource = "finalize";
+  update.operations.front()->object = *std::move(bytes);
+  update.operations.front()->precondition_uid = object.uid();
   const schema::KindInfo& events = schema::builtin_kind("", "events");
-  auto rest =
+  auto request =
       kit::request_for(wire::Verb::DeleteCollection, {&events, std::string(object.name()), ""});
-  request.operations.insert(request.operations.begin(), std::move(rest.operations.front()));
+  request.operations.push_back(std::move(update.operations.front()));
   request.atomic = true;
-  pass.send(std::move(request));
+  return request;
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

@@ -208,35 +208,40 @@ std::optional<bus::Instant> Reachability::next_probe(const Machine& machine,
 }
 
 bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now) {
-  std::vector<Machine*> due;
-  size_t running = 0;
+  // Suspects have rounds of their own, so they don't delay the return of other machines.
+  struct Lot {
+    size_t limit, running = 0;
+    std::vector<Machine*> due = {};
+  };
+  Lot suspects{std::clamp(census.limit(), kMaxRounds, kMaxSuspectRounds)}, others{kMaxRounds};
   bus::Duration wait = kOverdue;
   for (Machine& machine : machines_) {
+    Lot& lot = machine.silent(now) && !machine.out() ? suspects : others;
     if (machine.round) {
-      ++running;
+      ++lot.running;
     } else if (auto next = next_probe(machine, census); next && *next <= now) {
-      due.push_back(&machine);
+      lot.due.push_back(&machine);
     } else if (next) {
       wait = std::min(wait, *next - now);
     }
   }
-  auto suspect = [now](const Machine* m) { return m->silent(now) && !m->out(); };
   // Among silent machines, those whose heartbeat is only late come last.
-  auto rank = [&](const Machine* m) {
+  auto rank = [now](const Machine* m) {
     bool silent = m->silent(now);
-    auto news = silent ? std::max(m->probed, std::optional(m->heard)) : m->probed;
-    return std::tuple(!suspect(m), !silent, news, m);
+    return std::tuple(!silent, silent ? std::max(m->probed, std::optional(m->heard)) : m->probed,
+                      m);
   };
-  auto last = due.begin() + static_cast<ptrdiff_t>(std::min(due.size(), kMaxRounds));
-  std::ranges::partial_sort(due, last, {}, rank);
-  size_t for_suspects = std::clamp(census.limit(), kMaxRounds, kMaxSuspectRounds);
-  for (Machine* machine : std::span(due.begin(), last)) {
-    if (running >= (suspect(machine) ? for_suspects : kMaxRounds)) break;
-    machine->round = Round{prober_.open(machine->facts.target), machine->silent(now)};
-    machine->round->probe->send();
-    ++running;
+  for (Lot* lot : {&suspects, &others}) {
+    size_t room = lot->limit - std::min(lot->limit, lot->running);
+    std::span first(lot->due.data(), std::min({lot->due.size(), room, kMaxRounds}));
+    std::ranges::partial_sort(lot->due, lot->due.begin() + std::ssize(first), {}, rank);
+    for (Machine* machine : first) {
+      machine->round = Round{prober_.open(machine->facts.target), machine->silent(now)};
+      machine->round->probe->send();
+    }
+    if (lot->running + first.size() > 0) wait = kProbeTick;
   }
-  return running > 0 ? kProbeTick : std::max<bus::Duration>(wait, kProbeTick);
+  return std::max<bus::Duration>(wait, kProbeTick);
 }
 
 }  // namespace kubus::controllers::nodelifecycle

@@ -214,7 +214,10 @@ TEST_F(ReachabilityTest, ThousandsOfMachinesNeedFewProbes) {
   cut(1000, 1000);
   run(8s);
   EXPECT_EQ(found.size(), 40U);
-  EXPECT_LE(most_open, 400U) << "a fifth of the machines";
+  EXPECT_LE(most_open, 400U + 64U) << "a fifth of the machines, and the others' rounds";
+  machines[100].answer = ProbeResult::kPortOpen;
+  run(3s);
+  EXPECT_EQ(monitor.verdict("100"), Reach::kReachable) << "beside 1,000 that are silent";
 }
 
 TEST_F(ReachabilityTest, FindsADeadZoneAtOnceAndThenNeedsFewProbes) {
@@ -222,7 +225,7 @@ TEST_F(ReachabilityTest, FindsADeadZoneAtOnceAndThenNeedsFewProbes) {
   cut(1000, 500);
   run(3500ms);
   EXPECT_EQ(found.size(), 500U);
-  run(2s);
+  run(3s);
   most_open = 0;
   run(5s);
   EXPECT_LE(most_open, 64U);
