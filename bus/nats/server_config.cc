@@ -62,6 +62,8 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
     }
   }
   add_replays(s, user, p);
+  // It checks that machines with tickets are on the bus.
+  if (user.actor == "supervisor") p->subscribe.push_back(s.prefix() + "heartbeat.node.*");
   if (user.actor.starts_with(kUserActorPrefix))
     p->publish.push_back(questions_of(s, user.actor).str());
   for (const std::string& name : user.admissions) p->subscribe.push_back(s.admission(name).str());

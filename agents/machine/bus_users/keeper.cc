@@ -62,7 +62,9 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
                 .label_selector = std::string(storage::kCloudVolume)}),
       subscriptions_(ports, client, {.kind = &schema::builtin_kind("kubus.io", "subscriptions")}),
       services_(ports, client, {.kind = &schema::builtin_kind("", "services")}),
-      tickets_(ports, client, [this] { on_nodes_changed(); }) {
+      tickets_(
+          ports, client, [this] { return obstacle_to_tickets(layout_); },
+          [this] { on_nodes_changed(); }) {
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   nodes_.on_synced([this] { on_progress(); });
   nodes_.on_progress([this] { tickets_.follow(nodes_.position()); });
@@ -78,6 +80,12 @@ UserKeeper::UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout
   }
 }
 
+void UserKeeper::hand_over() {
+  if (!tickets_.rules()) return;
+  tickets_.end_all();
+  if (auto written = update_nodes(); !written) ports_.log.error(written.error().message);
+}
+
 void UserKeeper::on_progress() {
   if (users_.synced() && nodes_.synced() && !soon_)
     soon_ = ports_.clock.after(kCollectFor, [this] { write(); });
@@ -85,14 +93,10 @@ void UserKeeper::on_progress() {
 
 // A machine that joins with tickets changes no file, and neither does the report of its release.
 void UserKeeper::on_node(const kit::Informer::Change& change) {
-  if (!change.now) return on_nodes_changed();
-  std::string name(change.now.name());
-  if (change.now.terminating() ||
-      (change.before && known_node(change.before) != known_node(change.now))) {
-    tickets_.revoke(name);
-    return on_nodes_changed();
-  }
-  if (!change.before && !tickets_.spare_listing(name)) on_nodes_changed();
+  if (!change.now || change.now.terminating() ||
+      (change.before ? known_node(change.before) != known_node(change.now)
+                     : !tickets_.spare_listing(std::string(change.now.name()))))
+    on_nodes_changed();
 }
 
 void UserKeeper::on_nodes_changed() {

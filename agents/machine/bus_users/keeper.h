@@ -19,6 +19,10 @@ class UserKeeper {
   UserKeeper(bus::Ports ports, kit::Client& client, Disk& disk, Layout layout,
              std::function<void()> on_written);
 
+  // For the end of the process: lists the machines with tickets, so that the next start of the bus
+  // server accepts their keys at once.
+  void hand_over();
+
  private:
   void on_progress();
   void on_node(const kit::Informer::Change& change);

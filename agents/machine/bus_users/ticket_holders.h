@@ -11,41 +11,58 @@
 #include <optional>
 #include <string>
 
+#include "agents/machine/state/known_nodes.h"
 #include "bus/kit/informer.h"
-#include "bus/nats/tickets.h"
 
 namespace kubus::machine {
+
+// Returns why this machine can't run the server for tickets, or "" if it can.
+std::string obstacle_to_tickets(const Layout& layout);
 
 class TicketHolders {
  public:
   // Calls `on_change` after rules() has changed, or spare_listing() has become false for a machine.
-  TicketHolders(bus::Ports ports, kit::Client& client, std::function<void()> on_change);
+  // `obstacle`: see obstacle_to_tickets().
+  TicketHolders(bus::Ports ports, kit::Client& client, std::function<std::string()> obstacle,
+                std::function<void()> on_change);
   TicketHolders(const TicketHolders&) = delete;
 
   // Follows the NodeCredentials after this revision, unless it follows them already.
   void follow(Revision after);
   // Returns whether the machine's tickets are all that it needs.
   bool spare_listing(const std::string& node) const { return unlisted_.contains(node); }
-  // Ends the machine's tickets, if it has any.
-  void revoke(const std::string& node);
+  // Ends all tickets so far.
+  void end_all();
   // Not set if no server needs to accept tickets.
-  const std::optional<bus::TicketRules>& rules() const { return rules_; }
+  const std::optional<AcceptedTickets>& rules() const { return rules_; }
 
  private:
   void on_event(const kit::EventView& event);
-  void on_expired();
+  void add(const std::string& node, const std::string& keys, Revision revision);
+  void revoke(const std::string& node);
+  bool can_serve();
+  void on_check_timeout();
+  void listen_to_next();
   void check_presence(const std::string& node);
   void list_all(const std::string& absent);
 
   bus::Ports ports_;
   kit::Client& client_;
+  std::function<std::string()> obstacle_;
   std::function<void()> on_change_;
-  std::optional<bus::TicketRules> rules_;
-  std::map<std::string, bus::AgentKeys> holders_;  // by node
+  std::string last_obstacle_;
+  std::optional<AcceptedTickets> rules_;
+  std::map<std::string, std::string> holders_;  // the values of bus::kKeysAnnotation, by node
   // By node, with a timer while the machine isn't on the bus.
   std::map<std::string, std::unique_ptr<bus::Timer>> unlisted_;
   std::unique_ptr<kit::Feed> credentials_;
   std::unique_ptr<kit::Informer> nodes_;  // from the first ticket on
+  std::unique_ptr<bus::Timer> check_;     // while there are rules
+  // The machine whose heartbeat is awaited. They take turns, so the cost is the same at any size.
+  std::string awaited_;
+  std::unique_ptr<bus::Subscription> heartbeats_;
+  bus::Duration silence_{};
+  bool heard_ = false;
 };
 
 }  // namespace kubus::machine

@@ -40,6 +40,7 @@ Status keep_users(const Layout& layout) {
   });
   if (!is_replicated(layout)) cluster.start();
   host.run();
+  if (keeper) keeper->hand_over();
   return {};
 }
 

@@ -14,6 +14,7 @@
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/nats/server_config.h"
+#include "bus/nats/ticket_history.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/memory_limit.h"
@@ -151,7 +152,7 @@ Status write_tickets_config(const Layout& layout, bus::ServerConfig server) {
     return {};
   }
   server.name = "tickets-" + server.name;
-  server.tickets = {secret, **rules};
+  server.tickets = {bus::ticket_secret(secret, (*rules)->history), **rules};
   return write_file(tickets_bus_config(layout), bus::render_server_config(server), kSecretMode);
 }
 

@@ -340,8 +340,12 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
     if (c.stream && !replicated) out.back().environment["KUBUS_STREAM"] = "here";
   }
   if (c.nodes_port != 0 && !exists(PlaneFiles(layout).isolated())) {
-    if (exists(tickets_bus_config(layout)))
+    if (exists(tickets_bus_config(layout))) {
       out.push_back(server_for_others("nats-tickets", layout, tickets_bus_config(layout)));
+      // A reload can't change the signing key.
+      if (auto rules = read_ticket_rules(layout); rules && *rules)
+        out.back().environment["KUBUS_TICKETS_OF"] = (*rules)->history;
+    }
     out.push_back(server_for_others("nats-nodes", layout, layout.nodes_bus_config()));
     if (c.stream)
       out.back().environment["KUBUS_STREAM"] =

@@ -4,8 +4,10 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <sstream>
 
+#include "bus/nats/tickets.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/kernel.h"
@@ -13,9 +15,11 @@
 namespace kubus::machine {
 namespace {
 
+constexpr uint16_t kFirstBusPort = 4223, kLastBusPort = 4226;
+
 // The ports of the bus, upgrades, members and images are the usual ones unless those were taken.
 std::vector<std::string> ports_for_machines(const ClusterConfig& config) {
-  constexpr uint16_t kFirstBusPort = 4223, kLastBusPort = 4227, kImagesPort = 10270;
+  constexpr uint16_t kImagesPort = 10270;
   std::vector<std::string> out;
   auto add = [&](uint16_t port) {
     if (port != 0) out.push_back(fmt::format("{}/tcp", port));
@@ -32,21 +36,37 @@ std::vector<std::string> ports_for_machines(const ClusterConfig& config) {
   return out;
 }
 
+// Both are like "4223/tcp" or "4223-4226/tcp".
+bool covers(const std::string& open, const std::string& needed) {
+  auto range = [](const std::string& text) {
+    char* end = nullptr;
+    int64_t first = std::strtol(text.c_str(), &end, 10);
+    return std::pair<int64_t, int64_t>(first,
+                                       *end == '-' ? std::strtol(end + 1, nullptr, 10) : first);
+  };
+  return open.ends_with("/tcp") && range(open).first <= range(needed).first &&
+         range(needed).second <= range(open).second;
+}
+
 // Whether other computers may connect is the administrator's decision.
 void check_firewalld(const ClusterConfig& config, std::vector<Finding>* out) {
   if (::geteuid() != 0 || !exists("/run/firewalld")) return;
   auto listed = output_of_program({find_program("firewall-cmd"), "--list-ports"});
   if (!listed) return;
-  auto need = [&](std::vector<std::string> ports, const char* purpose) {
+  // `useful` is in the advice, but no reason for it.
+  auto need = [&](std::vector<std::string> ports, const char* purpose, uint16_t useful = 0) {
     std::istringstream open(*listed);
-    for (std::string port; open >> port;) std::erase(ports, port);
+    for (std::string port; open >> port;)
+      std::erase_if(ports, [&](const std::string& needed) { return covers(port, needed); });
     if (ports.empty()) return;
+    if (useful != 0) ports.push_back(fmt::format("{}/tcp", useful));
     out->push_back({fmt::format("firewalld's default zone doesn't list the ports for {}", purpose),
                     fmt::format("if you need them, run `firewall-cmd --permanent --add-port={} && "
                                 "firewall-cmd --reload`",
                                 fmt::join(ports, " --add-port="))});
   };
-  need(ports_for_machines(config), "other machines of the cluster");
+  uint16_t tickets = bus::ticket_port(config.nodes_port != 0 ? config.nodes_port : kFirstBusPort);
+  need(ports_for_machines(config), "other machines of the cluster", config.joined() ? 0 : tickets);
   if (config.ingress) {
     need({fmt::format("{}/tcp", config.ingress_http_port),
           fmt::format("{}/tcp", config.ingress_https_port)},

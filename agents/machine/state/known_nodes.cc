@@ -56,17 +56,18 @@ std::string tickets_bus_config(const Layout& layout) {
   return layout.dir + "/bus/tickets.conf";
 }
 
-Result<std::optional<bus::TicketRules>> read_ticket_rules(const Layout& layout) {
+Result<std::optional<AcceptedTickets>> read_ticket_rules(const Layout& layout) {
   std::string path = ticket_rules_file(layout);
-  std::optional<bus::TicketRules> out;
+  std::optional<AcceptedTickets> out;
   if (!exists(path)) return out;
   auto text = read_file(path);
   if (!text) return text.error();
   try {
     json::value rules = json::parse(*text);
     if (!rules.is_null()) {
-      out = {rules.at("after").to_number<uint64_t>(),
-             json::value_to<std::set<std::string>>(rules.at("revoked"))};
+      out = {{rules.at("after").to_number<uint64_t>(),
+              json::value_to<std::set<std::string>>(rules.at("revoked"))},
+             string_in(rules, "history")};
     }
     return out;
   } catch (const std::exception&) {
@@ -74,10 +75,13 @@ Result<std::optional<bus::TicketRules>> read_ticket_rules(const Layout& layout) 
   }
 }
 
-Status write_ticket_rules(const Layout& layout, const std::optional<bus::TicketRules>& rules,
+Status write_ticket_rules(const Layout& layout, const std::optional<AcceptedTickets>& rules,
                           Disk& disk) {
   json::value all;
-  if (rules) all = {{"after", rules->after}, {"revoked", json::value_from(rules->revoked)}};
+  if (rules)
+    all = {{"after", rules->after},
+           {"revoked", json::value_from(rules->revoked)},
+           {"history", rules->history}};
   return disk.write(ticket_rules_file(layout), json::serialize(all) + "\n", kSecretMode);
 }
 

@@ -26,10 +26,15 @@ Result<std::vector<KnownNode>> read_known_nodes(const Layout& layout);
 Status write_known_nodes(const Layout& layout, const std::vector<KnownNode>& nodes,
                          Disk& disk = real_disk());
 
+struct AcceptedTickets : bus::TicketRules {
+  std::string history;  // see bus/nats/ticket_history.h
+  friend bool operator==(const AcceptedTickets&, const AcceptedTickets&) = default;
+};
+
 // The files of the server for tickets. It runs only while there are rules.
 std::string tickets_bus_config(const Layout& layout);
-Result<std::optional<bus::TicketRules>> read_ticket_rules(const Layout& layout);
-Status write_ticket_rules(const Layout& layout, const std::optional<bus::TicketRules>& rules,
+Result<std::optional<AcceptedTickets>> read_ticket_rules(const Layout& layout);
+Status write_ticket_rules(const Layout& layout, const std::optional<AcceptedTickets>& rules,
                           Disk& disk);
 
 }  // namespace kubus::machine

@@ -145,8 +145,10 @@ class NodeCredential final : public KindBehaviour {
     spec.erase("token");
     if (const json::value* token = kinds::find(object_in(before, "spec"), "token"))
       spec["token"] = *token;
-    // The keys derive from the password, and must end with it.
-    if (!same(object_in(before, "spec"), spec, "passwordHash")) drop_keys(after);
+    // The keys derive from the password, and must end with it. Tickets also depend on `ingress`.
+    const json::object& old = object_in(before, "spec");
+    if (!same(old, spec, "passwordHash") || flag_in(old, "ingress") != flag_in(spec, "ingress"))
+      drop_keys(after);
     after["status"] = object_in(before, "status");
   }
 

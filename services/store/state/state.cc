@@ -161,6 +161,9 @@ std::vector<View::Name> State::oldest(const schema::KindInfo& kind, int64_t befo
 bool State::must_jump() const {
   return parts_->context.must_jump();
 }
+const std::string& State::history_id() const {
+  return parts_->context.jump_due;
+}
 Transaction State::begin() {
   parts_->builder.begin();
   return Transaction(&parts_->builder);

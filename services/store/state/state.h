@@ -149,6 +149,8 @@ class State {
 
   // Returns whether the next change jumps (bus/jumps.h): the state was restored or recovered.
   bool must_jump() const;
+  // Differs after each restore or recovery; "" before the first.
+  const std::string& history_id() const;
   // Opens a batch; the last one must be committed or destroyed.
   Transaction begin();
   // Closes the batch and journals it. `done` is called once, in the order of the commits: with

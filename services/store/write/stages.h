@@ -61,6 +61,9 @@ Step emit(Scope& s, Draft* draft);
 
 // ---- tickets.cc ----
 
+// Notes the store's history among the keys of a new NodeCredential. A dry run loses its
+// certificate, which would be valid without using up the token.
+Step prepare_join(Scope& s, Draft* created);
 // Adds a machine's tickets for the bus to the answer that creates its NodeCredential. They aren't
 // stored.
 Step add_tickets(Scope& s, Draft* created);

@@ -87,6 +87,7 @@ Step write_object(Scope& s, Draft* draft) {
       {apply_kind_rules, kIfProposed},
       {take_subscribers_patches, kIfProposed},  // which an earlier run has asked for
       {claim_name, kIfCreated},
+      {prepare_join, kIfCreated},
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
       {record_owners, kIfProposed},

@@ -26,21 +26,28 @@ expect "node c isn't on the bus" cat "$work/a/logs/users.log"
 
 say "a join changes nothing for the others"
 before=$(cat "$work"/a/bus/*.{conf,json})
+# However slowly b starts, its Node is there before it counts as absent.
+(
+  eventually 120 10.77.0.2 on a kubus get nodecredential b -o json
+  on a kubus apply -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "b"}}' >/dev/null
+) &
+early=$!
 on b "${join[@]}" --ingress off >/dev/null
+wait "$early"
 equal "$before" cat "$work"/a/bus/*.{conf,json}
 eventually 10 "<0>" connections 10.77.0.2 4223
 lacks bus-tickets on a kubus get nodecredential b -o json
 on a "${ACCESS_PROBE:?}" "$work/a/credentials/admin.json" b "$work/b/credentials/dns:b.json"
 
-say "a dry run gets none"
+say "a dry run gets none, and no certificate"
 on a kubus get nodecredential b -o json | sed 's/:b\\"/:d\\"/g' |
   jq '{apiVersion, kind, metadata: {name: "d", annotations: .metadata.annotations}, spec: (.spec | .address = "10.77.0.4")}' >"$work/d.json"
 create() {
   on a curl -sS --cacert "$work/a/pki/ca.crt" -H "Authorization: Bearer ${join[4]}" --json "@$work/d.json" "https://${join[2]}/apis/kubus.io/v1/nodecredentials$1" |
-    jq -c '.metadata.annotations | keys | map(select(startswith("kubus.io/bus-")))'
+    jq -c '(.metadata.annotations | keys | map(select(startswith("kubus.io/bus-")))) + [.status.certificate != null]'
 }
-equal '["kubus.io/bus-keys"]' create '?dryRun=All'
-equal '["kubus.io/bus-keys","kubus.io/bus-tickets"]' create ''
+equal '["kubus.io/bus-keys",false]' create '?dryRun=All'
+equal '["kubus.io/bus-keys","kubus.io/bus-tickets",true]' create ''
 
 say "a removal ends the tickets"
 lacks "<0>" connections 10.77.0.2 4227
@@ -48,7 +55,14 @@ on a kubus node remove b --lost >/dev/null
 eventually 10 "<0>" connections 10.77.0.2 4227
 on b "${join[@]}" --ingress off >/dev/null
 
+say "the keys name the history, and end with a change of the permissions"
+expect history on a kubus get nodecredential d -o json
+on a kubus get nodecredential d -o json | jq '.spec.ingress = true' | on a kubus apply -f - >/dev/null
+equal null jq '.metadata.annotations["kubus.io/bus-keys"]' <(on a kubus get nodecredential d -o json)
+
 say "after a restart the machines are listed, and no ticket counts"
-on a kubus up --restart >/dev/null
+on a kubus down >/dev/null
+expect kubelet:b cat "$work/a/bus/nodes.json"
+on a kubus up >/dev/null
 eventually_gone 20 on a bash -c 'exec 3<>/dev/tcp/10.77.0.1/4227'
 eventually 20 "<6>" connections 10.77.0.2 4223
