@@ -41,7 +41,7 @@ TEST_F(KubeletPauseTest, APodThatFinishedJustBeforeDoesNotRunAgain) {
   create("job", kOnce);
   ASSERT_TRUE(gets_ready("job"));
   runtime_.end("c", 0);
-  world_.run_until([] { return false; }, std::chrono::milliseconds(1));
+  world_.run_for(std::chrono::milliseconds(1));
   ASSERT_TRUE(pauses(30));
   kubelet_->resume();
   ASSERT_TRUE(becomes("job", "Succeeded"));
