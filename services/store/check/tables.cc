@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/jumps.h"
+#include "bus/selections.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/secrets/seal.h"
@@ -260,6 +261,9 @@ class Check {
   Status compare_lane(const std::string& key, const LaneEntry& entry,
                       const Derivation::LaneState* derived) const {
     static const Derivation::LaneState kNone;
+    if (derived == nullptr && key.starts_with(node_lane("~")) &&
+        key != node_lane(bus::kDnsSelection) && key != node_lane(bus::kNetworkSelection))
+      return differs("lanes", shown_key(key) + " is no selection");
     const auto& d = derived == nullptr ? kNone : *derived;
     auto other = [&](const char* what) {
       return differs("lanes", shown_key(key) + " has a wrong " + what);
