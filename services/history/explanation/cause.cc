@@ -396,10 +396,23 @@ class Investigation {
            std::ranges::all_of(suspects_, [](const Suspect& s) { return s.change.cleared; });
   }
 
+  bool waits_for_range(const std::string& name) {
+    boost::json::object node = json_of(reader_.get({&schema::builtin_kind("", "nodes"), "", name}));
+    return std::ranges::any_of(
+        array_in(object_in(node, "status"), "conditions"),
+        [](const auto& c) { return text_in(c.as_object(), "message") == agents::kNoPodRange; });
+  }
+
   bool report_fault(const Dependencies& around) {
     const Object& pod = problem_.finding.pod;
     if (clues_.symptom == Symptom::kMachine && pod) {
       std::string node = pod.field("spec.nodeName").value_or("");
+      if (waits_for_range(node)) {
+        out_.evidence = fmt::format("node/{} has no Pod range, because all are in use.", node);
+        repair_.by_hand = "add a range with `kubus range add CIDR`";
+        if (all_cleared()) out_.certainty = Certainty::kNoChange;
+        return true;
+      }
       out_.fault = Fault::kMachine;
       out_.evidence =
           fmt::format("The error is about the system of node/{}, and names no change.", node);

@@ -24,13 +24,17 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
   if (mentions(finding.message, kLostTaint))
     return "a node is lost: ask an administrator to check it";
+  // A node's room is checked after its labels, so a full node has them.
+  if (has_phrase(finding.message, "Too many pods"))
+    return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
+  bool lacks_room = has_phrase(finding.message, "Insufficient ");
   std::vector<std::string> labels;
   boost::json::object pod = json_of(finding.pod);
   const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
   for (const auto& label : selector)
     labels.push_back(
         fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
-  if (!labels.empty() && mentions(finding.message, phrase::kSelector))
+  if (!labels.empty() && !lacks_room && mentions(finding.message, phrase::kSelector))
     return fmt::format("give a node the labels {}, or change the nodeSelector",
                        fmt::join(labels, ","));
   constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";

@@ -495,6 +495,12 @@ TEST_F(Why, DoesNotBlameAWorkloadForItsCsiDriver) {
   EXPECT_THAT(text_, HasSubstr("check that the CSI driver's Pods run"));
 }
 
+TEST_F(Why, AdvisesNoLabelForANodeThatHasItAndIsFull) {
+  refuse_new_pod("new", "1 Too many pods, 2 node(s) didn't match Pod's node affinity/selector");
+  why();
+  EXPECT_THAT(text_, HasSubstr("raise `--max-pods`"));
+}
+
 TEST_F(Why, FindsTheLabelOrTaintThatKeepsPodsOffANode) {
   run_pod("old");
   uint64_t broke = change("carl", "nodes", "n1", R"({"metadata":{"labels":{"disk":null}}})");
