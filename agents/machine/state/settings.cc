@@ -184,6 +184,10 @@ Status check_fixed_settings(const Settings& changed, const ClusterConfig& before
     if (s->change == kWithStreamVerb) of_stream.push_back(s);
   }
   if (fixed.empty() && of_stream.empty()) return {};
+  if (option_names(fixed) == "--pod-cidr")
+    return Error(
+        Code::kBadRequest,
+        "`up` can't change --pod-cidr of an existing cluster; `kubus range add` adds a range");
   return Error(Code::kBadRequest,
                fmt::format("`up` can't change {} of an existing cluster; {}",
                            option_names(fixed.empty() ? of_stream : fixed),

@@ -79,7 +79,8 @@ std::string check_machines(const View& view) {
   }
   return fmt::format(
       "these machines run programs that can't reach Pods in an added range: {}; run `kubus "
-      "upgrade` first, or `kubus node remove`",
+      "upgrade` first. Remove one that waits for a range with `kubus node remove`, and let it join "
+      "with new programs",
       fmt::join(names, ", "));
 }
 

@@ -132,6 +132,8 @@ Status add_reserved(std::string_view text, Reserved* sum) {
     if (to == nullptr || !amount || amount->sign() < 0 || *amount > Quantity::of(kMaxAmount))
       return wrong("takes amounts such as cpu=500m,memory=1Gi,ephemeral-storage=10Gi, not \"{}\"",
                    item);
+    if (name != "cpu" && value.ends_with('m'))
+      return wrong("has thousandths of a byte in \"{}\"; mebibytes are written as Mi", item);
     if (!seen.insert(name).second) return wrong("has {} twice", name);
     *to = to->value_or(0) + (name == "cpu" ? amount->milli() : amount->units());
   }

@@ -54,6 +54,7 @@ TEST(ReservedResources, AddUp) {
   Reserved sum;
   ASSERT_TRUE(add_reserved("cpu=500m,memory=1Gi", &sum));
   ASSERT_TRUE(add_reserved("cpu=1", &sum));
+  EXPECT_FALSE(add_reserved("memory=512m", &sum));
   EXPECT_EQ(sum.cpu_milli, 1500);
   EXPECT_EQ(sum.memory_bytes, 1 << 30);
   EXPECT_EQ(sum.disk_bytes, std::nullopt);
