@@ -8,6 +8,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/placement/room_phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changes.h"
@@ -25,9 +26,9 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   if (mentions(finding.message, kLostTaint))
     return "a node is lost: ask an administrator to check it";
   // A node's room is checked after its labels, so a full node has them.
-  if (has_phrase(finding.message, "Too many pods"))
+  if (has_phrase(finding.message, phrase::kTooManyPods))
     return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
-  bool lacks_room = has_phrase(finding.message, "Insufficient ");
+  bool lacks_room = has_phrase(finding.message, phrase::kInsufficient);
   std::vector<std::string> labels;
   boost::json::object pod = json_of(finding.pod);
   const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "services/common/kinds/placement/plugins/plugin.h"
+#include "services/common/kinds/placement/room_phrases.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -48,12 +49,12 @@ class NodeResourcesFit final : public Plugin {
   }
   void explain(const Demand& demand, NodeRef node, Reasons* out) const override {
     const Capacity& c = node.capacity();
-    if (lacks(demand, c, kPods)) out->push_back("Too many pods");
+    if (lacks(demand, c, kPods)) out->push_back(phrase::kTooManyPods);
     if (lacks(demand, c, kCpu)) out->push_back("Insufficient cpu");
     if (lacks(demand, c, kMemory)) out->push_back("Insufficient memory");
     if (lacks(demand, c, kStorage)) out->push_back("Insufficient ephemeral-storage");
     for (auto [name, requested] : demand.load.extended) {
-      if (lacks(node, name, requested)) out->push_back("Insufficient " + node.text(name));
+      if (lacks(node, name, requested)) out->push_back(phrase::kInsufficient + node.text(name));
     }
   }
 
