@@ -7,6 +7,7 @@
 
 #include "bus/kit/request_group.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"

@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/placement/room_phrases.h"
