@@ -9,7 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
-#include "services/common/kinds/placement/room_phrases.h"
+#include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changes.h"

@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "services/common/kinds/placement/plugins/plugin.h"
-#include "services/common/kinds/placement/room_phrases.h"
+#include "services/common/kinds/placement/plugins/room_phrases.h"
 
 namespace kubus::scheduler {
 namespace {
