@@ -9,6 +9,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
@@ -22,12 +23,8 @@ constexpr auto kCheckEvery = std::chrono::seconds(1);
 
 // Returns the status of the condition Ready, or "" if there is none.
 std::string_view readiness(const Object& node) {
-  const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
-  if (status == nullptr || status->conditions() == nullptr) return "";
-  for (const auto* c : *status->conditions()) {
-    if (text_of(c->type()) == "Ready") return text_of(c->status());
-  }
-  return "";
+  if (!node) return "";
+  return status_of_condition(node.as<core::v1::Node>()->status(), "Ready");
 }
 
 bool is_present(const Object& node) {
