@@ -41,6 +41,7 @@ struct StoreOptions {
   // The node on this machine, "" for none: the agents of others need a NodeCredential. nullopt: no
   // agent does.
   std::optional<std::string> own_node = {};
+  std::string token_issuer = {};       // in new tokens; "" : token::kIssuer
   bool cloud_provider = false;         // whether one describes the machines of nodes
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
 };

@@ -78,6 +78,16 @@ struct ClusterConfig {
   int64_t keep_volume_hours = 24;      // for the files of deleted claims; 0: they go at once
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default
   std::vector<std::string> api_names;  // further names and addresses in the API's certificate
+  // One provider of OpenID Connect, as Kubernetes' options describe it. `oidc_ca` is PEM.
+  std::string oidc_issuer_url, oidc_client_id, oidc_ca;
+  std::string oidc_username_claim = "sub", oidc_username_prefix;
+  std::string oidc_groups_claim, oidc_groups_prefix;
+  std::vector<std::string> oidc_required_claims, oidc_signing_algs;
+  std::string authentication_config;  // an AuthenticationConfiguration as JSON, instead of those
+  std::vector<std::string> service_account_issuers;  // the first is in new tokens
+  std::string service_account_jwks_uri;
+  // Unix milliseconds of the last change of these; of several machines, the latest change wins.
+  uint64_t authentication_changed = 0;
   // "REGISTRY=URL", "REGISTRY=CERTIFICATES" and "REGISTRY".
   std::vector<std::string> registry_mirrors, registry_cas, plain_http_registries;
 

@@ -50,6 +50,7 @@ struct Environment {
   std::string cluster_ca_key = {};        // PEM; "" : no certificates can be signed
   const token::Signer* signer = nullptr;  // null: no tokens can be issued
   const token::Verifier* verifier = nullptr;
+  std::string token_issuer = {};  // in new tokens; "" : token::kIssuer
   AuditLog* audit = nullptr;
   bool cloud_provider = false;         // whether one describes the machines of new nodes
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
