@@ -74,6 +74,8 @@ struct ClusterConfig {
   // Limits of the history. One that isn't set has the store's default.
   std::optional<int64_t> keep_hours, keep_revisions, keep_mib;
   std::optional<int64_t> keep_changes_days, keep_changes_mib;
+  bool audit_access = false;  // whether reads of Secrets, exec and port forwarding are recorded
+  std::optional<int64_t> keep_audit_mib;          // of these records
   std::map<std::string, std::string> keep_kinds;  // how long to keep values of past versions: "6h"
   int64_t keep_volume_hours = 24;      // for the files of deleted claims; 0: they go at once
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "schemas/lib/base/bytes.h"
+#include "schemas/lib/base/result.h"
 
 namespace kubus::store {
 
@@ -19,6 +20,10 @@ struct AuditPut {
 struct AuditSource {
   std::function<std::vector<AuditPut>()> take;
   std::function<bool()> has_puts;
+  // Whether replies wait for rows, which are then written at once.
+  std::function<bool()> is_urgent = {};
+  // Gets the result of the write that has the rows of the last take().
+  std::function<void(const Status&)> on_written = {};
 };
 
 }  // namespace kubus::store

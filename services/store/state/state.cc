@@ -275,6 +275,9 @@ void State::on_purged(std::function<void(const PurgeQuery&, const PurgeProgress&
 void State::set_audit_source(AuditSource source) {
   parts_->applier.set_audit_source(std::move(source));
 }
+void State::write_audit() {
+  parts_->applier.schedule();
+}
 void State::read_audit(const std::function<void(ByteView)>& each) const {
   auto at = parts_->context.tables.snapshot().cursor(Keyspace::kAudit);
   std::map<std::string_view, ByteView> rows;

@@ -216,6 +216,8 @@ class State {
   void on_purged(std::function<void(const PurgeQuery&, const PurgeProgress&)> f);
 
   void set_audit_source(AuditSource source);
+  // Call when the source has become urgent.
+  void write_audit();
   // The audit's committed rows, in the order of keys.
   void read_audit(const std::function<void(ByteView)>& each) const;
 
