@@ -34,10 +34,16 @@ struct PortMapping {
 
 using agents::DnsConfig;
 
+// The users and the groups of a user namespace: 0 to 65535, which are others on the node.
+constexpr uint32_t kIdsPerPod = 65'536;
+
 // Namespaces that are shared with the node, and whether containers share process IDs.
 struct Sharing {
   bool host_network = false, host_pid = false, host_ipc = false, pod_pid = false;
   std::string pid_of = {};  // not "" : the process IDs of that container
+  // The node's ID for root of the Pod's user namespace; 0: the Pod has none. Mounts are mapped, so
+  // that their files have the same owners inside as on the node.
+  uint32_t root_id = 0;
 };
 
 struct SandboxConfig {
@@ -147,9 +153,17 @@ struct Credentials {
   }
 };
 
+struct RuntimeHandler {
+  std::string name;  // "" : the default one
+  bool user_namespaces = false;
+  friend bool operator==(const RuntimeHandler&, const RuntimeHandler&) = default;
+};
+
 struct RuntimeState {
   bool runtime_ready = false, network_ready = false;
   std::string message;  // the reason if not ready
+  // By name. containerd 1 reports none.
+  std::vector<RuntimeHandler> handlers = {};
 };
 
 struct RuntimeVersion {
