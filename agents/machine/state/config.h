@@ -35,9 +35,12 @@ struct ClusterConfig {
   uint64_t stream_deleted = 0;    // Unix milliseconds of the last deletion of its files; 0: never
   uint64_t stream_changed = 0;    // Unix milliseconds; of several machines, the latest change wins
   std::string proxy_mode = "nftables";  // how the node forwards packets to Services
-  // How Pods reach those of other machines: "auto", "vxlan", or "none" for a CNI plugin that the
-  // user installs.
+  // How Pods reach those of other machines: "auto", "vxlan", "wireguard", or "none" for a CNI
+  // plugin that the user installs.
   std::string network = "auto";
+  std::string plain_network;    // to which the machine returns from "wireguard"; "": "auto"
+  uint16_t wireguard_port = 0;  // UDP; 0: not chosen yet
+  bool behind_nat = false;      // `address` then exists only in the WireGuard tunnel
   // Whether the node serves Ingresses, and on which ports of its address.
   bool ingress = false;
   uint16_t ingress_http_port = 80, ingress_https_port = 443;

@@ -46,6 +46,7 @@ struct Layout {
   std::string dns_interface() const { return "dns-" + id(); }
   // The VXLAN interface to other machines.
   std::string vxlan_interface() const { return "vx-" + id(); }
+  std::string wireguard_interface() const { return "wg-" + id(); }
 };
 
 // `state` as given on the command line ("": $KUBUS_STATE, else ~/.kubus/default), as an absolute
