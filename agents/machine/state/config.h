@@ -82,6 +82,9 @@ struct ClusterConfig {
   std::map<std::string, std::string> keep_kinds;  // how long to keep values of past versions: "6h"
   int64_t keep_volume_hours = 24;      // for the files of deleted claims; 0: they go at once
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default
+  // For which a provider's groups count after a person's last login, "12h"; "": the store's
+  // default.
+  std::string login_groups_time;
   std::vector<std::string> api_names;  // further names and addresses in the API's certificate
   // One provider of OpenID Connect, as Kubernetes' options describe it. `oidc_ca` is PEM.
   std::string oidc_issuer_url, oidc_client_id, oidc_ca;

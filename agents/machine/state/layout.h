@@ -15,6 +15,7 @@ struct Layout {
     constexpr size_t kMaxStem = 200;  // a node's name can be longer than a file's
     return dir + "/credentials/" + actor.substr(0, kMaxStem) + ".json";
   }
+  std::string revocations() const { return pki("revoked.json"); }
   std::string bus_config() const { return dir + "/bus/nats-server.conf"; }
   std::string bus_users() const { return dir + "/bus/users.json"; }
   // Of the bus server for other machines, and the machines that joined.

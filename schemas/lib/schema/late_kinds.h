@@ -8,7 +8,8 @@ namespace kubus::schema {
 // Whether a custom kind may have had the kind's names first. Then those names keep their meaning:
 // `guards` stays the custom kind, and the built-in one is `guards.kubus.io`.
 inline bool yields_to_custom_kinds(const KindInfo& kind) {
-  return kind.builtin_resource() == "guards";
+  std::string_view resource = kind.builtin_resource();
+  return resource == "guards" || resource == "revocations" || resource == "logins";
 }
 
 }  // namespace kubus::schema

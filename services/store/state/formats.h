@@ -18,11 +18,14 @@ inline constexpr uint32_t kKindsFormat = 7;
 inline constexpr uint32_t kOldChangesFormat = 8;
 // Any of them once it has a Guard, a kind that older programs don't know.
 inline constexpr uint32_t kGuardsFormat = 9;
-inline constexpr uint32_t kNewestFormat = kGuardsFormat;
+// Any of them once it has a Revocation or a Login, which older programs wouldn't heed.
+inline constexpr uint32_t kCredentialsFormat = 10;
+inline constexpr uint32_t kNewestFormat = kCredentialsFormat;
 
 // Returns the format that records of the kind with this number need; 0: any.
 constexpr uint32_t format_of_kind(uint16_t number) {
-  constexpr uint16_t kFirstExtension = 170, kGuard = 191;
+  constexpr uint16_t kFirstExtension = 170, kGuard = 191, kRevocation = 192, kLogin = 193;
+  if (number == kRevocation || number == kLogin) return kCredentialsFormat;
   if (number == kGuard) return kGuardsFormat;
   return number >= kFirstExtension ? kKindsFormat : 0;
 }
