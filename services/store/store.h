@@ -44,6 +44,10 @@ struct StoreOptions {
   std::string token_issuer = {};       // in new tokens; "" : token::kIssuer
   bool cloud_provider = false;         // whether one describes the machines of nodes
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
+  // The text of pki/revoked.json. Its revocations count also if the state lacks them.
+  std::string revocations = {};
+  // For which a provider's groups count for Subscriptions and Guards after the last login.
+  bus::Duration login_groups_time = std::chrono::hours(7 * 24);
 };
 
 class Store {
@@ -88,6 +92,7 @@ class Store {
   bus::Ports ports_;
   StoreOptions options_;
   bus::Subjects subjects_;
+  std::shared_ptr<Credentials> credentials_;
   Roles roles_;
   std::unique_ptr<Authorizer> authorizer_;
   std::unique_ptr<token::Signer> signer_;

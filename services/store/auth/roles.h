@@ -27,10 +27,17 @@ constexpr std::string_view kRoleAnnotation = "kubus.io/role";
 
 Subject subject_of(const wire::Identity& identity);
 
+class Credentials;
+
 class Roles {
  public:
-  explicit Roles(const schema::Registry& kinds) : kinds_(kinds) {}
+  // `credentials` must outlive this object.
+  explicit Roles(const schema::Registry& kinds, Credentials* credentials = nullptr)
+      : kinds_(kinds), credentials_(credentials) {}
   Roles(const Roles&) = delete;
+
+  // Decides whether a user still counts, and with which groups. Only for a store's own roles.
+  const Credentials& credentials() const { return *credentials_; }
 
   // Decides by the objects that `view` shows. If the access is permitted, `*reason` names the
   // binding; optional.
@@ -73,6 +80,7 @@ class Roles {
                                                const View& view) const;
 
   const schema::Registry& kinds_;
+  Credentials* credentials_;
   std::weak_ptr<Lent> lent_;
   Substitutes substitutes_;
   mutable std::vector<Known> known_;  // newest last; up to two: durable state and open batch

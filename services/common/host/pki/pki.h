@@ -23,6 +23,8 @@ struct CertificateRequest {
   bool client = false;  // clientAuth also if it is a server's
   int64_t now_unix_seconds = 0;
   int days = 3650;  // the authority's own end limits them
+  // Its recorded time of issue is later than this, in unix seconds, whatever the clock shows.
+  int64_t issued_after = 0;
 };
 
 // Valid for ten years.
