@@ -65,8 +65,8 @@ std::string_view name_of(Reason reason) {
       "QuotaExceeded",      "PodsRefused",  "RolloutStuck",     "JobFailed",
       "NoBackends",         "NodeNotReady", "NodeFull",         "CertificateExpiring",
       "CertificateExpired", "StoreFull",    "DrainBlocked",     "ScalingLimited",
-      "ScalingFailed",      "NotReady"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotReady) + 1);
+      "ScalingFailed",      "NotReady",     "BackupFailed",     "BackupOverdue"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kBackupOverdue) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 

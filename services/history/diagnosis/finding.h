@@ -37,7 +37,9 @@ enum class Reason : uint8_t {
   kDrainBlocked,  // only in explanations: a cordon doesn't show that somebody drains the node
   kScalingLimited,
   kScalingFailed,
-  kNotReady,  // of a custom object
+  kNotReady,      // of a custom object
+  kBackupFailed,  // this and the next: of the ConfigMap with a machine's report
+  kBackupOverdue,
 };
 
 // "OutOfMemory": the reason as Problems and JSON output name it.

@@ -44,8 +44,10 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Drain blocked",
                                                 "At its maximum",
                                                 "Can't scale",
-                                                "Not ready"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNotReady) + 1);
+                                                "Not ready",
+                                                "Backup failed",
+                                                "Backup overdue"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kBackupOverdue) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 
