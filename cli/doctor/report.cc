@@ -12,6 +12,7 @@
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/providers.h"
 #include "cli/doctor/webhooks.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
@@ -145,6 +146,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);
   if (checks.back().subject != "store") check_node();
+  if (auto providers = check_providers(layout, config)) add_to_report(*providers, &out);
   auto writes = check_writes(**session);
   if (writes) add_to_report(*writes, &out);
   if (auto webhooks = writes ? check_webhooks(**session) : std::nullopt)

@@ -12,6 +12,7 @@
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/queue_server.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
 #include "agents/machine/state/ranges.h"
@@ -83,7 +84,9 @@ Status choose_address(const Invocation& call, ClusterConfig* c) {
 
 // Sets what the options give, and returns the settings that changed.
 Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
+  ClusterConfig before = *c;
   auto changed = apply_options(call.options, c);
+  machine::date_shared_settings(before, static_cast<uint64_t>(::time(nullptr)) * 1000, c);
   bool for_kubelet = false;
   for (const char* option :
        {"kubelet-arg", "max-pods", "system-reserved", "kube-reserved", "node-label", "node-taint"})
@@ -100,7 +103,8 @@ Result<Settings> take_options(const Invocation& call, ClusterConfig* c) {
 Status take_backup_settings(const Layout& layout, ClusterConfig* c) {
   auto changed = take_restored_settings(layout, c);
   if (!changed) return changed.error();
-  if (!changed->empty()) note("the restored backup sets " + option_names(*changed));
+  if (std::string names = option_names(*changed); !names.empty())
+    note("the restored backup sets " + names);
   return {};
 }
 

@@ -20,6 +20,7 @@
 #include "services/gateway/api/warnings.h"
 #include "services/gateway/auth/issuer.h"
 #include "services/gateway/auth/paths.h"
+#include "services/gateway/auth/provider_routes.h"
 #include "services/gateway/collections.h"
 #include "services/gateway/custom/deprecation.h"
 #include "services/gateway/patches.h"
@@ -92,6 +93,7 @@ Gateway::Gateway(bus::Ports ports, kit::ClientOptions options,
       tokens_(ports, client_, std::move(tokens)),
       user_tokens_(ports, client_),
       dialer_(dialer) {
+  tokens_.use(&id_tokens_);
   follower_.on_change([this](uint16_t number) {
     custom_.definitions().drop(number);
     hub_.retire(number);
@@ -167,12 +169,13 @@ void Gateway::reject_unauthenticated(Exchange& exchange, const Error& why) {
 void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
-  if (r.path == "/metrics") return answer_metrics(std::move(exchange));
+  if (r.path == "/metrics" || r.path == kProvidersPath)
+    return answer_guarded_path(std::move(exchange));
   if (health_check_of(r) == "ping") return answer_text(*exchange, 200, "ok");
   if (health_check_of(r) == "etcd" || r.path == "/readyz/etcd-readiness")
     return readiness_.answer(std::move(exchange));
   if (r.path == remote::kPath) return serve_remote_cli(*exchange);
-  if (answer_issuer(*exchange, tokens_.key())) return;
+  if (answer_issuer(*exchange, tokens_.key(), issuer_)) return;
   if (aggregator_ &&
       aggregator_->answer(exchange, [this](auto e) { handle_authenticated(std::move(e)); }))
     return;
@@ -206,6 +209,8 @@ bool Gateway::handle_public(Exchange& exchange) {
     answer_text(exchange, 200, "ok");
     return true;
   }
+  if (answer_login_discovery(exchange, id_tokens_)) return true;
+  if (!issuer_.issuer.empty() && answer_issuer(exchange, tokens_.key(), issuer_)) return true;
   return path == "/version" && answer_discovery(exchange, ports_.kinds);
 }
 
@@ -284,6 +289,8 @@ void Gateway::on_answer(const std::shared_ptr<Exchange>& exchange, const Resourc
     answer_json(*exchange, code, write_object(shown, format, kit::age_reference(ports_.clock)),
                 headers);
   };
+  if (object->kind().builtin_name() == "TokenReview")
+    return complete_review(id_tokens_, *object, send);
   if (is_shown_as_stored(*object, *format.kind)) return send(*object);
   custom_.select(format, {}, {*object}, [exchange, path, send](const auto& shown) {
     if (!shown) return answer_error(*exchange, shown.error(), path);
@@ -349,11 +356,12 @@ void Gateway::serve_remote_cli(Exchange& exchange) {
 }
 
 // The store decides who can get URLs that are no resources.
-void Gateway::answer_metrics(std::shared_ptr<Exchange> exchange) {
+void Gateway::answer_guarded_path(std::shared_ptr<Exchange> exchange) {
   client_.call(path_review(exchange->request()), [this, exchange](Result<kit::Answer> answer) {
     Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
     if (status) status = check_path_review(exchange->request(), *answer);
     if (!status) return answer_error(*exchange, status.error());
+    if (exchange->request().path == kProvidersPath) return answer_providers(exchange, id_tokens_);
     monitoring_.answer(exchange);
   });
 }

@@ -13,6 +13,8 @@
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/api/path.h"
+#include "services/gateway/auth/id_tokens.h"
+#include "services/gateway/auth/issuer.h"
 #include "services/gateway/auth/tokens.h"
 #include "services/gateway/auth/user_tokens.h"
 #include "services/gateway/custom/custom_objects.h"
@@ -44,6 +46,9 @@ class Gateway {
   // Lets the gateway call conversion webhooks and aggregated APIs.
   void reach_servers(std::unique_ptr<reach::Dialer> dialer,
                      std::function<FrontProxy()> front_proxy);
+  IdTokens& id_tokens() { return id_tokens_; }
+  // With an issuer, its documents need no credentials: outside verifiers have none.
+  void set_issuer(IssuerNames names) { issuer_ = std::move(names); }
   // Ends all watches regularly, before the server closes.
   void end_watches() { hub_.end_watches(); }
 
@@ -61,7 +66,7 @@ class Gateway {
   void handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePath& path);
   void forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path);
   void serve_remote_cli(Exchange& exchange);
-  void answer_metrics(std::shared_ptr<Exchange> exchange);
+  void answer_guarded_path(std::shared_ptr<Exchange> exchange);
 
   bus::Ports ports_;
   kit::Client client_;
@@ -78,6 +83,8 @@ class Gateway {
   Readiness readiness_;
   OpenApi openapi_;
   CustomOpenApi custom_openapi_{ports_, custom_.definitions(), openapi_};
+  IssuerNames issuer_;
+  IdTokens id_tokens_{ports_, client_};
   Tokens tokens_;
   UserTokens user_tokens_;
   stream::StreamDialer& dialer_;

@@ -33,6 +33,8 @@ int main(int argc, char** argv) {
         return gateway::FrontProxy{read_or_empty(options->front_proxy_certificate),
                                    read_or_empty(options->front_proxy_key)};
       });
+  gateway.set_issuer(options->issuer);
+  gateway.id_tokens().start(gateway.https(), read_id_token_options(*options, host.ports().log));
   std::optional<gateway::WebhookCaller> webhooks;
   bool is_live = credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.");
   if (is_live) {

@@ -1,7 +1,11 @@
 #include "services/gateway/options.h"
 
+#include <algorithm>
+#include <boost/json/parse.hpp>
 #include <charconv>
+#include <cstdio>
 
+#include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::gateway {
@@ -31,6 +35,11 @@ void declare_options(Options* options) {
   options->text(
       "service-account-key", "FILE",
       "Public key that verifies service account tokens, PEM; without it they are rejected");
+  options->text("service-account-issuer", "URL",
+                "Issuer of these tokens; its documents are public");
+  options->text("service-account-jwks-uri", "URL", "Address of the issuer's keys in its document");
+  options->text("providers", "FILE", "Providers of OpenID Connect, as `kubus up` writes them");
+  options->text("provider-keys", "FILE", "File in which their keys are kept across restarts");
   options->text("front-proxy-cert", "FILE", "Certificate that is shown to aggregated servers, PEM");
   options->text("front-proxy-key", "FILE", "Private key of that certificate, PEM");
   options->number("exported-at", "NANOSECONDS", "Unix time of the export that a replay serves", 0);
@@ -41,6 +50,9 @@ Result<GatewayOptions> read_options(const OptionValues& given) {
   constexpr uint32_t kMaxStreams = 1000;
   GatewayOptions out;
   out.exported_ns = given.number("exported-at");
+  out.issuer = {given.text("service-account-issuer"), given.text("service-account-jwks-uri")};
+  out.providers_file = given.text("providers");
+  out.provider_keys_file = given.text("provider-keys");
   out.http.max_connections = kMaxConnections;
   out.http.max_streams = kMaxStreams;
   out.http.certificate_file = given.text("cert");
@@ -62,6 +74,32 @@ Result<GatewayOptions> read_options(const OptionValues& given) {
   const std::string& key = given.text("service-account-key");
   out.token_key = read_or_empty(key);
   if (out.token_key.empty()) return Error(Code::kBadRequest, "cannot read " + key);
+  return out;
+}
+
+IdTokenOptions read_id_token_options(const GatewayOptions& options, bus::Log& log) {
+  IdTokenOptions out;
+  if (options.providers_file.empty()) return out;
+  boost::system::error_code ignored;
+  boost::json::value all = boost::json::parse(read_or_empty(options.providers_file), ignored);
+  auto providers = oidc::read_providers(value_in(all, "configuration"));
+  if (!providers) {
+    out.error = options.providers_file + ": " +
+                (all.is_object() ? providers.error().message : "isn't a JSON object");
+    return out;
+  }
+  out.providers = *std::move(providers);
+  std::erase_if(out.algorithms, [&named = array_in(all, "algorithms")](const std::string& name) {
+    return std::find(named.begin(), named.end(), boost::json::value(name)) == named.end();
+  });
+  if (options.provider_keys_file.empty()) return out;
+  out.saved = read_or_empty(options.provider_keys_file);
+  out.save = [path = options.provider_keys_file, &log](const std::string& text) {
+    if (Status s = write_file(path, text); !s) {
+      log.error("the providers' keys won't survive a restart: " + s.error().message);
+      std::remove(path.c_str());  // it may have a key that was withdrawn
+    }
+  };
   return out;
 }
 

@@ -94,6 +94,7 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
                   .cluster_ca_key = options_.ca_key,
                   .signer = signer_.get(),
                   .verifier = verifier_.get(),
+                  .token_issuer = options_.token_issuer,
                   .audit = &audit_,
                   .cloud_provider = options_.cloud_provider,
                   .pod_eviction_seconds = options_.pod_eviction_seconds};

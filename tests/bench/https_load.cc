@@ -5,6 +5,9 @@
 //     latency of a GET on one connection, 20 times a second; SIGTERM ends it early
 //   https-load KUBECONFIG list PATH CLIENTS
 //     one GET by each client, all at once
+//   https-load KUBECONFIG gets PATH MILLISECONDS
+//     GETs without a pause on 16 connections
+// With BEARER_TOKEN in the environment, that replaces the certificate.
 // Prints one line of JSON. `objects` and `bytes` belong to the smallest response.
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -120,6 +123,15 @@ int get(const ApiAccess& access, const std::string& path, int seconds) {
   });
 }
 
+int gets(const ApiAccess& access, const std::string& path, int milliseconds) {
+  constexpr int kConnections = 16;
+  return run_clients(access, kConnections,
+                     [&](ApiClient& client, Results& results) -> Awaitable<void> {
+                       int64_t end = now_ns() + int64_t{milliseconds} * 1'000'000;
+                       while (now_ns() < end) co_await results.measure(client.get(path));
+                     });
+}
+
 int list(const ApiAccess& access, const std::string& path, int clients) {
   return run_clients(access, clients, [&](ApiClient& client, Results& results) -> Awaitable<void> {
     co_await results.measure(client.get(path));
@@ -131,10 +143,12 @@ int list(const ApiAccess& access, const std::string& path, int clients) {
 int main(int argc, char** argv) {
   if (argc != 5) return 2;
   ApiAccess access = read_kubeconfig(argv[1]);
+  if (const char* token = std::getenv("BEARER_TOKEN")) access.token = token;
   std::string what = argv[2];
   int number = std::atoi(argv[4]);
   if (what == "create") return create(access, std::atoi(argv[3]), number);
   if (what == "get") return get(access, argv[3], number);
+  if (what == "gets") return gets(access, argv[3], number);
   if (what == "list") return list(access, argv[3], number);
   return 2;
 }

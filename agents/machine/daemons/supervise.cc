@@ -10,6 +10,7 @@
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/usual_paths.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/claims.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/background.h"
@@ -33,6 +34,7 @@ std::vector<ChildSpec> reload(const Layout& layout, Claims* claims) {
   auto config = read_config(layout);
   Status written = config ? Status() : Status(config.error());
   if (config && !config->joined()) written = write_bus_config(*config, layout);
+  if (written && !config->joined()) written = write_providers(*config, layout);
   if (!written) {
     std::fprintf(stderr, "configuration not reloaded: %s\n", written.error().message.c_str());
     return {};

@@ -76,6 +76,10 @@ std::vector<Finding> member_risks(const Roster& roster) {
     std::string both = first->machine.name + " and " + member.name;
     if (status->keys != first->keys)
       out.push_back({both + " have different keys of Secrets", "`kubus secrets rotate`"});
+    if (status->authentication != first->authentication) {
+      out.push_back({both + " differ in single sign-on or --service-account-issuer",
+                     "if that lasts, one of them runs an earlier release: `kubus upgrade`"});
+    }
     if (status->settings != first->settings) {
       out.push_back({both + " differ in one of " + option_names(changeable_settings(true)),
                      "run `kubus up --restart` with the same values on each"});

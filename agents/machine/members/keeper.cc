@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agents/machine/members/keys.h"
+#include "agents/machine/state/authentication.h"
 #include "bus/machine_subjects.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/sha256.h"
@@ -44,6 +45,7 @@ MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeep
 void MemberKeeper::on_tick_timeout() {
   tick_ = ports_.clock.after(kTick, [this] { on_tick_timeout(); });
   share_stream_setting();
+  share_authentication();
   report();
   if (++ticks_ % 2 == 0 && leads()) publish_list();
   // The last process may have ended between a change of a file and its signal.
@@ -111,6 +113,23 @@ void MemberKeeper::share_stream_setting() {
   config->stream_deleted = latest.deleted;
   if (edges_.disk.write(options_.layout.config(), config_files(*config)["config.json"], 0644))
     edges_.on_written();
+}
+
+// After a failed write, the next tick tries again.
+void MemberKeeper::share_authentication() {
+  auto config = read_config(options_.layout);
+  if (!config) return;
+  options_.status.authentication = shared_settings(*config);
+  std::string source;
+  for (const PlaneMachine& machine : options_.machines.machines) {
+    const MachineStatus* status = roster_.machine(machine.name);
+    if (status && adopt_shared_settings(status->authentication, &*config)) source = machine.name;
+  }
+  if (source.empty() ||
+      !edges_.disk.write(options_.layout.config(), config_files(*config)["config.json"], 0644))
+    return;
+  ports_.log.info("took the settings of authentication from " + source);
+  edges_.on_written();
 }
 
 void MemberKeeper::publish_list() {

@@ -1,5 +1,5 @@
 // Does what a machine of a replicated control plane needs beside its store: reports the machine,
-// keeps the list of machines, the keys of Secrets and the setting of the event stream on disk,
+// keeps the list of machines, the keys of Secrets and the settings that spread on disk,
 // holds the API's address while its store leads, and notices that it is no longer a member. Loop
 // thread only.
 #pragma once
@@ -52,6 +52,7 @@ class MemberKeeper {
   Buffer proof_of(uint64_t epoch) const;
   void report();
   void share_stream_setting();
+  void share_authentication();
   void publish_list();
   void keep(const MachineList& list);
   void check_membership();

@@ -74,8 +74,10 @@ std::optional<MemberStatus> decode_member_status(ByteView bytes) {
 
 std::optional<MachineStatus> decode_machine_status(ByteView bytes) {
   return decode<wire::MachineStatus>(bytes, [](const wire::MachineStatus& s) {
-    return MachineStatus{machine_of(s.machine()), string_of(s.release()), string_of(s.programs()),
-                         string_of(s.settings()), ids_of(s.keys()),       stream_of(s.stream())};
+    return MachineStatus{
+        machine_of(s.machine()),      string_of(s.release()), string_of(s.programs()),
+        string_of(s.settings()),      ids_of(s.keys()),       stream_of(s.stream()),
+        string_of(s.authentication())};
   });
 }
 
@@ -108,7 +110,7 @@ Buffer encode(const MachineStatus& s) {
                                           s.stream.deleted);
   return finish(
       b, wire::CreateMachineStatusDirect(b, machine, s.release.c_str(), s.programs.c_str(), &s.keys,
-                                         s.settings.c_str(), stream));
+                                         s.settings.c_str(), stream, s.authentication.c_str()));
 }
 
 Buffer encode(const MachineList& list, const Buffer& proof) {

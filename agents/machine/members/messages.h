@@ -44,6 +44,7 @@ struct MachineStatus {
   std::string release, programs, settings;
   std::vector<uint64_t> keys;
   StreamSetting stream = {};
+  std::string authentication = {};
 };
 
 struct KeyFile {

@@ -11,6 +11,7 @@
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/setup/usual_paths.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/known_nodes.h"
 #include "agents/machine/state/needs.h"
@@ -109,6 +110,8 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
+  if (!c.service_account_issuers.empty())
+    spec.argv.insert(spec.argv.end(), {"--service-account-issuer", c.service_account_issuers[0]});
   if (c.hollow == 0)
     spec.argv.insert(spec.argv.end(), {"--own-node", plane ? plane->first_node : c.node});
   // Administrators may keep the key elsewhere: then nobody signs certificates.
@@ -281,6 +284,22 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
   out->push_back(elected("cloud", layout, std::move(more)));
 }
 
+void add_authentication(const ClusterConfig& c, const Layout& layout, ChildSpec* gateway) {
+  auto add = [&](const char* option, const std::string& value) {
+    gateway->argv.insert(gateway->argv.end(), {option, value});
+  };
+  if (!c.service_account_issuers.empty())
+    add("--service-account-issuer", c.service_account_issuers[0]);
+  if (!c.service_account_jwks_uri.empty())
+    add("--service-account-jwks-uri", c.service_account_jwks_uri);
+  std::string providers = providers_text(c);
+  if (providers.empty()) return;
+  add("--providers", providers_file(layout));
+  add("--provider-keys", provider_keys_file(layout));
+  // It reads the file only at its start: the changed environment restarts it.
+  gateway->environment["KUBUS_PROVIDERS"] = to_hex(secrets::sha256(as_bytes(providers)));
+}
+
 // Before 2.9.17, a server's routes can miss a subscription that begins or ends during a reload. So
 // it reloads only for what needs that.
 std::string routed_bus_key(const Layout& layout) {
@@ -416,6 +435,7 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
   spec.batched = true;  // like the bus server
   spec.hang_seconds = kGatewayHangSeconds;
   spec.down_file = api_down_file(layout);
+  add_authentication(c, layout, &spec);
   return spec;
 }
 

@@ -12,6 +12,7 @@
 #include "agents/machine/setup/founding.h"
 #include "agents/machine/setup/preflight.h"
 #include "agents/machine/setup/registries.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/interface/interfaces.h"
@@ -62,6 +63,7 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     reset_stream_limit(layout);
     if (Status s = write_bus_config(config, layout); !s) return s;
     if (Status s = prepare_secrets_keys(layout, now); !s) return s;
+    if (Status s = write_providers(config, layout); !s) return s;
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
     Status s =

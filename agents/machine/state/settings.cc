@@ -100,8 +100,9 @@ Status take_stored(const Setting& s, const json::value& value, ClusterConfig* co
 
 std::string option_names(const Settings& settings) {
   std::string out;
-  for (const Setting* s : settings)
-    out += fmt::format("{}--{}", out.empty() ? "" : ", ", s->option);
+  for (const Setting* s : settings) {
+    if (!s->option.empty()) out += fmt::format("{}--{}", out.empty() ? "" : ", ", s->option);
+  }
   return out;
 }
 
@@ -109,7 +110,7 @@ Settings changeable_settings(bool only_of_cluster) {
   Settings out;
   for (const Setting& s : all_settings()) {
     if (s.option.empty() || s.change != Setting::Change::kWithRestart) continue;
-    if (!only_of_cluster || s.owner == Setting::Owner::kCluster) out.push_back(&s);
+    if (!only_of_cluster || (s.owner == Setting::Owner::kCluster && !s.spreads)) out.push_back(&s);
   }
   return out;
 }

@@ -37,6 +37,8 @@ struct Setting {
   std::vector<std::string> choices = {};
   // Checks and normalizes a value that the option has just set. An error continues "--OPTION".
   Status (*accept)(ClusterConfig*) = nullptr;
+  // A change on one machine of the control plane reaches the others: see authentication.h.
+  bool spreads = false;
 };
 using Settings = std::vector<const Setting*>;
 
@@ -44,7 +46,8 @@ const std::vector<Setting>& all_settings();
 
 // "--keep-hours, --keep-kind"
 std::string option_names(const Settings& settings);
-// The settings with an option that `up --restart` can change.
+// The settings with an option that `up --restart` can change. `only_of_cluster`: only those that
+// must get the same value on each machine of the control plane.
 Settings changeable_settings(bool only_of_cluster = false);
 // All options with their keys and owners, and whether they can change.
 std::string settings_as_markdown();

@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <filesystem>
+#include <utility>
 
 #include <fmt/format.h>
 
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/numbers.h"
@@ -168,6 +170,16 @@ Status accept_registry_cas(C* c) {
     item.replace(name.size() + 1, file.size(), certificates);
   }
   return {};
+}
+
+Status accept_oidc_ca(C* c) {
+  std::string file = std::exchange(c->oidc_ca, "");
+  if (file.empty() || file == "off") return {};
+  auto text = read_option_file(file);
+  if (!text) return text.error();
+  c->oidc_ca = certificates_in(*text);
+  return unless(c->oidc_ca.empty(),
+                "needs certificates in PEM format, but " + file + " has none or a malformed one");
 }
 
 Status accept_plain_registries(C* c) {
@@ -425,12 +437,55 @@ std::vector<Setting> control_plane() { return {
    "N", "Hours for which the files of a deleted claim of kubus.io/local stay, so that `kubus undo` "
    "can bring them back; 0: delete them at once", 0, 100'000},
 };}
+
+// The first row resets the other --oidc-… settings.
+std::vector<Setting> authentication() { return {
+  {"oidc-issuer-url", "oidcIssuerURL", field<&C::oidc_issuer_url>(), kCluster, kWithRestart, "URL",
+   "Provider of OpenID Connect whose ID tokens the API accepts. off: none, which also resets the "
+   "other --oidc-… options", 0, 0, {}, accept_oidc_issuer},
+  {"oidc-client-id", "oidcClientID", field<&C::oidc_client_id>(), kCluster, kWithRestart, "ID",
+   "Client for which these tokens must be issued"},
+  {"oidc-ca-file", "oidcCA", field<&C::oidc_ca>(), kCluster, kWithRestart, "FILE",
+   "Certificate authority of the provider. off (default): the system's", 0, 0, {}, accept_oidc_ca},
+  {"oidc-username-claim", "oidcUsernameClaim", field<&C::oidc_username_claim>(), kCluster,
+   kWithRestart, "CLAIM", "Claim with the person's name"},
+  {"oidc-username-prefix", "oidcUsernamePrefix", field<&C::oidc_username_prefix>(), kCluster,
+   kWithRestart, "TEXT",
+   "Prefix of these names; - for none (default: none for the claim email, else the issuer's URL and "
+   "#)"},
+  {"oidc-groups-claim", "oidcGroupsClaim", field<&C::oidc_groups_claim>(), kCluster, kWithRestart,
+   "CLAIM", "Claim with the person's groups (default: people have no groups)"},
+  {"oidc-groups-prefix", "oidcGroupsPrefix", field<&C::oidc_groups_prefix>(), kCluster,
+   kWithRestart, "TEXT", "Prefix of these groups (default: none)"},
+  {"oidc-required-claim", "oidcRequiredClaims", field<&C::oidc_required_claims>(), kCluster,
+   kWithRestart, "CLAIM=VALUE", "Claim that a token must have; can be repeated. off: none", 0, 0,
+   {}, accept_oidc_required_claims},
+  {"oidc-signing-algs", "oidcSigningAlgs", field<&C::oidc_signing_algs>(), kCluster, kWithRestart,
+   "ALGORITHM,…",
+   "Accepted signatures: RS256 (default), RS384, RS512, ES256, ES384, ES512, PS256, PS384, PS512",
+   0, 0, {}, accept_oidc_algorithms},
+  {"authentication-config", "authenticationConfig", field<&C::authentication_config>(), kCluster,
+   kWithRestart, "FILE",
+   "Kubernetes' AuthenticationConfiguration, instead of the --oidc-… options: several providers, "
+   "and rules in CEL. The cluster keeps a copy. off: none", 0, 0, {}, accept_authentication_config},
+  {"service-account-issuer", "serviceAccountIssuers", field<&C::service_account_issuers>(),
+   kCluster, kWithRestart, "URL",
+   "Issuer in new tokens of service accounts; present tokens stay valid. The API then serves the "
+   "issuer's discovery document and public keys without credentials. If it is repeated, the first "
+   "counts. off: the default", 0, 0, {}, accept_account_issuers},
+  {"service-account-jwks-uri", "serviceAccountJWKSURI", field<&C::service_account_jwks_uri>(),
+   kCluster, kWithRestart, "URL",
+   "Address of the public keys in that document. off (default): /openid/v1/jwks below the issuer",
+   0, 0, {}, accept_jwks_uri},
+  {"", "authenticationChanged", field<&C::authentication_changed>(), kCluster},
+};}
 // clang-format on
 
 std::vector<Setting> rows() {
   std::vector<Setting> out;
   for (const auto& part : {identity_and_places(), node(), node_object(), control_plane()})
     out.insert(out.end(), part.begin(), part.end());
+  for (const Setting& row : authentication()) out.emplace_back(row).spreads = true;
   return out;
 }
 
@@ -484,6 +539,7 @@ Status check_settings(const ClusterConfig& c) {
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   if (Status s = settings_table::check_node_settings(c); !s) return s;
+  if (Status s = check_authentication(c); !s) return s;
   bool registries =
       !c.registry_mirrors.empty() || !c.registry_cas.empty() || !c.plain_http_registries.empty();
   if (registries && (c.node.empty() || !c.runtime_endpoint.empty()))

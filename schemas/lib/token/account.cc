@@ -14,6 +14,8 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr std::string_view kOwnIssuerClaim = "kubus.io/cluster-issuer";
+
 std::vector<std::string> audiences_in(const json::object& claims) {
   std::vector<std::string> out;
   const json::value* audiences = claims.if_contains("aud");
@@ -38,6 +40,13 @@ bool AccountToken::is_held_by(const Object& found, std::string_view text) const 
              codec::base64(as_bytes(text));
 }
 
+json::object with_issuer(json::object claims, std::string_view issuer) {
+  if (issuer.empty()) return claims;
+  claims["iss"] = issuer;
+  claims[kOwnIssuerClaim] = kIssuer;
+  return claims;
+}
+
 Result<AccountToken> read_account(const json::object& claims) {
   const json::object& about = kubus::object_in(claims, "kubernetes.io");
   const json::object &account = kubus::object_in(about, "serviceaccount"),
@@ -45,7 +54,7 @@ Result<AccountToken> read_account(const json::object& claims) {
   AccountToken out;
   out.ns = string_in(about, "namespace");
   out.account = string_in(account, "name");
-  if (string_in(claims, "iss") != kIssuer)
+  if (text_in(claims, "iss") != kIssuer && text_in(claims, kOwnIssuerClaim) != kIssuer)
     return Error(Code::kUnauthorized, "the bearer token has another issuer");
   if (out.ns.empty() || out.account.empty())
     return Error(Code::kUnauthorized, "the bearer token has no service account");

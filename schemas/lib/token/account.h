@@ -38,6 +38,11 @@ struct AccountToken {
   bool is_held_by(const Object& found, std::string_view text) const;
 };
 
+// Replaces the issuer in the claims of a new token, unless `issuer` is empty. read_account()
+// accepts such a token whatever the cluster's issuer is by then, so a change of the issuer ends
+// none.
+boost::json::object with_issuer(boost::json::object claims, std::string_view issuer);
+
 // Reads the claims that Verifier::verify() returned. kUnauthorized: they have another issuer, or
 // name no service account.
 Result<AccountToken> read_account(const boost::json::object& claims);

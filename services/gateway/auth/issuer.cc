@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/strings.h"
 #include "services/gateway/api/answers.h"
 
 namespace kubus::gateway {
@@ -9,14 +10,26 @@ namespace {
 
 constexpr const char* kKeysPath = "/openid/v1/jwks";
 
-// The keys are where the client has just reached this server: the issuer's own name resolves only
-// inside the cluster.
-std::string configuration(const HttpRequest& request, std::string_view algorithm) {
-  std::string host = request.header("host");
-  std::string base = host.empty() ? std::string(token::kIssuer) : "https://" + host;
+// Whether the request is for `document`, at the root or below the issuer's path.
+bool is_for_document(const HttpRequest& request, std::string_view document,
+                     std::string_view issuer) {
+  std::string_view path = request.path;
+  if (!path.ends_with(document)) return false;
+  path.remove_suffix(document.size());
+  size_t start = issuer.find('/', std::string_view("https://").size());
+  return path.empty() ||
+         (start != issuer.npos && trimmed(path, "/") == trimmed(issuer.substr(start), "/"));
+}
+
+// The name of the default issuer resolves only inside the cluster, so its keys are where the client
+// has just reached this server.
+std::string configuration(const HttpRequest& request, std::string_view algorithm,
+                          const IssuerNames& names) {
+  std::string host = request.header("host"), base(trimmed(names.issuer, "/"));
+  if (base.empty()) base = host.empty() ? std::string(token::kIssuer) : "https://" + host;
   return boost::json::serialize(boost::json::object{
-      {"issuer", token::kIssuer},
-      {"jwks_uri", base + kKeysPath},
+      {"issuer", names.issuer.empty() ? std::string(token::kIssuer) : names.issuer},
+      {"jwks_uri", names.jwks_uri.empty() ? base + kKeysPath : names.jwks_uri},
       {"response_types_supported", {"id_token"}},
       {"subject_types_supported", {"public"}},
       {"id_token_signing_alg_values_supported", boost::json::array{algorithm}}});
@@ -24,14 +37,14 @@ std::string configuration(const HttpRequest& request, std::string_view algorithm
 
 }  // namespace
 
-bool answer_issuer(Exchange& exchange, const token::Verifier* key) {
+bool answer_issuer(Exchange& exchange, const token::Verifier* key, const IssuerNames& names) {
   const HttpRequest& r = exchange.request();
   if (!key || r.method != "GET") return false;
-  if (r.path == "/.well-known/openid-configuration") {
-    answer_cacheable(exchange, "application/json", configuration(r, key->algorithm()));
+  if (is_for_document(r, "/.well-known/openid-configuration", names.issuer)) {
+    answer_cacheable(exchange, "application/json", configuration(r, key->algorithm(), names));
     return true;
   }
-  if (r.path != kKeysPath) return false;
+  if (!is_for_document(r, kKeysPath, names.issuer)) return false;
   boost::json::object keys{{"keys", boost::json::array{key->web_key()}}};
   answer_cacheable(exchange, "application/jwk-set+json", boost::json::serialize(keys));
   return true;

@@ -2,6 +2,8 @@
 
 #include <openssl/crypto.h>
 
+#include "services/gateway/auth/id_tokens.h"
+
 namespace kubus::gateway {
 namespace {
 
@@ -31,6 +33,7 @@ void Tokens::authenticate(const std::string& bearer, Done done) {
       ports_.clock.now() - found->second.checked < kTrusted)
     return done(found->second.peer);
   if (found != known_.end()) known_.erase(found);
+  if (id_tokens_ != nullptr && id_tokens_->authenticate(bearer, done)) return;
   auto read_token = read(bearer);
   if (!read_token) return done(read_token.error());
   check_account(bearer, std::make_shared<Known>(*std::move(read_token)), std::move(done));

@@ -18,6 +18,8 @@
 
 namespace kubus::gateway {
 
+class IdTokens;
+
 class Tokens {
  public:
   using Done = std::function<void(Result<Peer>)>;
@@ -25,6 +27,8 @@ class Tokens {
   // Without a key, every token is refused.
   Tokens(bus::Ports ports, kit::Client& client, std::unique_ptr<token::Verifier> key);
   ~Tokens();
+  // Passes the tokens of providers on to `id_tokens`, which must outlive this object.
+  void use(IdTokens* id_tokens) { id_tokens_ = id_tokens; }
   // Calls `done` once, now or later. kUnauthorized: the token is invalid; kUnavailable, kTimeout:
   // the store didn't answer.
   void authenticate(const std::string& bearer, Done done);
@@ -53,6 +57,7 @@ class Tokens {
 
   bus::Ports ports_;
   kit::Client& client_;
+  IdTokens* id_tokens_ = nullptr;
   std::unique_ptr<token::Verifier> key_;
   std::map<std::string, Known> known_;              // by token
   Guards of_tokens_{ports_.clock};                  // by token

@@ -56,7 +56,7 @@ wire::RequestT head_request(const schema::KindInfo& kind) {
   return request;
 }
 
-Object object_in(const kit::Answer& answer, const schema::KindInfo& kind) {
+Object answered_object(const kit::Answer& answer, const schema::KindInfo& kind) {
   const auto* bytes = answer.outcome().object();
   if (!bytes) return {};
   auto object = Object::from(kind, answer.payload().part({bytes->data(), bytes->size()}));
@@ -142,7 +142,7 @@ void WatchChannel::fetch_next_confidential() {
                  if (alive.expired() || waiting_.empty()) return;
                  kit::EventView event = waiting_.front();
                  waiting_.pop_front();
-                 append(event, answer ? object_in(*answer, kind_) : Object());
+                 append(event, answer ? answered_object(*answer, kind_) : Object());
                  if (!waiting_.empty()) fetch_next_confidential();
                });
 }

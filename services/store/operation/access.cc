@@ -8,6 +8,7 @@
 #include "schemas/lib/schema/custom_info.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/store/auth/impersonation.h"
+#include "services/store/auth/provider_names.h"
 #include "services/store/errors/errors.h"
 #include "services/store/guards/rights.h"
 #include "services/store/intake/incoming.h"
@@ -176,6 +177,8 @@ Status authorize_create(const Scope& s) {
 }
 
 Status authorize(const Scope& s) {
+  const wire::Identity* person = s.caller.impersonator ? s.caller.impersonator : s.caller.identity;
+  if (Status st = check_provider_name(person, s.view()); !st) return st;
   if (s.caller.impersonator != nullptr) {
     Status st =
         check_impersonation(*s.caller.impersonator, *s.caller.identity, s.env.roles, s.view());

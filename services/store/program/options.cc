@@ -74,6 +74,7 @@ void declare_options(Options* options) {
   options->text(
       "service-account-key", "FILE",
       "P-256 or RSA key that signs service account tokens, PEM; without it there are no tokens");
+  options->text("service-account-issuer", "URL", "Issuer in new tokens of service accounts");
   options->text("secrets-keys", "FILE",
                 "Keys that encrypt Secrets on disk; keep the file apart from the state. Without it "
                 "Secrets are stored in plain text");
@@ -128,6 +129,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.api_address = given.text("api-address");
   store.reserved_address = given.text("reserved-address");
   store.executor.outline_ahead = true;
+  store.token_issuer = given.text("service-account-issuer");
   store.ingress = given.flag("ingress");
   store.pod_eviction_seconds = given.number("pod-eviction-seconds");
   store.cloud_provider = given.flag("cloud-provider");

@@ -7,12 +7,14 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/token/account.h"
 #include "schemas/lib/token/token.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/errors/errors.h"
+#include "services/store/operation/input.h"
 #include "services/store/operation/kind_context.h"
 #include "services/store/verbs/verbs.h"
 
@@ -176,8 +178,8 @@ Status run_token(Scope& s, const json::object& request) {
   if (audiences.empty()) audiences.emplace_back(token::kIssuer);
   KindContext context(s, *s.kind, s.ns, s.name);
   int64_t now = context.now_unix_seconds;
-  auto made =
-      s.env.signer->sign(claims_of(s, account.object(*s.kind), audiences, bound, now, *seconds));
+  auto made = s.env.signer->sign(token::with_issuer(
+      claims_of(s, account.object(*s.kind), audiences, bound, now, *seconds), s.env.token_issuer));
   if (!made) return made.error();
   json::object answer = request;
   json::object& out = kinds::make_object(answer, "spec");

@@ -29,14 +29,15 @@ Result<std::string> new_token(const Scope& s, const Draft& draft, const Object& 
       {"namespace", draft.ns},
       {"serviceaccount", {{"name", account.name()}, {"uid", account.uid()}}},
       {"secret", {{"name", draft.name}, {"uid", draft.before.object(*draft.kind).uid()}}}};
-  return s.env.signer->sign({{"aud", json::array{token::kIssuer}},
-                             {"exp", now + kSecretTokenSeconds},
-                             {"iat", now},
-                             {"iss", token::kIssuer},
-                             {"jti", s.env.ports.random.uuid()},
-                             {"kubernetes.io", std::move(about)},
-                             {"sub", "system:serviceaccount:" + std::string(draft.ns) + ":" +
-                                         std::string(account.name())}});
+  json::object claims{{"aud", json::array{token::kIssuer}},
+                      {"exp", now + kSecretTokenSeconds},
+                      {"iat", now},
+                      {"iss", token::kIssuer},
+                      {"jti", s.env.ports.random.uuid()},
+                      {"kubernetes.io", std::move(about)},
+                      {"sub", "system:serviceaccount:" + std::string(draft.ns) + ":" +
+                                  std::string(account.name())}};
+  return s.env.signer->sign(token::with_issuer(std::move(claims), s.env.token_issuer));
 }
 
 }  // namespace

@@ -100,8 +100,10 @@ struct ApiClient::Impl {
   Impl(asio::io_context& l, const ApiAccess& a)
       : access(a), loop(l), tls(asio::ssl::context::tls_client) {
     tls.add_certificate_authority(asio::buffer(a.ca));
-    tls.use_certificate_chain(asio::buffer(a.certificate));
-    tls.use_private_key(asio::buffer(a.key), asio::ssl::context::pem);
+    if (a.token.empty()) {
+      tls.use_certificate_chain(asio::buffer(a.certificate));
+      tls.use_private_key(asio::buffer(a.key), asio::ssl::context::pem);
+    }
     tls.set_verify_mode(asio::ssl::verify_peer);
     tls.set_verify_callback(asio::ssl::host_name_verification(a.host));
   }
@@ -153,6 +155,8 @@ ApiClient::Awaitable<ApiResponse> ApiClient::Impl::send(const char* method, std:
   request.assign(method).append(" ").append(path).append(" HTTP/1.1\r\nHost: ");
   request.append(access.host).append(":").append(access.port);
   request.append("\r\nAccept: application/json\r\n");
+  if (!access.token.empty())
+    request.append("Authorization: Bearer ").append(access.token).append("\r\n");
   if (!body.empty()) {
     request.append("Content-Type: application/json\r\nContent-Length: ");
     request.append(std::to_string(body.size())).append("\r\n");

@@ -12,6 +12,7 @@ namespace kubus::bench {
 struct ApiAccess {
   std::string host, port;
   std::string ca, certificate, key;  // PEM
+  std::string token = {};            // instead of the certificate
 };
 
 // Reads a kubeconfig that `kubus up` wrote. Any failure ends the program.
