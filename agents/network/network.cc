@@ -21,12 +21,17 @@ std::optional<Machine> machine_of(const Object& node) {
   auto pods = agents::pod_range_of(node, ip::Family::kV4);
   if (!address || !pods) return std::nullopt;
   return Machine{*address, *pods, agents::pod_range_of(node, ip::Family::kV6),
-                 agents::internal_address_of(node, ip::Family::kV6)};
+                 agents::internal_address_of(node, ip::Family::kV6),
+                 agents::wireguard_peer_of(node)};
 }
 
 size_t nodes_in(const State& state) {
-  return static_cast<size_t>(std::ranges::count_if(
-      state.routes, [](const auto& route) { return route.first.family() == ip::Family::kV4; }));
+  return static_cast<size_t>(std::ranges::count_if(state.routes, [](const auto& entry) {
+    const auto& [range, route] = entry;
+    // WireGuard also has routes for entire ranges and for single addresses.
+    return range.family() == ip::Family::kV4 &&
+           (route.gateway.number != 0 || ip::bits_of(range) == ip::node_bits(range.family()));
+  }));
 }
 
 }  // namespace
@@ -39,7 +44,15 @@ Network::Network(bus::Ports ports, Kernel& kernel, NetworkOptions options)
       nodes_(ports, client_,
              {.kind = &schema::builtin_kind("", "nodes"), .trim = agents::route_part_of},
              bus::kNetworkSelection),
-      machines_(std::move(options_.kept)) {
+      machines_(std::move(options_.kept)),
+      reporter_(ports, client_, options_.cluster.node) {
+  if (options_.device != nullptr) {
+    mesh_.emplace(ports, *options_.device, options_.cluster, machines_,
+                  MeshEvents{[this] {
+                               if (!machines_.empty()) arm_all();
+                             },
+                             [this] { publish(); }});
+  }
   kernel_.on_change([this] { arm_all(); });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   nodes_.on_synced([this] { on_synced(); });
@@ -94,6 +107,20 @@ State Network::plan_for(const Machines& machines) {
 
 void Network::update() {
   timer_.reset();
+  if (mesh_) mesh_->prepare();
+  update_routes();
+  if (mesh_) mesh_->connect();
+  publish();
+}
+
+// Without WireGuard, this withdraws an earlier key.
+void Network::publish() {
+  auto self = machines_.find(options_.cluster.node);
+  if (self == machines_.end() || (mesh_ && mesh_->report().peer.key.empty())) return;
+  reporter_.set(mesh_ ? mesh_->report() : Report(), self->second.wireguard);
+}
+
+void Network::update_routes() {
   bool done = !std::exchange(all_changed_, false) && trouble_.empty() && update_changed();
   changed_.clear();
   if (done) return;

@@ -4,9 +4,12 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "agents/network/routes/plan.h"
+#include "agents/network/wireguard/mesh.h"
+#include "agents/network/wireguard/reporter.h"
 #include "bus/kit/client.h"
 #include "bus/kit/selection.h"
 #include "bus/ports/ports.h"
@@ -19,6 +22,7 @@ struct NetworkOptions {
   Machines kept;  // of an earlier run
   // Called after changes; in a large cluster up to some seconds later. May be empty.
   std::function<void(const Machines&)> keep;
+  Device* device = nullptr;  // set with `cluster.wireguard`
 };
 
 class Network {
@@ -33,6 +37,8 @@ class Network {
   void arm();
   void arm_all();
   void update();
+  void update_routes();
+  void publish();
   bool update_changed();
   State plan_for(const Machines& machines);
   void report(const Status& status, size_t routes);
@@ -49,6 +55,8 @@ class Network {
   std::optional<Tunnel> tunnel_;  // as last planned
   std::string trouble_;           // the last logged failure
   size_t routes_ = 0;
+  Reporter reporter_;
+  std::optional<Mesh> mesh_;
   std::unique_ptr<bus::Timer> timer_, retry_timer_, keep_timer_;
 };
 

@@ -52,7 +52,10 @@ proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
                             .services = services,
                             .bridge = given.flag("foreign-network") ? "" : given.text("id"),
                             .ipvs = mode == proxy::Mode::kIpvs,
-                            .firewalld_policies = given.flag("firewalld-policies")};
+                            .firewalld_policies = given.flag("firewalld-policies"),
+                            .wireguard = given.text("wireguard-interface"),
+                            .wireguard_port = static_cast<uint16_t>(given.number("wireguard-port")),
+                            .tunnel_address = given.text("tunnel-address")};
   for (const std::string& port : given.list("open-port"))
     out.ports.insert(static_cast<uint16_t>(std::strtoul(port.c_str(), nullptr, 10)));
   out.ports.erase(0);
@@ -196,6 +199,9 @@ int main(int argc, char** argv) {
                        "Another plugin connects the Pods: NetworkPolicies can't recognize the "
                        "Ingress controller");
   program.options.text("tunnel", "NAME", "VXLAN interface that leads to the other nodes", "");
+  program.options.text("wireguard-interface", "NAME", "WireGuard interface that replaces it", "");
+  program.options.number("wireguard-port", "PORT", "Its UDP port").range(1, UINT16_MAX);
+  program.options.text("tunnel-address", "ADDRESS", "Address of this node behind NAT", "");
   program.options.list("open-port", "PORT",
                        "TCP port of this node that its firewall opens for the node's Pods");
   program.options.flag("firewalld-policies",

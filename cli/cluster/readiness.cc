@@ -32,10 +32,6 @@ boost::json::object ready_condition_of(const Object& node) {
   return {};
 }
 
-bool is_ready(const Object& node) {
-  return text_in(ready_condition_of(node), "status") == "True";
-}
-
 bool lacks_only_network_plugin(const Object& node) {
   return text_in(ready_condition_of(node), "message").starts_with(phrase::kNoNetworkPlugin);
 }
@@ -84,7 +80,7 @@ class Readiness {
     std::printf("  store      answers\n");
     if (config_.hollow > 0) {
       std::string last = std::string(kHollowPrefix) + "-" + std::to_string(config_.hollow - 1);
-      if (Status s = wait_for({nodes, "", last}, is_ready); !s) return s;
+      if (Status s = wait_for({nodes, "", last}, is_ready_node); !s) return s;
       std::printf("  nodes      %d simulated nodes\n", config_.hollow);
     }
     if (config_.node.empty()) return {};
@@ -98,7 +94,7 @@ class Readiness {
       // The Node may still be Ready from before a stop.
       bool has_runtime = !config_.runtime_endpoint.empty() ||
                          exists(agents::containerd_socket(session_.layout().containerd()));
-      return has_runtime && (needs_plugin || is_ready(node));
+      return has_runtime && (needs_plugin || is_ready_node(node));
     });
     if (s) {
       std::printf("  node       %s is %s\n", config_.node.c_str(),
@@ -154,6 +150,10 @@ class Readiness {
 };
 
 }  // namespace
+
+bool is_ready_node(const Object& node) {
+  return text_in(ready_condition_of(node), "status") == "True";
+}
 
 Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds) {
   if (seconds == 0) return {};

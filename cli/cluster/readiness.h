@@ -4,6 +4,7 @@
 #include "agents/machine/state/config.h"
 #include "cli/command/machine.h"
 #include "schemas/lib/base/result.h"
+#include "schemas/lib/object.h"
 
 namespace kubus::cli {
 
@@ -11,5 +12,7 @@ namespace kubus::cli {
 // if another program has one of the cluster's ports (kConflict). kTimeout names what is not ready
 // and which components fail.
 Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds);
+
+bool is_ready_node(const Object& node);
 
 }  // namespace kubus::cli

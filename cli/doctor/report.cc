@@ -9,11 +9,13 @@
 
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/providers.h"
 #include "cli/doctor/webhooks.h"
+#include "cli/doctor/wireguard.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/kinds/storage/directories.h"
@@ -135,6 +137,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   }
   auto check_node = [&] {
     report_volumes(**session, config, &out);
+    if (runs && uses_wireguard(config)) add_to_report(check_wireguard(**session, config), &out);
     if (runs && !config.node.empty()) add_to_report(check_pod_network(**session, config), &out);
   };
   if (config.joined()) {

@@ -6,6 +6,7 @@
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/prepare.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/environment.h"
@@ -27,6 +28,9 @@ void declare(Options* options) {
       .require();
   options->flag("control-plane", "Also run the control plane here; needs a token for that");
   options->text("key", "KEY", "Key that `kubus token create --control-plane` printed");
+  options->text("behind-nat", "on|off",
+                "Whether other machines reach this one only through WireGuard: behind NAT, or with "
+                "a changing address (default: on if the cluster sees another address)");
   declare_settings(options, true);
   declare_wait_option(options);
   declare_foreground_option(options);
@@ -56,11 +60,36 @@ Status end_previous_node(const Layout& layout) {
   if (!previous) return {};
   if (Status s = stop_supervisor(lock_owner(layout.lock())); !s) return s;
   if (Status s = stop_node(*previous, layout); !s) return s;
-  std::string network = layout.containerd() + "/cni";
-  std::error_code code;
-  std::filesystem::remove_all(network, code);
-  return code ? Error(Code::kInternal, "cannot remove " + network + ": " + code.message())
-              : Status();
+  for (const std::string& network : {layout.containerd() + "/cni", layout.network()}) {
+    std::error_code code;
+    std::filesystem::remove_all(network, code);
+    if (code) return Error(Code::kInternal, "cannot remove " + network + ": " + code.message());
+  }
+  return {};
+}
+
+// nullopt: the cluster's view of this machine decides.
+Result<std::optional<bool>> requested_nat(const Invocation& call) {
+  auto given = text_given(call, "behind-nat");
+  if (given && given != "on" && given != "off")
+    return Error(Code::kBadRequest, "--behind-nat must be on or off");
+  bool reachable = call.options.flag("control-plane") || text_given(call, "ingress") == "on";
+  if (given == "on" && reachable)
+    return Error(Code::kBadRequest, "--behind-nat on excludes --control-plane and --ingress on");
+  if (given || call.options.flag("control-plane")) return std::optional(given == "on");
+  return std::optional<bool>();
+}
+
+Status prepare_wireguard(const Layout& layout, ClusterConfig* config) {
+  if (!uses_wireguard(*config)) return {};
+  if (Status s = hold_tunnel_address(*config, layout); !s) return s;
+  if (Status s = choose_wireguard_port(layout, config); !s) return s;
+  std::printf("  network    WireGuard on UDP port %d\n", config->wireguard_port);
+  if (config->behind_nat) {
+    std::printf("             behind NAT: its address is %s, and it serves no Ingresses\n",
+                config->address.c_str());
+  }
+  return {};
 }
 
 // Returns whether the previous node serves Ingresses. Its ports are in use until it ends.
@@ -154,13 +183,18 @@ Status run(const Invocation& call) {
   if (!note) return note.error();
   if (!note->empty()) std::printf("  note       %s\n", note->c_str());
   if (Status s = check_ready(*config, layout); !s) return s;
-  JoinRequest request{*server, call.options.text("token"), call.options.text("ca-hash")};
+  auto behind_nat = requested_nat(call);
+  if (!behind_nat) return behind_nat.error();
+  JoinRequest request{*server, call.options.text("token"), call.options.text("ca-hash"),
+                      *behind_nat};
   auto files = shared_files(call, request, *config);
   if (!files) return files.error();
   if (Status s = join_cluster(request, layout, &*config); !s) return s;
   if (Status s = end_previous_node(layout); !s) return s;
   std::printf("node %s of the cluster %s\n", config->node.c_str(), config->name.c_str());
+  if (Status s = prepare_wireguard(layout, &*config); !s) return s;
   std::fflush(stdout);
+  inherited &= !config->behind_nat;
   std::string taken = inherited ? keep_ingress(ingress, &*config, &claims) : "";
   if (!taken.empty()) std::printf("  note       %s\n", taken.c_str());
   auto shared = take_places(*files, layout, &*config, &claims);

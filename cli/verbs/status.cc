@@ -6,6 +6,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -132,6 +133,9 @@ Status run(const Invocation& call) {
               layout.dir.c_str(), pid);
   if (std::string added = machine::read_added_ranges(layout); !added.empty())
     std::printf("  Pod ranges %s,%s\n", config->pod_cidr.c_str(), added.c_str());
+  if (uses_wireguard(*config) && !config->node.empty())
+    std::printf("  network    WireGuard on UDP port %d%s\n", config->wireguard_port,
+                config->behind_nat ? ", behind NAT" : "");
   if (config->joined()) {
     std::printf("  API        https://%s\n", config->server.c_str());
     Status running = print_components(layout);

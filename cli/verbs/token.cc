@@ -6,13 +6,17 @@
 #include "agents/machine/join/plane_token.h"
 #include "agents/machine/members/changes.h"
 #include "agents/machine/setup/places.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
 #include "bus/kit/requests.h"
 #include "cli/cluster/other_machines.h"
+#include "cli/cluster/pod_network.h"
+#include "cli/cluster/pod_ranges.h"
 #include "cli/command/session.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 
@@ -65,6 +69,15 @@ std::string random_text(bus::Random& random, size_t length) {
   return out;
 }
 
+// The `up` that created the cluster may have ended before it did this.
+Status record_wireguard(Session& session, const ClusterConfig& config) {
+  if (!uses_wireguard(config)) return {};
+  auto cluster = get_cluster_namespace(session);
+  if (!cluster) return cluster.error();
+  return cluster->annotation(agents::kPodNetworkAnnotation) ? Status()
+                                                            : record_network(session, true);
+}
+
 Status create(const Invocation& call) {
   auto ttl = parse_duration(call.options.text("ttl"));
   if (!ttl || ttl->count() <= 0)
@@ -79,6 +92,7 @@ Status create(const Invocation& call) {
   if (!config) return config.error();
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   if (!ca) return ca.error();
+  if (Status s = record_wireguard(**session, *config); !s) return s;
   std::error_code ignored;
   std::filesystem::remove(programs_only_file((*session)->layout()), ignored);
   if (Status s = for_plane ? accept_members(**session, &*config, api_address) : Status(); !s)

@@ -11,6 +11,7 @@
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/prepare.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
@@ -22,6 +23,7 @@
 #include "cli/cluster/foreground.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/other_machines.h"
+#include "cli/cluster/pod_network.h"
 #include "cli/cluster/readiness.h"
 #include "cli/cluster/starting.h"
 #include "cli/command/verb.h"
@@ -221,8 +223,13 @@ class DirectoryLock {
   int fd_ = -1;
 };
 
-Status start(const Invocation& call, const Layout& layout, const ClusterConfig& config) {
+Status start(const Invocation& call, const Layout& layout, ClusterConfig config) {
   if (Status s = check_ready(config, layout); !s) return s;
+  uint16_t port = config.wireguard_port;
+  if (Status s = choose_wireguard_port(layout, &config); !s) return s;
+  if (port != 0 && port != config.wireguard_port)
+    std::printf("  note       UDP port %d is in use; WireGuard takes %d\n", port,
+                config.wireguard_port);
   std::printf("cluster %s in %s\n", config.name.c_str(), layout.dir.c_str());
   std::fflush(stdout);
   if (Status s = prepare(config, layout, ::time(nullptr)); !s) return s;
@@ -273,6 +280,58 @@ double now_seconds() {
   return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_nsec) / 1e9;
 }
 
+// Returns the network to which the cluster switches once it runs, if any. For an existing
+// cluster, it removes that option from `requested` and `changed`.
+Result<std::optional<std::string>> take_switch(const Invocation& call,
+                                               const Result<ClusterConfig>& present,
+                                               ClusterConfig* requested, Settings* changed) {
+  std::optional<std::string> out;
+  if (present) {
+    auto other = take_network_switch(*present, requested);
+    if (!other) return other;
+    out = *other;
+    if (out) std::erase_if(*changed, [](const Setting* s) { return s->option == "network"; });
+    if (present->joined()) return out;
+  }
+  // Repeating the option continues a switch.
+  return text_given(call, "network") == "wireguard" ? text_given(call, "network") : out;
+}
+
+Status finish_switch(const Invocation& call, const Layout& layout,
+                     const std::optional<std::string>& network) {
+  if (!network) return {};
+  return switch_network(layout, *network, static_cast<int>(call.options.number("wait")));
+}
+
+// Gives a machine behind NAT its address, which the later steps bind to.
+Status check_joined(const Layout& layout, const ClusterConfig& config) {
+  if (Status s = check_membership(layout, config, ::time(nullptr)); !s) return s;
+  if (config.behind_nat && config.ingress)
+    return Error(Code::kBadRequest, "a machine behind NAT can't serve Ingresses");
+  return hold_tunnel_address(config, layout);
+}
+
+// Sets `requested` to the settings of an existing cluster with the options, and returns those that
+// changed.
+Result<Settings> take_changes(const Invocation& call, const Layout& layout, ClusterConfig* config,
+                              ClusterConfig* requested) {
+  if (Status s = check_not_removed(layout); !s) return s.error();
+  if (Status s = take_backup_settings(layout, config); !s) return s.error();
+  *requested = *config;
+  auto taken = take_options(call, requested);
+  if (!taken) return taken.error();
+  if (Settings ignored = ignored_options(call.options, *config); !ignored.empty())
+    note("a node ignores " + option_names(ignored) + "; set that on the control plane");
+  if (Status s = check_fixed_settings(*taken, *config, *requested); !s) return s.error();
+  if (Status s = check_settings(*requested); !s) return s.error();
+  if (Status s = check_balancers_beside_pods(*requested, layout); !s) return s.error();
+  if (requested->api_names != config->api_names && !exists(layout.pki("ca.key")))
+    return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
+  if (Status s = config->joined() ? check_joined(layout, *requested) : Status(); !s)
+    return s.error();
+  return taken;
+}
+
 Status run(const Invocation& call) {
   prepare_own_process();
   double began = now_seconds();
@@ -289,23 +348,12 @@ Status run(const Invocation& call) {
   ClusterConfig requested;
   Settings changed;
   if (config) {
-    if (Status s = check_not_removed(layout); !s) return s;
-    if (Status s = take_backup_settings(layout, &*config); !s) return s;
-    requested = *config;
-    auto taken = take_options(call, &requested);
+    auto taken = take_changes(call, layout, &*config, &requested);
     if (!taken) return taken.error();
     changed = *taken;
-    if (Settings ignored = ignored_options(call.options, *config); !ignored.empty())
-      note("a node ignores " + option_names(ignored) + "; set that on the control plane");
-    if (Status s = check_fixed_settings(changed, *config, requested); !s) return s;
-    if (Status s = check_settings(requested); !s) return s;
-    if (Status s = check_balancers_beside_pods(requested, layout); !s) return s;
-    if (requested.api_names != config->api_names && !exists(layout.pki("ca.key")))
-      return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
   }
-  if (config && config->joined()) {
-    if (Status s = check_membership(layout, requested, ::time(nullptr)); !s) return s;
-  }
+  auto network = take_switch(call, config, &requested, &changed);
+  if (!network) return network.error();
   pid_t pid = config ? lock_owner(layout.lock()) : 0;
   if (pid != 0 && is_stopping(layout.status())) {
     if (Status s = stop_supervisor(pid); !s) return s;
@@ -320,10 +368,12 @@ Status run(const Invocation& call) {
     if (!changed.empty())
       note("add --restart to apply " + option_names(changed) + " to the running cluster");
     Status s = wait_until_ready(layout, *config, static_cast<int>(call.options.number("wait")));
-    if (s || lock_owner(layout.lock()) != 0) return s;
+    if (s) return finish_switch(call, layout, *network);
+    if (lock_owner(layout.lock()) != 0) return s;
     std::printf("it has stopped in the meantime; starting it again\n");
   }
   Status s = config ? start_again(call, layout, requested) : create(call, layout);
+  if (s) s = finish_switch(call, layout, *network);
   if (!s) return s;
   for (const std::string& command : taint_commands(config ? *config : requested, requested))
     note("a node can't remove or change its taints; run `" + command + "`");
@@ -343,7 +393,7 @@ extern const Verb kVerb{
     .details =
         "A cluster keeps the settings that it was created with. Later, `up` can change only " +
         option_names(changeable_settings()) +
-        ", and --network between auto and vxlan; add `--restart` if the cluster is running. It "
+        ", and --network unless it is none; add `--restart` if the cluster is running. It "
         "rejects other values for the other settings.",
     .examples = {{"kubus up"},
                  {"kubus up --state /srv/test --api-port 7443 --bus-port 5222"},

@@ -16,7 +16,7 @@ from parts import Origins, PartsError
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 LOADER_FD = 250  # see launcher.c; shells use none near it, and it is below every usual limit
-GO_HELPERS = ["nats-server", "containerd", "containerd-shim-runc-v2", "ctr", "runc"]
+GO_HELPERS = ["nats-server", "wireguard-go", "containerd", "containerd-shim-runc-v2", "ctr", "runc"]
 # The system's iptables comes first, because Docker and earlier Pods have their rules in its backend. Its modprobe knows its kernel's modules.
 IPTABLES = [f"{family}tables{verb}" for family in ("ip", "ip6") for verb in ("", "-save", "-restore")]
 APPLETS = ["cp", "gzip", "modprobe", "mount", "sync", "tar", "umount"]
@@ -111,7 +111,7 @@ class Bundle:
                 self.copy(program, self.folder / "cni" / program.name, "cni-plugins")
         self.copy_from_debian(self.find_library("ld-linux-*"), self.folder / "lib/ld.so")
         self.copy_from_debian(root / "bin/busybox", helpers / "busybox")
-        for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
+        for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/bin/wg", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
         for extension in (self.libraries / "xtables").glob("lib[ix]*.so"):
             self.copy_from_debian(extension, self.folder / "lib/xtables" / extension.name)

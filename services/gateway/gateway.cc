@@ -8,6 +8,7 @@
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/token/person.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/common/net/bytestream/tickets.h"
 #include "services/common/net/reach/client.h"
 #include "services/common/net/remote/frames.h"
@@ -169,6 +170,9 @@ void Gateway::reject_unauthenticated(Exchange& exchange, const Error& why) {
 void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
+  if (r.path == agents::kClientAddressPath)
+    return answer_json(*exchange, 200,
+                       boost::json::serialize(boost::json::object{{"address", r.address}}));
   if (r.path == "/metrics" || r.path == kProvidersPath)
     return answer_guarded_path(std::move(exchange));
   if (health_check_of(r) == "ping") return answer_text(*exchange, 200, "ok");

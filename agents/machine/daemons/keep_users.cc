@@ -3,6 +3,7 @@
 #include "agents/machine/bus_users/keeper.h"
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/join/range_keeper.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/host/host.h"
@@ -37,6 +38,8 @@ Status keep_users(const Layout& layout) {
     Object now = cluster.find("", "kube-system");
     if (Status s = now ? adopt_added_ranges(layout, now) : Status(); !s)
       host.ports().log.warn("Pod ranges not updated: " + s.error().message);
+    if (Status s = now ? adopt_pod_network(layout, now) : Status(); !s)
+      host.ports().log.warn("Pod network not switched: " + s.error().message);
   });
   if (!is_replicated(layout)) cluster.start();
   host.run();

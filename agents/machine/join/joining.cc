@@ -5,12 +5,17 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/host/node/wireguard.h"
+#include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
 
@@ -32,7 +37,10 @@ struct Access {
 json::object credential(const ClusterConfig& config, const std::string& hash,
                         const Access& access) {
   json::object annotations{{token::kReleaseAnnotation, version()},
-                           {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)}};
+                           {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)},
+                           {agents::kWireguardSupportAnnotation, wireguard_support(config)}};
+  if (uses_wireguard(config)) annotations[agents::kPodNetworkAnnotation] = config.network;
+  if (config.behind_nat) annotations[agents::kBehindNatAnnotation] = "true";
   return {{"apiVersion", "kubus.io/v1"},
           {"kind", "NodeCredential"},
           {"metadata", {{"name", config.node}, {"annotations", std::move(annotations)}}},
@@ -50,6 +58,59 @@ Error explain(const Error& error, const ClusterConfig& config) {
                                     "else choose another name with --node, or run `kubus node "
                                     "remove " +
                                     config.node + "` on a machine of the control plane");
+}
+
+// Returns whether to join as a machine behind NAT.
+Result<bool> is_behind_nat(const JoinRequest& request, const ClusterConfig& config) {
+  auto answer =
+      request_first(request.server, request.ca_hash, request.token, agents::kClientAddressPath, {});
+  if (answer) {
+    return request.behind_nat.value_or(string_in(answer->object, "address") !=
+                                       address_towards(request.server.host));
+  }
+  Code code = answer.error().code;
+  if (code == Code::kUnavailable || code == Code::kUnauthorized) return answer.error();
+  if (!uses_wireguard(config) && request.behind_nat != true) return false;
+  return Error(Code::kConflict, "the control plane's programs are too old for WireGuard");
+}
+
+// Chooses the address at random: the store refuses one that another node has.
+Result<FirstAnswer> create_behind_nat(const JoinRequest& request, const std::string& hash,
+                                      const Access& access, ClusterConfig* config) {
+  constexpr int kTries = 10;
+  constexpr unsigned kNetworks = 256, kHosts = 254;
+  ClusterConfig next = *config;
+  next.behind_nat = true;
+  // Clients couldn't reach its address.
+  next.ingress = false;
+  next.node_labels.emplace_back("node.kubernetes.io/exclude-from-external-load-balancers=true");
+  for (int tries = 1;; ++tries) {
+    unsigned random = parse_integer<unsigned>(random_password().substr(0, 8), 16).value_or(0);
+    unsigned offset = random % kNetworks * kNetworks + 1 + random / kNetworks % kHosts;
+    next.address = ip::text_of(agents::tunnel_range().first + offset);
+    auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
+                                credential(next, hash, access));
+    if (answer) *config = next;
+    if (answer || tries == kTries || !has_phrase(answer.error().message, agents::kAddressOfNode))
+      return answer;
+  }
+}
+
+Result<FirstAnswer> create_credential(const JoinRequest& request, const std::string& hash,
+                                      const Access& access, ClusterConfig* config) {
+  auto behind_nat = is_behind_nat(request, *config);
+  if (!behind_nat) return behind_nat.error();
+  if (*behind_nat) {
+    auto answer = create_behind_nat(request, hash, access, config);
+    if (answer || request.behind_nat || uses_wireguard(*config) ||
+        !answer.error().message.ends_with(agents::kUsesNoWireguard))
+      return answer;
+    std::printf(
+        "  note       the cluster sees this machine at another address. Behind NAT, its Pods and\n"
+        "             logs are out of reach unless the cluster has `--network wireguard`\n");
+  }
+  return request_first(request.server, request.ca_hash, request.token, kPath,
+                       credential(*config, hash, access));
 }
 
 Status take_facts(const json::object& status, ClusterConfig* config, Access* access) {
@@ -123,13 +184,18 @@ Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterCon
   auto signing = pki::make_request("system:node:" + config->node);
   if (!signing) return signing.error();
   access.request = *std::move(signing);
-  auto answer = request_first(request.server, request.ca_hash, request.token, kPath,
-                              credential(*config, *hash, access));
+  auto answer = create_credential(request, *hash, access, config);
   if (!answer) return explain(answer.error(), *config);
   if (Status s = take_facts(object_in(answer->object, "status"), config, &access); !s) return s;
   const json::object& annotations = object_in(object_in(answer->object, "metadata"), "annotations");
   boost::system::error_code none;
   access.tickets = json::parse(text_in(annotations, bus::kTicketsAnnotation), none);
+  set_wireguard(text_in(annotations, agents::kPodNetworkAnnotation) == agents::kWireguardNetwork,
+                config);
+  // Clients with several servers notice a dead connection within seconds. A change of the address
+  // leaves one.
+  if (config->behind_nat && access.bus.size() == 1)
+    access.bus.push_back(json::value(access.bus[0]));
   config->server = request.server.str();
   config->api_port = request.server.port;
   if (Status s = leave_control_plane(layout); !s) return s;

@@ -91,7 +91,7 @@ Status check_membership(const Layout& layout, const ClusterConfig& config, int64
   }
   if (!pki::covers(*certificate, {.ip_addresses = {config.address}}))
     return lost("this machine joined with another address than " + config.address);
-  if (free_port(config.address, 0) == 0)
+  if (!config.behind_nat && free_port(config.address, 0) == 0)
     return lost("this machine no longer has the address " + config.address);
   return {};
 }

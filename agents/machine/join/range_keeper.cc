@@ -5,12 +5,14 @@
 #include <csignal>
 #include <utility>
 
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/claims.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/wireguard.h"
 
 namespace kubus::machine {
 namespace {
@@ -62,6 +64,7 @@ void RangeKeeper::on_node(const Object& node) {
   if (!node) return;
   if (!before || before.uid() != node.uid()) report_networks();
   std::string announced(node.annotation(agents::kAddedRangesAnnotation).value_or(""));
+  announced.append(" ").append(node.annotation(agents::kPodNetworkAnnotation).value_or(""));
   if (std::exchange(announced_, announced) != announced) read_ranges();
 }
 
@@ -71,8 +74,9 @@ void RangeKeeper::read_ranges() {
   client_.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"},
               [this](const Result<Object>& cluster) {
                 Status s = cluster ? adopt_added_ranges(layout_, *cluster) : cluster.error();
+                if (s) s = adopt_pod_network(layout_, *cluster);
                 if (s) return;
-                ports_.log.warn("Pod ranges not updated: " + s.error().message);
+                ports_.log.warn("Pod network not updated: " + s.error().message);
                 read_timer_ = ports_.clock.after(kReadRangesAgain, [this] { read_ranges(); });
               });
 }
@@ -80,8 +84,12 @@ void RangeKeeper::read_ranges() {
 void RangeKeeper::report_networks() {
   report_timer_ = ports_.clock.after(kCheckNetworksEvery, [this] { report_networks(); });
   std::string networks = ip::cidrs_of(other_networks(config_, layout_));
-  if (!node_ || node_.annotation(agents::kNetworksAnnotation) == networks) return;
-  boost::json::object annotations{{agents::kNetworksAnnotation, networks}};
+  std::string support = wireguard_support(config_);
+  if (!node_ || (node_.annotation(agents::kNetworksAnnotation) == networks &&
+                 node_.annotation(agents::kWireguardSupportAnnotation) == support))
+    return;
+  boost::json::object annotations{{agents::kNetworksAnnotation, networks},
+                                  {agents::kWireguardSupportAnnotation, support}};
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   client_.merge_patch(node_.key(), boost::json::serialize(patch), {.return_object = false},
                       [this](const Result<Object>& answer) {

@@ -1,5 +1,5 @@
-// Keeps this machine's list of added Pod ranges current, and reports its own networks, which new
-// ranges must not overlap. Loop thread only.
+// Keeps this machine's list of added Pod ranges and its use of WireGuard current. Reports its own
+// networks, which new ranges must not overlap, and whether it can use WireGuard. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -38,7 +38,7 @@ class RangeKeeper {
   ClusterConfig config_;
   Layout layout_;
   Object node_;
-  std::optional<std::string> announced_;  // the list on the Node
+  std::optional<std::string> announced_;  // the list and the network on the Node
   std::unique_ptr<bus::Timer> read_timer_, report_timer_;
 };
 

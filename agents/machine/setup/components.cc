@@ -9,6 +9,7 @@
 #include <algorithm>
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/queue_server.h"
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/authentication.h"
@@ -191,6 +192,13 @@ void add_pod_ranges(const ClusterConfig& c, const Layout& layout, ChildSpec* spe
     spec->argv.insert(spec->argv.end(), {"--added-pod-cidr", added});
 }
 
+// For the proxy and the network agent.
+void add_wireguard(const ClusterConfig& c, const Layout& layout, ChildSpec* spec) {
+  spec->argv.insert(spec->argv.end(), {"--wireguard-interface", layout.wireguard_interface(),
+                                       "--wireguard-port", std::to_string(c.wireguard_port)});
+  if (c.behind_nat) spec->argv.insert(spec->argv.end(), {"--tunnel-address", c.address});
+}
+
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   std::string endpoint = c.runtime_endpoint;
   if (endpoint.empty()) {
@@ -231,18 +239,13 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
     out->back().argv.emplace_back("--foreign-network");
   if (c.firewalld_policies) out->back().argv.emplace_back("--firewalld-policies");
   out->back().argv.insert(out->back().argv.end(), {"--tunnel", layout.vxlan_interface()});
+  if (uses_wireguard(c)) add_wireguard(c, layout, &out->back());
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
   std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
   out->push_back(own("dns", layout, "dns:" + c.node,
                      {"--state", layout.dns(), "--interface", layout.dns_interface()}));
-  if (connects_machines(c)) {
-    out->push_back(own(
-        "network", layout, "network:" + c.node,
-        {"--node", c.node, "--state", layout.network(), "--interface", layout.vxlan_interface()}));
-    add_pod_ranges(c, layout, &out->back());
-    if (c.network == "vxlan") out->back().argv.emplace_back("--vxlan-only");
-  }
+  if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
   out->push_back(own(
       "ingress", layout, "ingress:" + c.node,
@@ -374,6 +377,22 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
 }
 
 }  // namespace
+
+ChildSpec network_of(const ClusterConfig& c, const Layout& layout) {
+  ChildSpec spec =
+      own("network", layout, "network:" + c.node,
+          {"--node", c.node, "--state", layout.network(), "--interface", layout.vxlan_interface()});
+  add_pod_ranges(c, layout, &spec);
+  if (c.network == "vxlan") spec.argv.emplace_back("--vxlan-only");
+  if (uses_wireguard(c)) {
+    add_wireguard(c, layout, &spec);
+    spec.argv.insert(spec.argv.end(), {"--service-cidr", c.service_cidr});
+    if (c.runtime_endpoint.empty()) spec.argv.insert(spec.argv.end(), {"--bridge", layout.id()});
+  } else if (c.wireguard_port != 0) {  // it may have used WireGuard, and removes that
+    spec.argv.insert(spec.argv.end(), {"--wireguard-interface", layout.wireguard_interface()});
+  }
+  return spec;
+}
 
 Status check_kubelet_args(const ClusterConfig& c, const Layout& layout) {
   std::filesystem::path disk = layout.kubelet();

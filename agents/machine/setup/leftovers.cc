@@ -5,6 +5,7 @@
 
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/ranges.h"
 #include "services/common/host/node/pod_directories.h"
@@ -35,6 +36,17 @@ Status remove_network(const ClusterConfig& config, const Layout& layout) {
                               "remove the routes to other machines' Pods");
   if (!rules) return rules;
   return address ? routes : address;
+}
+
+// Only when no container is left: without the guard their packets would leave unencrypted.
+Status remove_wireguard(const ClusterConfig& config, const Layout& layout) {
+  if (config.wireguard_port == 0) return {};
+  Status tunnel =
+      run_remover("kubus-network",
+                  {"--remove", "--interface", layout.vxlan_interface(), "--pod-cidr",
+                   config.pod_cidr, "--wireguard-interface", layout.wireguard_interface()},
+                  "remove the WireGuard tunnel");
+  return tunnel ? drop_tunnel_address(layout) : tunnel;
 }
 
 // Deleting the state directory must not reach the files of local volumes elsewhere. Containers that
@@ -69,6 +81,7 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (config.node.empty()) return {};
   // A firewall that can't be changed must not keep the containers running.
   Status network = remove_network(config, layout), containers = stop_containers(config, layout);
+  if (containers) containers = remove_wireguard(config, layout);
   return network ? containers : network;
 }
 

@@ -9,14 +9,17 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/components.h"
 #include "agents/machine/setup/founding.h"
 #include "agents/machine/setup/preflight.h"
+#include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/registries.h"
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 #include "services/common/host/secrets/keyring.h"
 
 namespace kubus::machine {
@@ -52,6 +55,17 @@ int pod_mtu(const ClusterConfig& config) {
   return is_dual_stack(config.pod_cidr) ? std::max(mtu, kMinIpv6Mtu) : mtu;
 }
 
+// After a boot, Pods could otherwise start before the network agent does.
+Status guard_pods(const ClusterConfig& config, const Layout& layout) {
+  if (config.node.empty() || !uses_wireguard(config)) return {};
+  std::vector<std::string> argv = network_of(config, layout).argv;
+  argv.erase(argv.begin() + 1, argv.begin() + 3);  // the credentials
+  argv.emplace_back("--guard");
+  auto done = output_of_program(argv);
+  if (done) return {};
+  return Error(Code::kUnavailable, "cannot keep Pods inside WireGuard: " + done.error().message);
+}
+
 }  // namespace
 
 Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
@@ -71,6 +85,7 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     if (s) s = write_registries(config, layout.containerd() + "/registries");
     if (!s) return s;
   }
+  if (Status s = guard_pods(config, layout); !s) return s;
   // Last: a directory with this file is complete.
   if (Status s = write_config(layout, config); !s) return s;
   std::string restored = layout.restored_settings();

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <sstream>
 
+#include "agents/machine/setup/private_network.h"
 #include "bus/nats/tickets.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -94,8 +95,10 @@ SystemFindings check_kernel(const ClusterConfig& config, const std::string& root
   if (!own_runtime) std::erase_if(lacks, [](const KernelLack& lack) { return lack.stops_pods; });
   for (KernelLack& lack : check_network({.bridge = own_runtime && config.network != "none",
                           .nftables = true,
-                          .vxlan = connects_machines(config)}))
+                          .vxlan = connects_machines(config) && !uses_wireguard(config)}))
     lacks.push_back(std::move(lack));
+  if (std::string lack = uses_wireguard(config) ? wireguard_lack(config) : ""; !lack.empty())
+    lacks.push_back({"this machine can't use WireGuard", lack, true});
   for (const KernelLack& lack : lacks)
     (lack.stops_pods ? out.obstacles : out.warnings).push_back({lack.what, lack.remedy});
   return out;

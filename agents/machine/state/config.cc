@@ -55,7 +55,7 @@ Status take_file(const std::string& path, std::string_view former_file, ClusterC
 }  // namespace
 
 bool connects_machines(const ClusterConfig& config) {
-  bool others = config.joined() || config.nodes_port != 0;
+  bool others = config.joined() || config.nodes_port != 0 || config.wireguard_port != 0;
   return !config.node.empty() && config.network != "none" && others;
 }
 

@@ -117,8 +117,7 @@ Settings changeable_settings(bool only_of_cluster) {
 
 std::string settings_as_markdown() {
   constexpr const char* kOwners[] = {"the cluster", "a machine of the control plane", "each node"};
-  constexpr const char* kChanges[] = {"no", "yes", "between `auto` and `vxlan`",
-                                      "with `kubus stream`"};
+  constexpr const char* kChanges[] = {"no", "yes", "unless it is `none`", "with `kubus stream`"};
   std::string out =
       "| Option | Key in `config.json` | Belongs to | Can change |\n|---|---|---|---|\n";
   for (const Setting& s : all_settings()) {

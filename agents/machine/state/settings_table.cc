@@ -324,7 +324,13 @@ std::vector<Setting> node() { return {
    "it; ipvs, which lacks some features", 0, 0, {"nftables", "iptables", "ipvs"}},
   {"network", "network", field<&C::network>(), kNode, kUnlessNone, "MODE",
    "How Pods reach those of other machines: auto (directly on one segment, else over VXLAN), "
-   "vxlan, or none to install a CNI plugin of your choice", 0, 0, {"auto", "vxlan", "none"}},
+   "vxlan, wireguard to encrypt on all machines, or none to install a CNI plugin of your choice",
+   0, 0, {"auto", "vxlan", "wireguard", "none"}},
+  {"", "plainNetwork", field<&C::plain_network>()},
+  {"", "behindNAT", field<&C::behind_nat>()},
+  {"wireguard-port", "wireguardPort", field<&C::wireguard_port>(), kNode, kWithRestart, "PORT",
+   "UDP port of this machine for --network wireguard; the next free one is taken if it is in use "
+   "(default: 4228)", 1},
   {"runtime-endpoint", "runtimeEndpoint", field<&C::runtime_endpoint>(), kNode, kNever, "ENDPOINT",
    "CRI socket of an existing container runtime (default: a private containerd)", 0, 0, {},
    accept_runtime},

@@ -5,7 +5,8 @@
 
 namespace kubus::machine {
 
-inline constexpr uint16_t kUsualProgramsPort = 4225;  // during `kubus upgrade`
-inline constexpr uint16_t kUsualRoutePort = 4226;     // of a replicated control plane
+inline constexpr uint16_t kUsualProgramsPort = 4225;   // during `kubus upgrade`
+inline constexpr uint16_t kUsualRoutePort = 4226;      // of a replicated control plane
+inline constexpr uint16_t kUsualWireguardPort = 4228;  // UDP
 
 }  // namespace kubus::machine

@@ -146,9 +146,13 @@ Status Netlink::read_machines(State* to) {
 
 bool Netlink::is_own(rtnl_route* route) const {
   ip::Address first = address_of(rtnl_route_get_dst(route));
-  return rtnl_route_get_protocol(route) == kProtocol &&
-         rtnl_route_get_table(route) == RT_TABLE_MAIN && cluster_.pods.contains({first, first}) &&
-         rtnl_route_get_nnexthops(route) == 1;
+  if (rtnl_route_get_protocol(route) != kProtocol || rtnl_route_get_table(route) != RT_TABLE_MAIN ||
+      rtnl_route_get_nnexthops(route) != 1)
+    return false;
+  if (cluster_.pods.contains({first, first})) return true;
+  // The addresses of machines behind NAT.
+  return cluster_.wireguard && name_of(rtnl_route_nh_get_ifindex(rtnl_route_nexthop_n(route, 0))) ==
+                                   cluster_.wireguard->device;
 }
 
 Status Netlink::read_routes(int family, State* to) {
@@ -301,9 +305,9 @@ Status Netlink::set_route(const ip::Range& range, const Route& route) {
   RoutePointer out = route_to(range);
   rtnl_nexthop* hop = rtnl_route_nh_alloc();
   rtnl_route_nh_set_ifindex(hop, static_cast<int>(::if_nametoindex(route.device.c_str())));
-  rtnl_route_nh_set_gateway(hop, nl_address(route.gateway).get());
-  bool six = range.family() == ip::Family::kV6;
-  if (!six) rtnl_route_nh_set_flags(hop, RTNH_F_ONLINK);
+  bool six = range.family() == ip::Family::kV6, has_gateway = route.gateway.number != 0;
+  if (has_gateway) rtnl_route_nh_set_gateway(hop, nl_address(route.gateway).get());
+  if (has_gateway && !six) rtnl_route_nh_set_flags(hop, RTNH_F_ONLINK);
   rtnl_route_add_nexthop(out.get(), hop);
   if (route.mtu != 0) rtnl_route_set_metric(out.get(), RTAX_MTU, route.mtu);
   // Forwarded IPv6 packets heed only an MTU that is locked.

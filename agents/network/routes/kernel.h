@@ -30,8 +30,8 @@ struct Tunnel {
 // Where packets for a range leave the machine.
 struct Route {
   std::string device;
-  ip::Address gateway;
-  uint32_t mtu = 0;  // 0: that of the device
+  ip::Address gateway;  // 0.0.0.0: none
+  uint32_t mtu = 0;     // 0: that of the device
   friend bool operator==(const Route&, const Route&) = default;
 };
 

@@ -44,7 +44,41 @@ void route_through_tunnel(const ip::Range& pods, const Machine& machine, const P
   to->routes[pods] = std::move(route);
 }
 
+// All Pod ranges lead into the tunnel, which drops the packets for which it has no peer.
+State plan_wireguard(const Cluster& cluster, const Machines& machines,
+                     const std::function<Path(const ip::Address&)>& path_to) {
+  constexpr uint32_t kWireguardBytes = 80;
+  State out;
+  auto add = [&](const ip::Range& range, uint32_t path_mtu) {
+    uint32_t mtu = std::min(path_mtu == 0 ? kUsualMtu : path_mtu, kUsualMtu) - kWireguardBytes;
+    if (range.family() == ip::Family::kV6) mtu = std::max(mtu, kMinIpv6Mtu);
+    out.routes[range] = {cluster.wireguard->device, {}, mtu};
+  };
+  for (ip::Family family : ip::kFamilies) {
+    for (const ip::Range& range : cluster.pods.of(family)) {
+      // A range for one node may be this one's, whose own route must win.
+      if (ip::bits_of(range) < ip::node_bits(family)) add(range, 0);
+    }
+  }
+  for (const auto& [name, machine] : machines) {
+    if (name == cluster.node || !cluster.pods.contains(machine.pods)) continue;
+    Path path = machine.wireguard.tunnel_address ? Path() : path_to(machine.address);
+    if (path.kind == Path::Kind::kHere) continue;  // simulated Nodes
+    add(machine.pods, path.mtu);
+    if (machine.ipv6_pods && cluster.pods.contains(*machine.ipv6_pods))
+      add(*machine.ipv6_pods, path.mtu);
+    if (auto own = tunnel_range_of(cluster, machine)) add(*own, 0);
+  }
+  return out;
+}
+
 }  // namespace
+
+std::optional<ip::Range> tunnel_range_of(const Cluster& cluster, const Machine& machine) {
+  const std::optional<ip::Address>& address = machine.wireguard.tunnel_address;
+  if (!address || cluster.pods.contains({*address, *address})) return std::nullopt;
+  return ip::Range{*address, *address};
+}
 
 Mac mac_of(const ip::Address& address) {
   // Locally administered, and no group.
@@ -67,6 +101,7 @@ uint32_t tunnel_id(const Cluster& cluster) {
 
 State plan(const Cluster& cluster, const Machines& machines,
            const std::function<Path(const ip::Address&)>& path_to) {
+  if (cluster.wireguard) return plan_wireguard(cluster, machines, path_to);
   State out;
   auto is_direct = [&](const Path& path) {
     return path.kind == Path::Kind::kSegment && !cluster.vxlan_only;
@@ -127,7 +162,8 @@ Status change_routes(const State& present, const State& wanted, Kernel& kernel) 
   return outcome.take();
 }
 
-// Lines: "NAME ADDRESS FIRST-POD LAST-POD [IPV6-PODS [IPV6-ADDRESS]]".
+// Lines: "NAME ADDRESS FIRST-POD LAST-POD [IPV6-PODS [IPV6-ADDRESS]]", and after it
+// "NAME wireguard KEY PORT [TUNNEL-ADDRESS [LOCAL-ADDRESS]]".
 std::string to_text(const Machines& machines) {
   std::string out;
   for (const auto& [name, machine] : machines) {
@@ -136,6 +172,12 @@ std::string to_text(const Machines& machines) {
       out += " " + ip::text_of(address);
     if (machine.ipv6_pods) out += " " + ip::cidr_of(*machine.ipv6_pods);
     if (machine.ipv6_pods && machine.ipv6_address) out += " " + ip::text_of(*machine.ipv6_address);
+    out += "\n";
+    const agents::WireguardPeer& peer = machine.wireguard;
+    if (peer.key.empty()) continue;
+    out += name + " wireguard " + peer.key + " " + std::to_string(peer.port);
+    for (const auto& address : {peer.tunnel_address, peer.local_address})
+      out += address ? " " + ip::text_of(*address) : "";
     out += "\n";
   }
   return out;
@@ -147,7 +189,13 @@ Machines machines_from(std::string_view text) {
   for (std::string line; std::getline(in, line);) {
     std::istringstream words(line);
     std::string name, address, first, last, ipv6_pods, ipv6_address;
-    words >> name >> address >> first >> last >> ipv6_pods >> ipv6_address;
+    words >> name >> address;
+    if (auto known = out.find(name); known != out.end() && address == "wireguard") {
+      std::string key, port, tunnel, local;
+      words >> key >> port >> tunnel >> local;
+      known->second.wireguard = agents::parse_wireguard_peer(key, port, tunnel, local);
+    }
+    words >> first >> last >> ipv6_pods >> ipv6_address;
     auto a = ip::parse_address(address), f = ip::parse_address(first), l = ip::parse_address(last);
     if (a && f && l)
       out[name] = {*a, {*f, *l}, ip::parse_range(ipv6_pods), ip::parse_address(ipv6_address)};

@@ -8,6 +8,7 @@
 
 #include "agents/network/routes/kernel.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/node/wireguard.h"
 
 namespace kubus::network {
 
@@ -17,21 +18,35 @@ struct Machine {
   ip::Range pods;
   std::optional<ip::Range> ipv6_pods = {};
   std::optional<ip::Address> ipv6_address = {};
+  agents::WireguardPeer wireguard = {};
   friend bool operator==(const Machine&, const Machine&) = default;
 };
 using Machines = std::map<std::string, Machine>;  // by name
 
+// This machine's settings for WireGuard.
+struct PrivateNetwork {
+  std::string device;
+  uint16_t port = 0;
+  ip::ClusterRanges services = {};
+  std::string bridge = {};                         // of its Pods; "": another runtime has them
+  std::optional<ip::Address> tunnel_address = {};  // if it is behind NAT
+};
+
 // The same on all machines of a cluster, except for the names.
 struct Cluster {
   std::string node;        // this machine's
-  std::string device;      // name of the tunnel
+  std::string device;      // name of the VXLAN interface
   ip::ClusterRanges pods;  // the addresses of all Pods
   bool vxlan_only = false;
+  std::optional<PrivateNetwork> wireguard = {};  // replaces direct routes and VXLAN
 };
 
 // The virtual network's number: the first 24 bits of the first Pod range, which tells apart
 // clusters that share a machine.
 uint32_t tunnel_id(const Cluster& cluster);
+
+// Returns the address of a machine behind NAT, unless it would hide that of a Pod.
+std::optional<ip::Range> tunnel_range_of(const Cluster& cluster, const Machine& machine);
 
 // Returns what the kernel must have. Machines with Pods outside of the cluster's ranges are left
 // out.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "agents/proxy/nft/family.h"
+#include "services/common/host/node/wireguard.h"
 
 namespace kubus::proxy {
 namespace {
@@ -43,6 +44,30 @@ Condition to_port(const char* protocol, int port) {
   return {fmt::format("-p {} --dport {} ", protocol, port),
           fmt::format("{} dport {} ", protocol, port),
           {.protocol = protocol, .ports = std::to_string(port)}};
+}
+
+// WireGuard answers only its peers, which may be anywhere. A node behind NAT needs no rule of the
+// administrator: the other nodes reach its components through the tunnel.
+std::vector<Condition> wireguard_conditions(const ClusterTraffic& t, Hook hook) {
+  constexpr int kFirstImagesPort = 10270, kLastImagesPort = 10299;
+  const Condition tunnel{
+      fmt::format("-i {} ", t.wireguard), fmt::format("iifname \"{}\" ", t.wireguard), {}};
+  const Condition behind_nat = tunnel + from(ip::cidr_of(agents::tunnel_range()));
+  std::vector<Condition> out;
+  if (hook == Hook::kForward) {
+    for (const ip::Range& pods : t.pods.of(ip::Family::kV4))
+      out.push_back(behind_nat + to(ip::cidr_of(pods)));
+    return out;
+  }
+  out = {to_port("udp", t.wireguard_port),
+         behind_nat + Condition{"-m conntrack --ctstate RELATED,ESTABLISHED ",
+                                "ct state established,related "}};
+  if (t.tunnel_address.empty()) return out;
+  const Condition to_node = tunnel + to(t.tunnel_address);
+  out.push_back(to_node + Condition{"-p icmp ", "ip protocol icmp "});
+  out.push_back(to_node + to_ports("tcp", kFirstImagesPort, kLastImagesPort));
+  for (uint16_t port : t.ports) out.push_back(to_node + to_port("tcp", port));
+  return out;
 }
 
 // Those of a family's first Pod range include the conditions that name no Pod range.
@@ -108,6 +133,9 @@ std::vector<Opening> openings(const ClusterTraffic& traffic, Hook hook) {
   };
   add(traffic.services.v4);
   if (traffic.services.v6) add(*traffic.services.v6);
+  if (traffic.wireguard.empty()) return out;
+  for (const Condition& c : wireguard_conditions(traffic, hook))
+    out.push_back({ip::Family::kV4, c.iptables, c.nftables, c.plain});
   return out;
 }
 

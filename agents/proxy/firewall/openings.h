@@ -19,6 +19,9 @@ struct ClusterTraffic {
   bool ipvs = false;                 // NodePorts pass the hook "input" before they are translated
   std::set<ip::Address> peers = {};  // the other nodes
   bool firewalld_policies = false;   // they may be added to a locked firewalld, which reloads it
+  std::string wireguard = {};        // its interface; "": the cluster doesn't use it
+  uint16_t wireguard_port = 0;
+  std::string tunnel_address = {};  // of this node, if it is behind NAT
 };
 
 // Conditions for a firewall that matches neither connections nor interfaces; "": any.

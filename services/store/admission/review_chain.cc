@@ -12,6 +12,7 @@
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/catalog.h"
@@ -28,7 +29,8 @@ using StepPtr = std::shared_ptr<ReviewStep>;
 constexpr std::chrono::seconds kConversionTimeout{30};
 
 // Whether the patch has nothing but the annotations by which a node's streams and volumes are
-// found, and its machine learns of added Pod ranges. The streams' key is new at each start.
+// found, and its machine learns of the Pod network and takes part in it. The streams' key is new at
+// each start.
 bool annotates_node(const Scope& s, const Target& target) {
   if (target.kind.builtin_resource() != "nodes" || !target.subresource.empty() ||
       s.op.verb() != wire::Verb::Patch || s.op.patch_type() != wire::PatchType::Merge)
@@ -40,7 +42,8 @@ bool annotates_node(const Scope& s, const Target& target) {
     std::string_view key = note.key();
     return key == stream::kEndpointAnnotation || key == stream::kKeyAnnotation ||
            key == storage::kVolumesDirectory || key == agents::kNetworksAnnotation ||
-           key == agents::kAddedRangesAnnotation;
+           key == agents::kAddedRangesAnnotation || key == agents::kPodNetworkAnnotation ||
+           key == agents::kWireguardSupportAnnotation || agents::is_wireguard_annotation(key);
   };
   json::object only;
   make_object(only, "metadata")["annotations"] = notes;
@@ -56,7 +59,8 @@ bool is_exempt(const Scope& s, const Target& target) {
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;
-  bool keeps_nodes = actor->role == bus::Role::kKubelet || actor->role == bus::Role::kStore;
+  bool keeps_nodes = actor->role == bus::Role::kKubelet || actor->role == bus::Role::kStore ||
+                     actor->name == "network";
   if (keeps_nodes && annotates_node(s, target)) return true;
   return target.kind.builtin_resource() == "leases" || target.operation == "CONNECT" ||
          (target.kind.group == "kubus.io" && !target.kind.custom);

@@ -153,6 +153,11 @@ class FixedRoles final : public Authorizer {
     if (row->name == "kubelet") return may_kubelet(a, bus::node_of_agent(a.actor), view);
     if (row->name == "cloud") return may_serve_queues(a, view);
     if (row->name == "ingress") return may_ingress(a, view);
+    // Publishes its WireGuard key. check_private_network() limits what it can change.
+    if (row->name == "network") {
+      return a.kind->builtin_resource() == "nodes" && a.verb == Verb::Patch &&
+             a.subresource.empty() && a.name == bus::node_of_agent(a.actor);
+    }
     return row->name == "proxy" && lists_own_node(a);
   }
 

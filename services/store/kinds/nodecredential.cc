@@ -16,6 +16,7 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/bcrypt.h"
@@ -158,8 +159,7 @@ class NodeCredential final : public KindBehaviour {
       return Error(Code::kAlreadyExists, "nodes \"" + name + "\" already exists");
     std::string_view address = text_in(object_in(object, "spec"), "address");
     std::string owner = owner_of_address(ctx, address, name);
-    if (!owner.empty())
-      return forbidden(ctx.kind, name, "its address is that of the node " + owner);
+    if (!owner.empty()) return forbidden(ctx.kind, name, agents::kAddressOfNode + owner);
     if (is_address_of_cluster(ctx, address))
       return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
     if (auto api = api_endpoints(ctx);

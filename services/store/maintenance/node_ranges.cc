@@ -4,6 +4,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/store/allocator/each_object.h"
 #include "services/store/maintenance/own_requests.h"
 
@@ -13,6 +14,13 @@ namespace {
 // A full disk can refuse a patch.
 constexpr bus::Duration kPatchNodesAgain = std::chrono::seconds(2);
 constexpr size_t kNodesInRequest = 64;
+
+std::string pod_network_in(const View& view) {
+  const schema::KindInfo& kind = schema::builtin_kind("", "namespaces");
+  Stored cluster = view.find(kind, "", "kube-system");
+  if (!cluster) return "";
+  return std::string(cluster.object(kind).annotation(agents::kPodNetworkAnnotation).value_or(""));
+}
 
 }  // namespace
 
@@ -24,6 +32,7 @@ void NodeRanges::start() {
   started_ = true;
   View view = state_.latest();
   added_ = added_pod_ranges(view);
+  network_ = pod_network_in(view);
   allocator_.rebuild(view);
   each_object(view, schema::builtin_kind("", "nodes"), [this](const Object& node) { note(node); });
   arm({});
@@ -42,7 +51,8 @@ void NodeRanges::on_published(const Committed& committed) {
   if (!started_) return;
   for (const Published& p : committed.events) {
     if (*p.kind == kNamespaces && p.name == "kube-system" &&
-        added_pod_ranges(state_.latest()) != added_)
+        (added_pod_ranges(state_.latest()) != added_ ||
+         pod_network_in(state_.latest()) != network_))
       return start();
     if (*p.kind != kNodes) continue;
     if (p.type == ChangeType::kDeleted) {
@@ -61,7 +71,9 @@ void NodeRanges::note(const Object& node) {
   };
   set(&waiting_,
       !agents::pod_range_of(node, ip::Family::kV4) && !agents::pod_range_of(node, ip::Family::kV6));
-  set(&outdated_, node.annotation(agents::kAddedRangesAnnotation).value_or("") != added_);
+  set(&outdated_,
+      node.annotation(agents::kAddedRangesAnnotation).value_or("") != added_ ||
+          (!network_.empty() && node.annotation(agents::kPodNetworkAnnotation) != network_));
 }
 
 void NodeRanges::arm(bus::Duration delay) {
@@ -81,6 +93,9 @@ void NodeRanges::patch_nodes() {
     auto part = std::span(names).subspan(at, std::min(kNodesInRequest, names.size() - at));
     intake_.push_own(
         annotate_nodes(part, agents::kAddedRangesAnnotation, added_, ports_.random.uuid()));
+    if (network_.empty()) continue;
+    intake_.push_own(
+        annotate_nodes(part, agents::kPodNetworkAnnotation, network_, ports_.random.uuid()));
   }
   arm(kPatchNodesAgain);
 }

@@ -1,5 +1,6 @@
 // Puts added Pod ranges to use: passes them to the allocator, repeats their list on each Node, and
-// gives waiting Nodes a range as soon as one is free. Loop thread only.
+// gives waiting Nodes a range as soon as one is free. It also repeats the cluster's Pod network on
+// each Node. Loop thread only.
 #pragma once
 
 #include <memory>
@@ -33,8 +34,9 @@ class NodeRanges {
   ClusterAllocator& allocator_;
   bool started_ = false;
   std::string added_;                            // the cluster's list
+  std::string network_;                          // "": it was never switched
   std::set<std::string, std::less<>> waiting_;   // Nodes without a range
-  std::set<std::string, std::less<>> outdated_;  // Nodes with another list
+  std::set<std::string, std::less<>> outdated_;  // Nodes with another list or network
   std::unique_ptr<bus::Timer> timer_;
 };
 

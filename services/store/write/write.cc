@@ -12,6 +12,7 @@
 #include "services/store/operation/audit.h"
 #include "services/store/write/kind_table.h"
 #include "services/store/write/new_kinds.h"
+#include "services/store/write/private_network.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -90,6 +91,7 @@ Step write_object(Scope& s, Draft* draft) {
       {prepare_join, kIfCreated},
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
+      {check_private_network, kIfProposed},
       {record_owners, kIfProposed},
       {check_pod_ranges, kIfUpdated},
       {check_subscription, kIfProposed},

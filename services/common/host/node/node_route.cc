@@ -5,6 +5,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/pod_range.h"
+#include "services/common/host/node/wireguard.h"
 
 namespace kubus::agents {
 namespace {
@@ -21,8 +22,19 @@ NodePart table_of(NodeBuilder& b,
 }
 
 NodePart metadata_of(NodeBuilder& b, const Object& node) {
+  using meta::v1::StringEntry;
   auto name = b.CreateString(node.name().data(), node.name().size());
+  std::vector<NodePart> entries;
+  for (const char* key : kPeerAnnotations) {
+    auto value = node.annotation(key);
+    if (!value) continue;
+    entries.push_back(table_of(
+        b, {{StringEntry::VT_KEY, b.CreateString(key).Union()},
+            {StringEntry::VT_VALUE, b.CreateString(value->data(), value->size()).Union()}}));
+  }
+  NodePart annotations = entries.empty() ? NodePart() : b.CreateVector(entries).Union();
   auto start = b.StartTable();
+  b.AddOffset(meta::v1::ObjectMeta::VT_ANNOTATIONS, annotations);
   b.AddElement<uint64_t>(meta::v1::ObjectMeta::VT_RESOURCE_VERSION, node.revision().value());
   b.AddOffset(meta::v1::ObjectMeta::VT_NAME, name);
   return b.EndTable(start);
@@ -42,6 +54,7 @@ std::optional<ip::Address> internal_address_of(const Object& node, ip::Family fa
 }
 
 bool same_route(const Object& a, const Object& b) {
+  if (wireguard_peer_of(a) != wireguard_peer_of(b)) return false;
   return std::ranges::all_of(ip::kFamilies, [&](ip::Family family) {
     return internal_address_of(a, family) == internal_address_of(b, family) &&
            pod_range_of(a, family) == pod_range_of(b, family);

@@ -11,7 +11,7 @@ namespace kubus::agents {
 // Returns the first InternalIP of the family.
 std::optional<ip::Address> internal_address_of(const Object& node, ip::Family family);
 
-// Whether both versions of a Node have the same InternalIPs and Pod ranges.
+// Whether both versions of a Node have the same InternalIPs, Pod ranges and WireGuard peer.
 bool same_route(const Object& a, const Object& b);
 // Returns a Node with only those, its name and its revision.
 Object route_part_of(const Object& node);

@@ -37,6 +37,16 @@ uint16_t free_port(const std::string& a, const std::string& b, uint16_t preferre
   return 0;
 }
 
+bool is_free_udp_port(uint16_t port) {
+  sockaddr_in any{};
+  any.sin_family = AF_INET;
+  any.sin_port = htons(port);
+  int fd = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  bool free = fd >= 0 && ::bind(fd, reinterpret_cast<sockaddr*>(&any), sizeof any) == 0;
+  ::close(fd);
+  return free;
+}
+
 bool listens(const std::string& address, uint16_t port) {
   int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return false;

@@ -12,6 +12,9 @@ uint16_t free_port(const std::string& address, uint16_t preferred);
 // The same for a port that is free on both addresses.
 uint16_t free_port(const std::string& a, const std::string& b, uint16_t preferred);
 
+// Whether it is free on all addresses.
+bool is_free_udp_port(uint16_t port);
+
 // Whether a program listens there.
 bool listens(const std::string& address, uint16_t port);
 

@@ -1,0 +1,258 @@
+#include "services/store/write/private_network.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "bus/actors.h"
+#include "schemas/access/v1/access_generated.h"
+#include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/token/join.h"
+#include "schemas/lib/token/machine.h"
+#include "services/common/host/node/wireguard.h"
+#include "services/store/allocator/each_object.h"
+#include "services/store/auth/node_restriction.h"
+#include "services/store/auth/roles.h"
+#include "services/store/intake/incoming.h"
+#include "services/store/kinds/kinds.h"
+
+namespace kubus::store {
+namespace private_network {
+namespace {
+
+using namespace agents;  // NOLINT(google-build-using-namespace)
+
+constexpr const char* kControlPlaneRole = "node-role.kubernetes.io/control-plane";
+
+const schema::KindInfo& nodes() {
+  return schema::builtin_kind("", "nodes");
+}
+
+const schema::KindInfo& credentials() {
+  return schema::builtin_kind("kubus.io", "nodecredentials");
+}
+
+Object find(const Scope& s, const schema::KindInfo& kind, std::string_view ns,
+            std::string_view name) {
+  Stored stored = s.find(kind, ns, name);
+  return stored ? stored.object(kind) : Object();
+}
+
+const json::object& annotations_in(const json::value& object) {
+  return object_in(object_in(object, "metadata"), "annotations");
+}
+
+json::object reported_in(const json::value& node) {
+  json::object out;
+  for (const auto& [key, value] : annotations_in(node)) {
+    if (is_wireguard_annotation(key)) out[key] = value;
+  }
+  return out;
+}
+
+std::string_view address_in(const Object& credential) {
+  const auto* spec = credential.as<access::v1::NodeCredential>()->spec();
+  return spec != nullptr ? kubus::text_of(spec->address()) : std::string_view();
+}
+
+bool uses_wireguard(const Scope& s) {
+  Object cluster = find(s, schema::builtin_kind("", "namespaces"), "", "kube-system");
+  return cluster && cluster.annotation(kPodNetworkAnnotation) == kWireguardNetwork;
+}
+
+bool is_network_agent(const Scope& s) {
+  return s.caller.identity == nullptr && s.caller.actor.starts_with("network:");
+}
+
+// Whether the request patches nothing but the annotations of a network agent.
+bool is_wireguard_report(const Scope& s) {
+  if (!s.subresource.empty() || s.op.verb() != wire::Verb::Patch ||
+      s.op.patch_type() != wire::PatchType::Merge)
+    return false;
+  auto patch = codec::parse_json(as_text(bytes_of(s.op.patch())), nullptr);
+  if (!patch) return false;
+  json::object only;
+  make_object(only, "metadata")["annotations"] = reported_in(*patch);
+  return *patch == json::value(std::move(only));
+}
+
+// A machine has written the text, which an administrator's terminal shows.
+std::string lack_in(std::string_view support) {
+  constexpr size_t kMaxLength = 200;
+  if (support == kHasWireguard) return "";
+  if (support.empty()) return "its programs are too old";
+  std::string out(support.substr(0, kMaxLength));
+  std::ranges::replace_if(
+      out, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return out;
+}
+
+std::string first_of(std::vector<std::string> items) {
+  constexpr size_t kMaxItems = 20;
+  if (size_t count = items.size(); count > kMaxItems) {
+    items.resize(kMaxItems);
+    items.push_back(fmt::format("and {} more", count - kMaxItems));
+  }
+  return fmt::format("{}", fmt::join(items, ", "));
+}
+
+// Each of the following functions returns why the write is refused; "" if it isn't.
+
+std::string obstacle_to_wireguard(const Scope& s) {
+  std::vector<std::string> lacks;
+  auto check = [&](const Object& node, const Object& credential) {
+    auto support = node ? node.annotation(kWireguardSupportAnnotation) : std::nullopt;
+    if (!support && credential) support = credential.annotation(kWireguardSupportAnnotation);
+    std::string lack = lack_in(support.value_or(""));
+    if (!lack.empty())
+      lacks.push_back(fmt::format("{} ({})", (node ? node : credential).name(), lack));
+  };
+  each_object(s.view(), credentials(), [&](const Object& credential) {
+    check(find(s, nodes(), "", credential.name()), credential);
+  });
+  // The first machine has no credential. Alone, it reports nothing, and runs these programs.
+  each_object(s.view(), nodes(), [&](const Object& node) {
+    if (s.env.members_outdated && node.label(kControlPlaneRole) &&
+        !s.find(credentials(), "", node.name()))
+      check(node, {});
+  });
+  if (lacks.empty()) return "";
+  return "these machines can't use WireGuard: " + first_of(std::move(lacks)) +
+         ". `kubus upgrade` installs newer programs; `kubus node remove` removes a machine";
+}
+
+std::string obstacle_to_plain(const Scope& s) {
+  std::vector<std::string> names;
+  each_object(s.view(), credentials(), [&](const Object& credential) {
+    if (credential.annotation(kBehindNatAnnotation)) names.emplace_back(credential.name());
+  });
+  if (names.empty()) return "";
+  return "these machines are behind NAT, and need WireGuard: " + first_of(std::move(names)) +
+         ". Remove them with `kubus node remove` first";
+}
+
+bool has_all_rights(const Scope& s) {
+  if (s.caller.identity == nullptr) {
+    const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
+    return actor != nullptr && actor->role == bus::Role::kAdmin;
+  }
+  Subject user = subject_of(*s.caller.identity);
+  Attributes all{"*"};
+  all.group = all.resource = "*";
+  return user.in_group("system:masters") || s.env.roles.allows(user, all, s.view());
+}
+
+std::string wrong_with_switch(const Scope& s, const Draft& draft) {
+  const json::value& now = value_in(annotations_in(draft.now), kPodNetworkAnnotation);
+  if (now == value_in(annotations_in(draft.old), kPodNetworkAnnotation)) return "";
+  if (!has_all_rights(s)) return "only somebody with all rights can switch the Pod network";
+  if (now == kWireguardNetwork) return obstacle_to_wireguard(s);
+  if (now == kPlainNetwork) return obstacle_to_plain(s);
+  return fmt::format("the annotation {} must be {} or {}; `kubus up --network` sets it",
+                     kPodNetworkAnnotation, kWireguardNetwork, kPlainNetwork);
+}
+
+// The gateway and the controllers reach a machine behind NAT through their own node's tunnel.
+bool control_plane_has_tunnels(const Scope& s) {
+  Object api = find(s, schema::builtin_kind("", "endpoints"), "default", "kubernetes");
+  if (api && api.annotation(token::kFirstMachineAnnotation)) return false;
+  bool found = false;
+  each_object(s.view(), nodes(),
+              [&](const Object& node) { found |= node.label(kControlPlaneRole).has_value(); });
+  return found;
+}
+
+std::string wrong_with_join(const Scope& s, Draft* draft) {
+  if (s.caller.identity == nullptr ||
+      token::token_of_user(kubus::text_of(s.caller.identity->user())).empty())
+    return "";
+  const json::object& given = annotations_in(draft->now);
+  bool behind_nat = given.contains(kBehindNatAnnotation);
+  if (!uses_wireguard(s))
+    return behind_nat || given.contains(kPodNetworkAnnotation) ? kUsesNoWireguard : "";
+  if (std::string lack = lack_in(text_in(given, kWireguardSupportAnnotation)); !lack.empty())
+    return "the cluster uses WireGuard, which this machine can't: " + lack;
+  auto address = ip::parse_address(text_in(object_in(draft->now, "spec"), "address"));
+  if (behind_nat && !(address && tunnel_range().contains(*address)))
+    return "the address of a machine behind NAT must be in " + ip::cidr_of(tunnel_range());
+  if (behind_nat && !control_plane_has_tunnels(s))
+    return "it is behind NAT, where a control plane with --no-node can't reach it";
+  json::object& metadata = make_object(draft->now.get_object(), "metadata");
+  make_object(metadata, "annotations")[kPodNetworkAnnotation] = kWireguardNetwork;
+  return "";
+}
+
+std::string wrong_with_report(const Scope& s, const Draft& draft) {
+  constexpr size_t kMaxUnreachedBytes = 8192;
+  if (!is_wireguard_report(s)) return "a network agent can change only its own annotations";
+  json::object now = reported_in(draft.now);
+  if (now.empty()) return "";
+  std::string_view address = text_in(now, kTunnelAddressAnnotation);
+  WireguardPeer peer = parse_wireguard_peer(text_in(now, kWireguardKeyAnnotation),
+                                            text_in(now, kWireguardPortAnnotation), address,
+                                            text_in(now, kLocalAddressAnnotation));
+  if (peer.key.empty() || text_in(now, kUnreachedAnnotation).size() > kMaxUnreachedBytes)
+    return "its WireGuard key, port, addresses or unreached nodes are malformed";
+  Object credential = find(s, credentials(), "", draft.name);
+  bool behind_nat = credential && credential.annotation(kBehindNatAnnotation);
+  if (address != (behind_nat ? address_in(credential) : std::string_view()))
+    return "its address in the tunnel isn't the one with which it joined";
+  if (text_in(annotations_in(draft.old), kWireguardKeyAnnotation) == peer.key) return "";
+  std::string wrong;
+  each_object(s.view(), nodes(), [&](const Object& other) {
+    if (other.annotation(kWireguardKeyAnnotation) == peer.key)
+      wrong = fmt::format("its WireGuard key is that of the node {}", other.name());
+  });
+  return wrong;
+}
+
+std::string wrong_with_addresses(const Scope& s, const Draft& draft) {
+  const json::array& addresses = array_in(object_in(draft.now, "status"), "addresses");
+  bool by_machine = s.caller.identity == nullptr ? !bus::node_of_agent(s.caller.actor).empty()
+                                                 : !node_of_user(*s.caller.identity).empty();
+  if (!by_machine || addresses == array_in(object_in(draft.old, "status"), "addresses") ||
+      !uses_wireguard(s))
+    return "";
+  Object credential = find(s, credentials(), "", draft.name);
+  for (const json::value& entry : addresses) {
+    std::string_view address = text_in(entry, "address");
+    if (credential && text_in(entry, "type") == "InternalIP" &&
+        ip::family_of(address) == ip::Family::kV4 && address != address_in(credential))
+      return "its InternalIP must be the address with which it joined";
+  }
+  return "";
+}
+
+std::string wrong_with_node(const Scope& s, Draft* draft) {
+  if (is_network_agent(s)) return wrong_with_report(s, *draft);
+  json::object reported = reported_in(draft->now);
+  if (draft->before && reported != reported_in(draft->old))
+    return "only its own network agent can change the annotations of its WireGuard tunnel";
+  // An undo may create the Node again. Its machine then publishes what is current.
+  for (const auto& entry : draft->before ? json::object() : reported)
+    make_object(make_object(draft->now.get_object(), "metadata"), "annotations").erase(entry.key());
+  return wrong_with_addresses(s, *draft);
+}
+
+}  // namespace
+}  // namespace private_network
+
+Step check_private_network(Scope& s, Draft* draft) {
+  std::string_view resource = draft->kind->builtin_resource();
+  std::string wrong;
+  if (resource == "nodes") {
+    wrong = private_network::wrong_with_node(s, draft);
+  } else if (resource == "nodecredentials" && !draft->before) {
+    wrong = private_network::wrong_with_join(s, draft);
+  } else if (resource == "namespaces" && draft->name == "kube-system") {
+    wrong = private_network::wrong_with_switch(s, *draft);
+  }
+  if (wrong.empty()) return {};
+  return kinds::forbidden(*draft->kind, draft->name, wrong);
+}
+
+}  // namespace kubus::store

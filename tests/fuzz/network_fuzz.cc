@@ -1,0 +1,20 @@
+// What the network agent reads: its file of the last known Nodes, and the output of wg. The file
+// decodes to the same machines when it is written again, and a key is always a harmless argument.
+#include "agents/network/routes/plan.h"
+#include "agents/network/wireguard/interface.h"
+#include "tests/fuzz/input.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace kubus;  // NOLINT(google-build-using-namespace)
+  std::string text(fuzz::Input(data, size).rest());
+  network::Machines machines = network::machines_from(text);
+  network::Machines again = network::machines_from(network::to_text(machines));
+  for (const auto& [name, machine] : machines) {
+    const std::string& key = machine.wireguard.key;
+    KUBUS_CHECK(key.empty() || (key.size() == 44 && key.find_first_of(" -\n") == key.npos));
+    KUBUS_CHECK(again[name].wireguard == machine.wireguard);
+  }
+  if (auto state = network::parse_dump(text))
+    KUBUS_CHECK(state->peers.size() == state->received.size());
+  return 0;
+}
