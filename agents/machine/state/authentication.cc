@@ -151,7 +151,7 @@ Status accept_authentication_config(ClusterConfig* c) {
   auto text = read_option_file(path);
   if (!text) return text.error();
   auto wrong = [&](const std::string& why) {
-    return bad_option(fmt::format("{}: {}", printable(path), PrintableLines().add(why)));
+    return bad_option(fmt::format("{}: {}", printable(path), printable(why)));
   };
   auto documents = codec::parse_yaml(*text);
   if (!documents) return wrong(documents.error().message);

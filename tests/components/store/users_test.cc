@@ -50,6 +50,24 @@ TEST_F(Users, HaveNoPermissionsWithoutAnObject) {
   EXPECT_FALSE(events("user:nobody", {"", "configmaps"}));
 }
 
+TEST_F(Users, TakeTheirNameFromAProvidersPersonAtOnce) {
+  auto get_as_ann = [&](bool from_provider, bool impersonates) {
+    wire::RequestT r = StoreWorld::request(wire::Verb::Get, "configmaps", "shop", "a");
+    r.on_behalf_of = std::make_unique<wire::IdentityT>();
+    r.on_behalf_of->user = "ann";
+    r.on_behalf_of->groups = {"system:masters"};
+    if (impersonates) r.impersonate = std::make_unique<wire::IdentityT>(*r.on_behalf_of);
+    if (from_provider)
+      r.on_behalf_of->extra.emplace_back(std::make_unique<wire::ExtraT>())->key = "kubus.io/issuer";
+    return w.call(std::move(r), "gateway");
+  };
+  EXPECT_TRUE(get_as_ann(true, false));
+  user("ann", {});
+  EXPECT_EQ(get_as_ann(true, false).code(), Code::kUnauthorized);
+  EXPECT_EQ(get_as_ann(true, true).code(), Code::kUnauthorized);
+  EXPECT_TRUE(get_as_ann(false, false));
+}
+
 TEST_F(Users, WatchCoversALaneAndItsObjects) {
   user("w", {"watch:configmaps/shop", "watch:secrets"});
   EXPECT_TRUE(events("user:w", {"", "configmaps", "shop"}));

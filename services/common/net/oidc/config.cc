@@ -94,7 +94,9 @@ std::shared_ptr<const cel::Program> compile_field(const Fields& from, std::strin
   std::string expression = from.text(name);
   if (expression.empty()) return nullptr;
   cel::Compiled compiled = cel::compile(expression, environment);
-  if (!compiled.program) from.fail(name, "doesn't compile: " + compiled.error);
+  // The other lines of the error only point into the expression.
+  std::string error = printable(compiled.error.substr(0, compiled.error.find('\n')));
+  if (!compiled.program) from.fail(name, "doesn't compile: " + error);
   return compiled.program;
 }
 
